@@ -87,3 +87,16 @@ def test_a_consumer_reads_from_its_rack_and_loses_nothing_when_that_copy_dies(co
     with consumer(confluent, nodes, near) as reader:
         assert read(reader, 2000) == list(range(2000))
     assert bytes_from(nodes[near]) > 0
+
+
+def test_our_own_client_reads_from_its_rack(confluent, nodes, admin):
+    ottla = pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
+    for future in admin.create_topics([confluent.admin.NewTopic("near", 1, 3)]).values():
+        future.result(PATIENCE)
+    await_in_sync(admin, [1, 2, 3])
+    leader = partition(admin).leader
+    near, far = [id for id in (1, 2, 3) if id != leader]
+    produce(confluent, nodes, 0, 1000)
+    with ottla.connect(nodes.address, client_rack=f"rack-{near}") as kafka, kafka.topic("near").consume("g") as records:
+        assert [int(record.value) for record in next(records.batches(1000, timeout=PATIENCE))] == list(range(1000))
+    assert bytes_from(nodes[near]) > 0 and bytes_from(nodes[leader]) == bytes_from(nodes[far]) == 0

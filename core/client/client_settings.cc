@@ -26,6 +26,12 @@ constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
     {"fetch.wait.max.ms", "fetch.max.wait.ms"},
     {"fetch.message.max.bytes", "max.partition.fetch.bytes"},
     {"socket.timeout.ms", "request.timeout.ms"},
+    {"topic.metadata.refresh.interval.ms", "metadata.max.age.ms"},
+    {"partitioner", "partitioner.class; without it keys go where murmur2 sends them"},
+    {"sasl.mechanisms", "sasl.mechanism"},
+    {"sasl.username", "sasl.jaas.config, which has the password, too"},
+    {"sasl.password", "sasl.jaas.config, which has the user, too"},
+    {"ssl.ca.location", "ssl.truststore.location"},
 };
 
 Duration milliseconds(const SettingValues& values, const settings::IntegerSetting& handle) {
@@ -199,6 +205,7 @@ FetcherOptions ClientSettings::fetcher() const {
   options.bytes_max = bytes(settings::kConsumerFetchMaxBytes);
   options.partition_bytes_max = bytes(settings::kMaxPartitionFetchBytes);
   options.committed_only = consumer_.get(settings::kIsolationLevel) == "read_committed";
+  options.rack = consumer_.get(settings::kClientRack);
   return options;
 }
 
