@@ -281,6 +281,12 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   } else if (fulfilled_.empty() && !is_retriable(error) && !is_about_membership(error)) {
     fail(error, "cannot commit its offsets: " + std::string(error_info(error).meaning));
   }
+  for (auto& [partition, place] : places_) {
+    if (!place.notes_start || place.step != Step::reads) continue;
+    place.notes_start = place.committed < Offset(0);
+    if (place.notes_start) next_commit_ = std::min(next_commit_, network_.now() + kCommitPause);
+    start_or_stop(partition, place);
+  }
   for (const Wish& wish : std::exchange(fulfilled_, {})) wish.done(error);
 }
 

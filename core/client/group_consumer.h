@@ -154,6 +154,7 @@ class GroupConsumer {
     bool is_read = false;   // up to its end
     bool is_going = false;  // the group wants it back, and gets it when nothing of it is in hand
     bool is_paused = false;
+    bool notes_start = false;  // no records come until the group knows where it begins
     bool was_revoked = false;  // the caller hears of that, or has heard it
     bool is_free = false;      // the caller has dealt with that
   };

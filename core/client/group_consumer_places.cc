@@ -109,6 +109,9 @@ void GroupConsumer::reset(const TopicPartition& partition, Place& place) {
     return fail(ErrorCode::offset_out_of_range,
                 "has no offset for " + partition.text() + ", and auto.offset.reset=none names no other");
   }
+  // The end of a partition moves, and so does "an hour ago". If this member died before its first commit, the next one
+  // would begin behind the records that it had in hand.
+  place.notes_start = options_.commits_by_itself && !chooses() && (reset.back || reset.at == kOffsetLatest);
   begin_at(
       partition, place,
       reset.back ? Timestamp::from_ms(std::max<int64_t>(0, options_.wall_clock().ms() - reset.back->ms())) : *reset.at);
@@ -153,11 +156,14 @@ void GroupConsumer::read(const TopicPartition& partition, Place& place, Offset f
   place.hand.go_to(from);
   place.start = from;
   if (from < place.committed) place.committed = Offset(-1);  // the caller has gone back, and the group goes with it
+  if (place.notes_start) next_commit_ = network_.now();
   start_or_stop(partition, place);
 }
 
 void GroupConsumer::start_or_stop(const TopicPartition& partition, const Place& place) {
-  if (place.step != Step::reads || place.is_going || place.is_paused) return fetcher_.remove(partition);
+  if (place.step != Step::reads || place.is_going || place.is_paused || place.notes_start) {
+    return fetcher_.remove(partition);
+  }
   fetcher_.assign(partition, place.hand.next(), place.end);
 }
 

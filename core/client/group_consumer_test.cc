@@ -348,6 +348,26 @@ TEST_P(GroupConsumers, begin_where_the_settings_say) {
   EXPECT_EQ(member.count(), 12U);
 }
 
+TEST_P(GroupConsumers, that_begin_at_the_end_lose_nothing_with_their_first_member) {
+  const auto late = [this] {
+    GroupConsumerOptions at_end = options();
+    at_end.reset.at = kOffsetLatest;
+    at_end.commit_interval = Duration::from_s(3600);
+    return at_end;
+  };
+  Member first(world_, late());
+  first.keeps = true;
+  world_.run(Duration::from_s(1));
+  write(1);
+  world_.run(Duration::from_s(1));
+  ASSERT_TRUE(first.takes(kPartitions));
+  EXPECT_TRUE(has_committed(Offset(10)));
+  first.leave();  // without a commit, like one that dies
+  Member next(world_, late());
+  ASSERT_TRUE(next.takes(kPartitions));
+  EXPECT_EQ(next.seen, first.seen);
+}
+
 TEST_P(GroupConsumers, go_on_where_the_log_begins_when_their_offset_is_gone) {
   const TopicPartition partition{"t", PartitionIndex(3)};
   group().committed[partition] = Offset(2);
