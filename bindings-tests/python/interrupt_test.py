@@ -37,6 +37,16 @@ WAITS = {
     "wait_until_caught_up": ("", "kafka.group('nobody').wait_until_caught_up(timeout=1000)"),
     "connect": ("", "ottla.connect('127.0.0.1:1', timeout=1000)"),
     "request": (GONE, "kafka.request('Metadata', timeout=1000)"),
+    "future": (GONE, "some.send(b'y').future().result()"),
+    "create_topic": (GONE, "kafka.create_topic('other')"),
+    "poll": ("consumer = kafka.consumer(); consumer.assign([('some', 0)]); consumer.poll(timeout=30)", "consumer.poll(timeout=1000)"),
+    "position": (f"{GONE}; consumer = kafka.consumer(); consumer.assign([('some', 0)])", "consumer.position(('some', 0))"),
+    "transactional": (GONE, "kafka.transactional('t')"),
+    "transaction": (
+        f"producers = [kafka.transactional(str(number)) for number in range({TRIES * ROUNDS + 1})]; {GONE}",
+        "with producers.pop().transaction() as out: out.send(some, b'y')",
+    ),
+    "wait": ("three = ottla.Cluster(nodes=3); three.create_topic('t', replication_factor=3); three.nodes[0].kill()", "three.wait(1000)"),
 }
 
 
@@ -77,3 +87,24 @@ with ottla.Cluster() as cluster:
     program.interrupt()
     assert program.line() == "left 0 0"
     program.end()
+
+
+def test_a_commit_that_moves_a_group_asks_for_a_second_ctrl_c(script):
+    program = script("""
+import logging, sys, ottla
+logging.basicConfig(stream=sys.stdout)
+cluster = ottla.Cluster()
+cluster.topic("some").send(b"x").result()
+records = cluster.topic("some").consume("g")
+next(iter(records))
+with cluster.transactional("t").transaction(records):
+    cluster.nodes[0].pause()
+    print("waits")
+""")
+    assert program.line() == "waits"
+    time.sleep(0.2)
+    program.interrupt()
+    assert "another Ctrl-C ends the wait" in program.line()
+    time.sleep(0.2)
+    program.interrupt()
+    assert "could not be aborted: CLOSED" in program.line()

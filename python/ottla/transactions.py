@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from ottla.consuming import Consumption
 
 _log = logging.getLogger("ottla")
+_LAST_WAIT_MS = 30  # for the end of a transaction, after Ctrl-C
 
 
 class TransactionOutbox(Outbox):
@@ -83,22 +84,35 @@ class TransactionalProducer:
         if code:
             raise error_with(code, f"transactional id {self._name}")
 
-    async def _end(self, commits: bool) -> tuple[int, Optional[BaseException]]:
+    async def _end(self, commits: bool, moves_group: bool = False) -> tuple[int, Optional[BaseException]]:
         """Ends the transaction. An exception of a signal handler does not end the wait, since the transaction ends all the same. It comes
-        back with the code."""
+        back with the code.
+
+        Ctrl-C does end the wait, and the producer with it. A commit that moves a group needs it twice: a member that left now could
+        commit an older offset behind the transaction's.
+        """
         outbox = self._live()
         outbox._native.start_end(commits)
         interruption: Optional[BaseException] = None
+        wait_ms = -1
         while True:
             try:
-                code = await self._outcome(outbox, -1)
+                code = await self._outcome(outbox, wait_ms)
             except ClosedError:
                 raise
             except BaseException as error:
+                if isinstance(error, KeyboardInterrupt):
+                    if moves_group and not isinstance(interruption, KeyboardInterrupt):
+                        _log.warning("the transaction of %s is being committed; another Ctrl-C ends the wait", self._name)
+                    else:
+                        wait_ms = _LAST_WAIT_MS
                 interruption = error
             else:
                 if code is not None:
                     return code, interruption
+                if wait_ms >= 0:
+                    self.close()
+                    return ErrorCode.CLOSED, interruption
 
     def _begin(self, records: Optional[Consumption[Any, Any]]) -> Transaction:
         outbox = self._live()
@@ -116,7 +130,7 @@ class TransactionalProducer:
         try:
             if records is not None:
                 records._hand_over(self._live()._native)
-            code, interruption = await self._end(True)
+            code, interruption = await self._end(True, moves_group=records is not None)
             if code:
                 raise interruption or error_with(code, f"the transaction of {self._name} is not committed")
         except BaseException as error:
