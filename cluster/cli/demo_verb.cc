@@ -3,8 +3,6 @@
 //
 //   ottla demo
 //   ottla demo --bootstrap 127.0.0.1:9092      uses a cluster that runs, and kills nobody
-#include <unistd.h>
-
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -17,6 +15,7 @@
 #include <vector>
 
 #include "cluster/cli/cluster_client.h"
+#include "cluster/cli/progress_bar.h"
 #include "cluster/cli/verbs.h"
 #include "cluster/embedded/embedded_cluster.h"
 #include "cluster/net/client_host.h"
@@ -40,38 +39,6 @@ struct DemoOptions {
 };
 
 double seconds_between(Instant begin, Instant end) { return static_cast<double>((end - begin).ns()) * 1e-9; }
-
-// A line that grows while somebody watches it on a terminal. Elsewhere it is printed once, at the end.
-class ProgressBar {
- public:
-  ProgressBar(const char* what, uint64_t count, size_t record_size)
-      : what_(what), count_(count), record_size_(record_size), started_(monotonic_now()) {}
-
-  void show(uint64_t done) {
-    const Instant now = monotonic_now();
-    if (done < count_ && (!is_watched_ || now - shown_ < Duration::from_ms(50))) return;
-    shown_ = now;
-    const double seconds = seconds_between(started_, now);
-    const double rate = seconds > 0 ? static_cast<double>(done) / seconds : 0;
-    constexpr size_t kWidth = 32;
-    const size_t filled = count_ == 0 ? kWidth : static_cast<size_t>(done * kWidth / count_);
-    const std::string bar = std::string(filled, '#') + std::string(kWidth - filled, '.');
-    std::printf("%s%-8s [%s] %3llu %%  %6.2f M records/s  %6.1f MB/s%s", is_watched_ ? "\r" : "", what_, bar.c_str(),
-                static_cast<unsigned long long>(count_ == 0 ? 100 : done * 100 / count_), rate * 1e-6,
-                rate * static_cast<double>(record_size_) * 1e-6, done == count_ ? "\n" : "");
-    (void)std::fflush(stdout);
-  }
-  // Prints a line of its own above the bar.
-  void say(const std::string& line) const { std::printf("%s%-78s\n", is_watched_ ? "\r" : "", line.c_str()); }
-
- private:
-  const char* what_;
-  uint64_t count_;
-  size_t record_size_;
-  const bool is_watched_ = ::isatty(STDOUT_FILENO) != 0;
-  Instant started_;
-  Instant shown_;
-};
 
 std::unique_ptr<EmbeddedCluster> open_cluster() {
   auto opened = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes});
@@ -146,7 +113,7 @@ class Demo {
 
   void write() {
     Producer& producer = client_.add_producer({.batch_size = size_t{256} * 1024, .pause = Duration::from_ms(10)});
-    ProgressBar bar("written", options_.records, options_.size);
+    ProgressBar bar(stdout, "written", options_.records);
     const Instant began = monotonic_now();
     uint64_t appended = 0;
     uint64_t delivered = 0;
@@ -169,7 +136,7 @@ class Demo {
       for (const Delivery& delivery : deliveries) stored(delivery);
       delivered += deliveries.size();
       if (cluster_ != nullptr && killed_at_ == Instant() && delivered > options_.records / 2) kill_a_leader(bar);
-      bar.show(delivered);
+      bar.show(delivered, delivered, delivered * options_.size);
     }
     write_seconds_ = seconds_between(began, monotonic_now());
   }
@@ -198,7 +165,7 @@ class Demo {
     Fetcher* readers[] = {&client_.add_fetcher({.partition_bytes_max = 4 * 1024 * 1024}),
                           &client_.add_fetcher({.partition_bytes_max = 4 * 1024 * 1024})};
     for (size_t at = 0; at < last_stored_.size(); ++at) readers[at % 2]->assign(partition(at), Offset(0));
-    ProgressBar bar("read", options_.records, options_.size);
+    ProgressBar bar(stdout, "read", options_.records);
     uint64_t count = 0;
     DecompressionScratch scratch;
     Fetched fetched;
@@ -213,7 +180,7 @@ class Demo {
         ++count;
       });
       if (!visited.ok()) throw Complaint("the records from " + fetched.partition.text() + " are damaged");
-      bar.show(std::min(count, options_.records));
+      bar.show(std::min(count, options_.records), count, count * options_.size);
     }
   }
 

@@ -33,6 +33,9 @@ void check_verbs(const CLI::App& program, int argc, char** argv) {
     }
     if (there.empty() || (i == argc && at->get_require_subcommand_min() == 0)) return;
     if (i == argc) throw Misuse(said.append(" needs a command: ").append(there).append("; --help says more"));
+    if (i == 1 && std::string(argv[i]) == "sim") {
+      throw Misuse("sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim");
+    }
     if (next == nullptr) {
       throw Misuse(said.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
     }

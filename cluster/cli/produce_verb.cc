@@ -3,6 +3,8 @@
 //   echo hello | ottla produce greetings
 //   ottla produce orders --key-separator ';' orders.csv
 //   ottla consume orders --json | ottla produce copy --json
+#include <sys/stat.h>
+
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -15,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/cli/progress_bar.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/verbs.h"
 #include "cluster/client/message_json.h"
@@ -26,6 +29,7 @@ namespace ottla::cli {
 namespace {
 
 constexpr size_t kUnderWayMax = 1'000'000;
+constexpr off_t kLongFileSize = 1 << 20;
 constexpr Duration kPatienceWhenInterrupted = Duration::from_s(2);
 
 struct ProduceOptions {
@@ -104,6 +108,13 @@ void finish(RecordWriter& writer, EventQueue& queue, size_t under_way) {
   }
 }
 
+// The size of a file that deserves a progress bar, because it is long and somebody watches. Otherwise 0.
+uint64_t watched_size(FILE* file) {
+  struct stat status {};
+  if (::isatty(STDERR_FILENO) == 0 || ::fstat(::fileno(file), &status) != 0) return 0;
+  return status.st_size < kLongFileSize ? 0 : static_cast<uint64_t>(status.st_size);
+}
+
 void produce(const ProduceOptions& options) {
   const ClientSettings settings = read_client_settings(options.client);
   const std::unique_ptr<FILE, int (*)(FILE*)> file(
@@ -113,6 +124,9 @@ void produce(const ProduceOptions& options) {
   const auto queue = std::make_shared<EventQueue>(kUnderWayMax);
   RecordWriter writer(client, settings, queue);
 
+  const uint64_t whole_size = watched_size(file.get());
+  ProgressBar bar(stderr, "written", whole_size);
+  uint64_t read_size = 0;
   size_t under_way = 0;
   uint64_t number = 0;
   char* buffer = nullptr;
@@ -122,6 +136,8 @@ void produce(const ProduceOptions& options) {
   ssize_t size = 0;
   while (!is_interrupted() && (size = ::getline(&buffer, &capacity, file.get())) >= 0) {
     ++number;
+    read_size += static_cast<uint64_t>(size);
+    if (read_size < whole_size) bar.show(read_size, number, read_size);
     if (size > 0 && buffer[size - 1] == '\n') --size;
     try {
       const Record record = read_record(options, {buffer, static_cast<size_t>(size)});
@@ -144,6 +160,7 @@ void produce(const ProduceOptions& options) {
   if (std::ferror(file.get()) != 0 && !is_interrupted())
     throw Complaint("cannot read the input: " + std::string(std::strerror(errno)));
   finish(writer, *queue, under_way);
+  if (whole_size > 0 && !is_interrupted()) bar.show(whole_size, number, read_size);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 """`ottla produce` and `ottla consume`, against a real node."""
 
 import json
+import os
+import re
 import signal
 import subprocess
 import time
@@ -32,6 +34,18 @@ def test_lines_come_back(ottla):
     assert ottla("produce", "greetings", lines=["hello", "", "wörld"]) == []
     assert ottla("consume", "greetings") == ["hello", "", "wörld"]
     assert ottla("consume", "greetings", "-n", "1") == ["wörld"]
+
+
+def test_a_long_file_has_a_progress_bar_on_a_terminal_only(node, tmp_path):
+    (tmp_path / "long").write_text(("x" * 999 + "\n") * 2000)
+    command = [OTTLA, "produce", "long", tmp_path / "long", "--bootstrap", f"127.0.0.1:{node.port}"]
+    assert subprocess.run(command, capture_output=True, check=True, timeout=60).stderr == b""
+    screen, terminal = os.openpty()
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=terminal) as program, open(screen, "rb") as shown:
+        os.close(terminal)
+        assert re.fullmatch(rb"\rwritten  \[\.+\]   0 %.*\rwritten  \[#+\] 100 %.*\n", shown.readline())
+        assert program.stdout.read() == b""
+    assert program.returncode == 0
 
 
 def test_a_range(ottla):
