@@ -1,9 +1,15 @@
 """Simulations from Python: the cells of a notebook about a leader that dies."""
 
+import hashlib
 import re
+import shlex
+import subprocess
+import sys
 
 import ottla
 import pytest
+from conftest import ROOT
+from ottla import sim_verb
 
 
 def begin(**writing):
@@ -47,6 +53,30 @@ def test_one_goes_back_and_lives_on_without_the_kill():
     then.run(ms=100)
     assert all(node.alive for node in then.nodes)
     assert len(then.writers[0].deliveries) == 160
+
+
+def test_going_back_to_the_time_of_a_row_shows_that_row():
+    sim, _ = begin()
+    sim.run(ms=3)
+    sim.create_topic("late")  # this takes time, too
+    rows = list(sim.history("orders"))
+    for row in rows[:15] + rows[-15:]:
+        assert row in list(sim.at(ms=row.ms).history("orders"))
+
+
+def test_a_setting_without_effect_is_refused():
+    with pytest.raises(ottla.SettingError, match="controller.quorum.fetch.timeout.ms has no effect"):
+        ottla.Simulation(controller_quorum_fetch_timeout_ms=100)
+
+
+def test_a_seed_gives_the_same_history_on_every_machine():
+    """A change of what brokers or clients do may change the sum. Another compiler, processor or system must not."""
+    sim, _ = begin()
+    sim.run(ms=20)
+    sim.leader("orders").kill()
+    sim.run(ms=80)
+    rows = [tuple(row) for row in sim.history("orders")]
+    assert hashlib.sha256(repr(rows).encode()).hexdigest()[:16] == "3095a1306b6cb86b"
 
 
 def test_a_cut_heals_at_the_end_of_its_block():
@@ -156,3 +186,34 @@ def test_a_life_of_the_simulators_tests_is_lived_again():
     assert life.events().columns == ["ms", "who", "what"]
     with pytest.raises(ottla.Error, match="there is no life tea; there is records, groups, transactions and cluster"):
         ottla.Simulation(life="tea")
+
+
+# --- In a terminal
+
+
+def shell(command, lines=None, code=0):
+    done = subprocess.run([sys.executable, "-m", *shlex.split(command)], input=lines, capture_output=True, text=True, timeout=120)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stderr if code else done.stdout
+
+
+def test_the_commands_of_the_verbs_docstring_tell_a_line_an_event():
+    dies, told, life = (shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", sim_verb.__doc__, re.M))
+    assert re.search(r"^> kill leader=orders\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
+    assert "The high watermark stands at" in told
+    assert shell("ottla sim -", "topic orders\nwriter orders\n# a remark\nrun 60\nexplain orders\n") == told
+    # The guide for contributors has the same life as a line of Python.
+    events = eval(re.search(r"`(ottla.Simulation\(life=.*?)`", (ROOT / "CONTRIBUTING.md").read_text())[1])
+    *lines, verdict = life.splitlines()
+    assert verdict.startswith("Every promise was kept") and len(lines) == len(events) > 100
+    assert all(line.endswith(event.what) for line, event in zip(lines, events))
+
+
+def test_the_verb_says_what_is_wrong():
+    assert "there is no node 4" in shell("ottla sim 'kill 4'", code=1)
+    assert "--set: expects NAME=VALUE, not tea" in shell("ottla sim --set tea", code=2)
+
+
+def test_the_verb_ends_quietly_when_nobody_reads_on():
+    done = subprocess.run(f"{shlex.quote(sys.executable)} -m ottla sim --all | head -1", shell=True, capture_output=True, text=True, timeout=120)
+    assert (done.stdout, done.stderr) == ("> topic orders\n", "")

@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 import argparse
+import signal
 import sys
 from collections.abc import Sequence
 
@@ -33,6 +34,11 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--copies", type=int, help="how many copies partitions have in that life")
     parser.add_argument("--all", action="store_true", help="tell every message, too")
     asked = parser.parse_args(arguments)
+    for one in asked.set:
+        if "=" not in one:
+            parser.error(f"--set: expects NAME=VALUE, not {one}")
+    for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
+        signal.signal(number, signal.SIG_DFL)
     try:
         sim = Simulation(seed=asked.seed, nodes=asked.nodes, life=asked.life, copies=asked.copies, settings=dict(one.split("=", 1) for one in asked.set))
         if asked.life is not None:

@@ -214,7 +214,7 @@ class Simulation:
 
     seed       decides everything random: how long messages and disks take, and what a power cut takes
     nodes      from 1 to 9
-    settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2
+    settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a SettingError
     life       lives a life of the simulator's own tests again, with its faults; explain() says how it ended, and events() what happened.
                `copies` is how many copies its partitions have
     """
@@ -262,6 +262,7 @@ class Simulation:
         """Another simulation that lived through the same steps and stopped at this time. This one stays where it is.
 
         A step that you took at exactly this time is not yet taken there. So `sim.at(ms=60)` is the moment before the kill at 60 ms.
+        What nodes and clients did at this time has happened: `sim.at(ms=row.ms)` has that row of a history.
         """
         then = object.__new__(Simulation)
         then._set(self._native.rewind(round(ms * 1000)), self.seed, len(self.nodes))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/model/settings.h"
+
 namespace ottla::sim {
 
 namespace {
@@ -62,6 +64,12 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
   if (options.node_count < 1 || options.node_count > kNodesMax) {
     return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " + std::to_string(kNodesMax) +
                                                              " nodes, not " + std::to_string(options.node_count)});
+  }
+  // A node warns of a setting without effect. Nobody would read that here, and an experiment with it would mislead.
+  for (const auto& [name, value] : options.settings) {
+    const Setting* setting = find_setting(SettingScope::node, name);
+    const std::string warning = setting == nullptr ? "" : setting_warning(*setting, name);
+    if (!warning.empty()) return Failure(LabError{ErrorCode::unsupported_setting, warning});
   }
   std::unique_ptr<Lab> lab(new Lab(options));
   OTTLA_TRY_DONE(lab->world_.start());

@@ -42,6 +42,9 @@ LabResult<Table> Lab::events(Step& step) {
   }
   const auto then = relive(options, now(), [&](const Lab& opened) { again = &opened; });
   OTTLA_ASSERT(then.ok());
+  for (const Taken& taken : taken_) {  // relive() stops before the steps of this very moment
+    if (!taken.before_begin && taken.at == now()) (void)(*then)->act(taken.line);
+  }
   is_over = true;  // the other lab tells how it ends
   return table;
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/sim/lab/table.h"
+
 namespace ottla::sim {
 
 namespace {
@@ -67,7 +69,10 @@ void LabWorld::begin() {
 
 bool LabWorld::wait(const std::function<bool()>& done) {
   const Instant limit = std::min(world_.clock().now() + kPatience, stop_at_.value_or(Instant::never()));
-  return world_.run_until(done, limit - world_.clock().now()) || stop_at_ == limit;
+  const bool is_done = world_.run_until(done, limit - world_.clock().now());
+  // A lab stands still only at times that a person can name.
+  if (const Duration rest = rounded_up(now()) - now(); rest > Duration()) world_.run(rest);
+  return is_done || stop_at_ == limit;
 }
 
 LabResult<> LabWorld::change(BrokerId node, NodeState next) {

@@ -77,6 +77,8 @@ class Table {
 };
 
 // Milliseconds with three digits behind the point.
-inline double ms_of(Duration time) { return static_cast<double>(time.us()) / 1000; }
+// Times are rounded up to microseconds. So a lab that goes back to the time of a row has that row.
+inline Duration rounded_up(Duration time) { return Duration::from_us((time + Duration::from_ns(999)).us()); }
+inline double ms_of(Duration time) { return static_cast<double>(rounded_up(time).us()) / 1000; }
 
 }  // namespace ottla::sim
