@@ -67,6 +67,15 @@ def test_records_come_back(run):
     run(test)
 
 
+def test_a_delivery_becomes_a_future_of_the_loop(run):
+    async def test(kafka, orders):
+        [done], _ = await asyncio.wait([orders.send(1, partition=2).future()])
+        assert done.result() == (orders.name, 2, 0)
+        assert [partition.end for partition in await orders.partitions()] == [0, 0, 1]
+
+    run(test)
+
+
 def test_many_tasks_send_at_once_without_waiting_for_linger(run):
     before = threading.enumerate()
 

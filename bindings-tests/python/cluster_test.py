@@ -84,6 +84,24 @@ def test_a_path_in_use_is_refused(tmp_path):
         assert answers(cluster.bootstrap_servers)
 
 
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_path_that_this_process_uses_is_said_to_be_so(tmp_path, script, nodes):
+    with ottla.Cluster(tmp_path / "data", nodes=nodes):
+        with pytest.raises(ottla.InUseError, match=r"this very process has it open; call its close\(\)"):
+            ottla.Cluster(tmp_path / "data", nodes=nodes)
+        _, said = script(f"import ottla; other = ottla.Cluster(); ottla.Cluster('{tmp_path}/data', nodes={nodes})").end(1)
+        assert "InUseError" in said and "this very process" not in said
+
+
+def test_a_cluster_has_every_name_of_a_connection():
+    assert {name for name in dir(ottla.Connection) if not name.startswith("_")} <= set(dir(ottla.Cluster))
+    with ottla.Cluster() as cluster:
+        cluster.create_topic("small", settings={"max.message.bytes": 1000})
+        cluster.topic("small").send(bytes(2000))
+        with pytest.raises(ottla.DeliveryError):
+            cluster.flush()
+
+
 def test_an_impossible_path_is_named_in_the_error(tmp_path):
     with pytest.raises(ottla.Error) as raised:
         ottla.Cluster(tmp_path / "nowhere" / "at all")

@@ -1,5 +1,6 @@
 """Connections: records in and out, from Python."""
 
+import concurrent.futures
 import datetime
 import logging
 import threading
@@ -91,6 +92,28 @@ def test_ranges(kafka, topic):
             numbers.read(**wrong)
 
 
+def test_a_range_ends_although_its_last_offsets_were_compacted_away():
+    with ottla.Cluster(log_cleaner_backoff_ms=10) as cluster:
+        cluster.create_topic("prices", settings={"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0})
+        prices = cluster.topic("prices", value="int")
+        prices.send(1, key="tea")
+        prices.send(2, key="milk")
+        early = prices.read()
+        end = time.monotonic() + SECONDS
+        while values(early) == [1, 2] and time.monotonic() < end:
+            prices.send(3, key="milk").result()
+            time.sleep(0.02)
+        assert values(early) == [1]
+
+
+@pytest.mark.parametrize("compression", ["gzip", "snappy", "lz4", "zstd"])
+def test_compressed_records_fit_where_plain_ones_would_not(servers, name, compression):
+    with ottla.connect(servers, compression_type=compression) as kafka:
+        kafka.create_topic(name, settings={"max.message.bytes": 2000})
+        kafka.topic(name).send(bytes(10_000)).result()
+        assert values(kafka.topic(name).read()) == [bytes(10_000)]
+
+
 def test_following_sees_new_records(kafka, topic):
     numbers = kafka.topic(topic, value="int")
     numbers.send(1, partition=0).result()
@@ -159,6 +182,16 @@ def test_callbacks(kafka, topic):
     called.clear()
     delivery.add_done_callback(lambda _: called.set())
     assert called.is_set(), "it is done already"
+
+
+def test_a_delivery_becomes_a_standard_future(servers, name):
+    with ottla.connect(servers, linger_ms=2 * SECONDS * 1000) as kafka:
+        kafka.create_topic(name, partitions=1, settings={"max.message.bytes": 1000})
+        stored = kafka.topic(name).send(b"x").future()
+        assert not stored.cancel()
+        assert concurrent.futures.wait([stored], SECONDS).done == {stored}
+        assert stored.result() == (name, 0, 0)
+        assert kafka.topic(name).send(bytes(2000)).future().exception(SECONDS).code == ottla.ErrorCode.MESSAGE_TOO_LARGE
 
 
 def test_a_wait_has_an_end(topic, kafka):

@@ -103,6 +103,7 @@ MISUSE = [
     ("ottla.Cluster().bootstrap_servers + 1", "operator"),
     ("ottla.ErrorCode.NO_SUCH_CODE", "attr-defined"),
     ("ottla.Cluster().bootstrap", "attr-defined"),
+    ("ottla.Cluster().topic('x', value='str').send(1)", "arg-type"),
 ]
 
 
@@ -121,6 +122,31 @@ def test_mypy_accepts_correct_use(mypy):
     mypy(USE)
 
 
+def test_a_topic_knows_the_types_of_its_records(mypy):
+    mypy("""
+        import uuid
+        from typing import Any, Optional
+        from typing_extensions import assert_type
+        import ottla
+
+        def encode(id: uuid.UUID) -> bytes:
+            return id.bytes
+
+        def decode(data: bytes) -> uuid.UUID:
+            return uuid.UUID(bytes=data)
+
+        async def use(kafka: ottla.Connection, other: ottla.aio.Connection) -> None:
+            assert_type(kafka.topic("x"), ottla.Topic[str, bytes])
+            assert_type(kafka.topic("x", value="json"), ottla.Topic[str, Any])
+            assert_type(kafka.topic("x", key="int", value="float"), ottla.Topic[Any, float])
+            assert_type(kafka.topic("x", value=(encode, decode)), ottla.Topic[str, uuid.UUID])
+            for record in kafka.topic("x", value="str").read():
+                assert_type(record.value, Optional[str])
+            async for number in other.topic("x", value="int").consume("g"):
+                assert_type(number.value, Optional[int])
+    """)
+
+
 def test_mypy_finds_wrong_use(mypy):
     said = mypy("import ottla\n" + "\n".join(line for line, _ in MISUSE), code=1)
     assert re.findall(r"use.py:(\d+): error: .*\[([\w-]+)\]", said) == [(str(number), kind) for number, (_, kind) in enumerate(MISUSE, 2)]
@@ -137,3 +163,9 @@ def test_the_stub_matches_the_extension():
     assert {name for name in vars(_native) if not name.startswith("__")} == set(re.findall(r"^(?:def|class) (\w+)", stub, re.M))
     for name, body in re.findall(r"^class (\w+):\n((?:    .*\n)+)", stub, re.M):
         assert {method for method in vars(getattr(_native, name)) if not method.startswith("_")} == set(re.findall(r"^    (?:def )?([a-z]\w*)[(:]", body, re.M))
+
+
+def test_stubtest_accepts_the_stub(mypy, tmp_path):
+    # A stub cannot name the metaclass of pybind11, and Writer.send is a property that returns a function. Members are still compared.
+    (tmp_path / "allowed").write_text("ottla._native.[A-Z][a-z]+\nottla._native.Writer.send\n")
+    run(sys.executable, "-m", "mypy.stubtest", "ottla._native", "--allowlist", "allowed", cwd=tmp_path)

@@ -26,6 +26,12 @@ def test_a_frame_has_every_column(orders):
     assert frame.schema["value"] == polars.String
 
 
+def test_a_range_tells_its_columns_without_being_read(kafka, orders):
+    orders.send({"id": 1})
+    for records in (orders.read(), kafka.topic(orders.name).read()):
+        assert polars.Schema(records) == polars.DataFrame(records).schema
+
+
 def test_sql_on_a_topic(orders):
     orders.send_many(({"id": number, "country": f"c{number % 3}"} for number in range(3_000)), key="country")
     recent = orders.read()

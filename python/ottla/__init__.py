@@ -21,19 +21,19 @@ from ottla.delivery import Delivery, Stored
 from ottla.errors import (
     ClosedError, DecodeError, DeliveryError, Error, FencedError, InUseError, NotConnectedError, SettingError, TimedOutError, TopicExistsError, UnknownTopicError,
 )
-from ottla.group import Group
+from ottla.group import Group, GroupMember
 from ottla.reading import Range
 from ottla.record import Record
 from ottla.settings import SettingValue
 from ottla.simulation import Simulation
 from ottla.table import Table
-from ottla.topic import Topic
+from ottla.topic import PartitionState, Topic
 from ottla.transactions import TransactionalProducer
 
 __version__ = _version()
 __all__ = [
-    "ClosedError", "Cluster", "Connection", "Consumer", "Consumption", "DecodeError", "Delivery", "DeliveryError", "Error", "ErrorCode", "FencedError", "Group", "InUseError", "LogCallback", "Node",
-    "NotConnectedError", "Range", "Record", "SettingError", "SettingValue", "Simulation", "Stored", "Table", "TimedOutError", "Topic", "TopicExistsError", "TransactionalProducer",
+    "ClosedError", "Cluster", "Connection", "Consumer", "Consumption", "DecodeError", "Delivery", "DeliveryError", "Error", "ErrorCode", "FencedError", "Group", "GroupMember", "InUseError", "LogCallback", "Node",
+    "NotConnectedError", "PartitionState", "Range", "Record", "SettingError", "SettingValue", "Simulation", "Stored", "Table", "TimedOutError", "Topic", "TopicExistsError", "TransactionalProducer",
     "UnknownTopicError", "__version__", "connect",
 ]
 

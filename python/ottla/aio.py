@@ -16,11 +16,11 @@ import collections
 import contextlib
 import functools
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
-from typing import Any, Generic, Optional, TypeVar, Union, overload
+from typing import Any, Generic, Literal, Optional, TypeVar, Union, overload
 
 import ottla
 from ottla.checks import check_key, check_name, check_values, check_whole
-from ottla.codecs import CodecSpec
+from ottla.codecs import CodecPair, CodecSpec
 from ottla.connection import client_settings
 from ottla.delivery import Stored
 from ottla.errors import DeliveryError, Error
@@ -105,6 +105,10 @@ class Delivery:
         else:
             self._callbacks.append(callback)
 
+    def future(self) -> asyncio.Future[Stored]:
+        """The same as a future of the event loop, for `asyncio.wait` and its like."""
+        return self._connection.loop.create_task(self.result())
+
     def __await__(self) -> Generator[Any, None, Stored]:
         return self.result().__await__()
 
@@ -120,6 +124,9 @@ class Range(Opened["ottla.Range[K, V]"], Generic[K, V]):
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._plain.__arrow_c_stream__(requested_schema)
+
+    def __arrow_c_schema__(self) -> Any:
+        return self._plain.__arrow_c_schema__()
 
 
 class _Reading(Generic[K, V]):
@@ -171,13 +178,11 @@ class Consumption(Closing[LoopConsumption], Generic[K, V]):
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
         self._plain._begin_again()
-        self._plain._begin_again()
         return Each(self._plain._next)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
         """Hands out up to `size` records at once, and waits up to `timeout` seconds to fill a batch. A batch is done when the loop
         asks for the next one."""
-        self._plain._begin_again()
         check_whole("size", size, 1)
         self._plain._begin_again()
         return Each(functools.partial(self._plain._batch, size, timeout))
@@ -301,6 +306,8 @@ class Topic(Generic[K, V]):
 
         return Consumption(join)
 
+    partitions = awaited(ottla.Topic.partitions)
+
     def __repr__(self) -> str:
         return f"<ottla.aio.Topic {self.name}, key={self._plain._key.name}, value={self._plain._value.name}>"
 
@@ -316,6 +323,7 @@ class Group:
         self._plain = plain
         self.name = plain.name
 
+    members = awaited(ottla.Group.members)
     offsets = awaited(ottla.Group.offsets)
     lag = awaited(ottla.Group.lag)
     wait_until_caught_up = awaited(ottla.Group.wait_until_caught_up)
@@ -376,11 +384,29 @@ class Connection(Closing[LoopConnection]):
     """A connection to a cluster; `ottla.aio.connect` makes it."""
 
     @overload
-    def topic(self, name: str) -> Topic[str, bytes]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["bytes"] = ...) -> Topic[str, bytes]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec = ..., value: CodecSpec) -> Topic[Any, Any]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["str"]) -> Topic[str, str]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec) -> Topic[Any, bytes]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["int"]) -> Topic[str, int]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["float"]) -> Topic[str, float]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecPair[V]) -> Topic[str, V]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecSpec) -> Topic[str, Any]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["str"]) -> Topic[Any, str]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["int"]) -> Topic[Any, int]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["float"]) -> Topic[Any, float]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: CodecPair[V]) -> Topic[Any, V]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: CodecSpec) -> Topic[Any, Any]: ...
     def topic(self, name: str, *, key: CodecSpec = "str", value: CodecSpec = "bytes") -> Topic[Any, Any]:
         """Returns a topic to send to and to read from, as `ottla.Connection.topic` does."""
         return Topic(self, ottla.Topic(self._plain, name, key, value))
@@ -410,6 +436,7 @@ class Connection(Closing[LoopConnection]):
     create_topic = awaited(ottla.Connection.create_topic)
     delete_topic = awaited(ottla.Connection.delete_topic)
     topics = awaited(ottla.Connection.topics)
+    groups = awaited(ottla.Connection.groups)
     request = awaited(ottla.Connection.request)
 
     def group(self, name: str) -> Group:

@@ -18,7 +18,7 @@ from ottla.checks import milliseconds
 from ottla.codes import ErrorCode
 from ottla.connection import Connection, Topics, close_connections, connect
 from ottla.display import Page, Shown, count
-from ottla.errors import Error
+from ottla.errors import Error, InUseError
 from ottla.pages import cluster_page
 from ottla.settings import SettingValue, pairs_of
 from ottla.waiting import finish
@@ -140,11 +140,18 @@ class Cluster(Topics, Shown):
         if not isinstance(nodes, int):
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
         pairs = list(pairs_of(path, settings, keywords))
+        self._folders: set[str] = {os.path.realpath(one) for name, value in pairs if name in ("log.dirs", "log.dir") for one in value.split(",")}
         self._log = log
         self._owner = os.getpid()
         # The library keeps a reference to the callable. A weak reference to the cluster lets it be collected all the same.
         self._node_count = nodes
-        self._native = _native.Cluster(pairs, None if log is None else functools.partial(_tell, weakref.ref(self)), nodes)
+        try:
+            self._native = _native.Cluster(pairs, None if log is None else functools.partial(_tell, weakref.ref(self)), nodes)
+        except InUseError as error:
+            if error.code != ErrorCode.DIRECTORY_IN_USE or not any(self._folders & other._folders for other in list(_open)):
+                raise
+            advice = "a cluster of this very process has it open; call its close() first, as in cluster.close(), or restart the notebook's kernel"
+            raise InUseError(error.code, f"{', '.join(sorted(self._folders))} is in use: {advice}") from None
         self._closed = False
         self._connection: Connection | None = None
         _open.add(self)
@@ -194,6 +201,10 @@ class Cluster(Topics, Shown):
     def wait(self, timeout: float = 30) -> None:
         """Waits until all copies of all partitions are in sync. The TimedOutError names a partition that lacks one, and says why."""
         self._native.wait(milliseconds(timeout))
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until all records that were sent are stored, as `Connection.flush` does."""
+        self._connect().flush(timeout)
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:

@@ -11,7 +11,8 @@ from typing import Any, NamedTuple, TypeVar, Union
 
 T = TypeVar("T")
 
-CodecSpec = Union[str, tuple[Callable[[Any], bytes], Callable[[bytes], Any]]]
+CodecPair = tuple[Callable[[Any], bytes], Callable[[bytes], T]]
+CodecSpec = Union[str, CodecPair[Any]]
 
 
 class Codec(NamedTuple):

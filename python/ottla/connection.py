@@ -10,11 +10,11 @@ import warnings
 import weakref
 from collections.abc import Callable, Coroutine, Mapping
 from types import TracebackType
-from typing import Any, Optional, TypeVar, Union, overload
+from typing import Any, Literal, Optional, TypeVar, Union, overload
 
 from ottla import _native
 from ottla.checks import check_name, check_whole, milliseconds
-from ottla.codecs import CodecSpec
+from ottla.codecs import CodecPair, CodecSpec
 from ottla.codes import ErrorCode
 from ottla.consumer import Consumer
 from ottla.consuming import tell_of_late
@@ -30,6 +30,7 @@ from ottla.transactions import TransactionalProducer
 from ottla.waiting import blocking, finish
 
 T = TypeVar("T")
+V = TypeVar("V")
 
 _open: weakref.WeakSet[Connection] = weakref.WeakSet()
 
@@ -41,11 +42,29 @@ class Topics:
         raise NotImplementedError
 
     @overload
-    def topic(self, name: str) -> Topic[str, bytes]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["bytes"] = ...) -> Topic[str, bytes]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec = ..., value: CodecSpec) -> Topic[Any, Any]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["str"]) -> Topic[str, str]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec) -> Topic[Any, bytes]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["int"]) -> Topic[str, int]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["float"]) -> Topic[str, float]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecPair[V]) -> Topic[str, V]: ...
+    @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecSpec) -> Topic[str, Any]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["str"]) -> Topic[Any, str]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["int"]) -> Topic[Any, int]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: Literal["float"]) -> Topic[Any, float]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: CodecPair[V]) -> Topic[Any, V]: ...
+    @overload
+    def topic(self, name: str, *, key: CodecSpec, value: CodecSpec) -> Topic[Any, Any]: ...
     def topic(self, name: str, *, key: CodecSpec = "str", value: CodecSpec = "bytes") -> Topic[Any, Any]:
         """Returns a topic to send to and to read from.
 
@@ -94,6 +113,22 @@ class Topics:
         """The names of all topics, sorted; with `internal` also those that the cluster keeps for itself."""
         told = (await self._connect()._request("Metadata", {"topics": None}))["topics"]
         return sorted(topic["name"] for topic in told if internal or not topic["isInternal"])
+
+    @blocking
+    async def groups(self) -> list[str]:
+        """The names of all groups, sorted."""
+        connection = self._connect()
+
+        async def ask() -> list[str]:
+            names: set[str] = set()
+            for broker in (await connection._request("Metadata", {"topics": []}))["brokers"]:  # each knows those that it coordinates
+                to = f"broker {broker['nodeId']}"
+                told = await connection._request("ListGroups", None, to)
+                connection._check(told["errorCode"], to)
+                names.update(group["groupId"] for group in told["groups"])
+            return sorted(names)
+
+        return await connection._insist(ask)
 
     def group(self, name: str) -> Group:
         """Returns a consumer group, to ask how far it has read."""

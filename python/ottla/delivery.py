@@ -15,6 +15,8 @@ from ottla.codes import ErrorCode
 from ottla.errors import DeliveryError, Error, TimedOutError, error_with
 
 if TYPE_CHECKING:
+    from concurrent.futures import Future
+
     from ottla.connection import Connection
 
 _log = logging.getLogger("ottla")
@@ -61,6 +63,24 @@ class Delivery(_native.Delivery):
             self._outbox.watch()
         else:
             callback(self)
+
+    def future(self) -> Future[Stored]:
+        """The same as a standard future, for `concurrent.futures.wait` and its like. The record is sent at once, and cannot be cancelled."""
+        from concurrent.futures import Future  # only now, because few need it
+
+        future: Future[Stored] = Future()
+        future.set_running_or_notify_cancel()
+
+        def settle(_: Delivery) -> None:
+            if (error := self.exception()) is None:
+                future.set_result(self.result())
+            else:
+                future.set_exception(error)
+
+        self.add_done_callback(settle)
+        if not future.done():
+            self._outbox._native.flush()
+        return future
 
     def _settled(self) -> None:
         """Called when the result is there, if the delivery has callbacks or has failed."""

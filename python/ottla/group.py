@@ -2,18 +2,49 @@
 
 from __future__ import annotations
 
+import base64
+import io
 import time
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING, NamedTuple, Optional
 
 from ottla.checks import check_name
 from ottla.codes import ErrorCode
 from ottla.display import Page, Shown
-from ottla.errors import TimedOutError
+from ottla.errors import Error, TimedOutError
 from ottla.pages import group_page
 from ottla.waiting import blocking, finish
 
 if TYPE_CHECKING:
     from ottla.connection import Connection
+
+
+class GroupMember(NamedTuple):
+    """A member of a group, with the topics and numbers of the partitions that it reads."""
+
+    id: str
+    client_id: str
+    host: str
+    partitions: list[tuple[str, int]]
+
+
+def _classic_partitions(assignment: str) -> list[tuple[str, int]]:
+    """Reads what the leader of a classic group has given to a member. Any client may have written it, so it may end too early."""
+    data = io.BytesIO(base64.b64decode(assignment)[2:])  # behind the version
+
+    def number(size: int) -> int:
+        part = data.read(size)
+        if len(part) < size:
+            raise EOFError
+        return int.from_bytes(part, "big")
+
+    found = []
+    try:
+        for _ in range(number(4)):
+            topic = data.read(number(2)).decode(errors="replace")
+            found += [(topic, number(4)) for _ in range(number(4))]
+    except EOFError:
+        return []
+    return sorted(found)
 
 
 class Group(Shown):
@@ -23,6 +54,17 @@ class Group(Shown):
         check_name("group", name)
         self._connection = connection
         self.name = name
+
+    @blocking
+    async def members(self) -> list[GroupMember]:
+        """Who belongs to the group now, and what each reads."""
+        connection = self._connection
+        try:
+            return await connection._insist(self._read_members)
+        except Error as error:
+            if error.code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
+                raise
+        return await connection._insist(self._read_classic_members)
 
     @blocking
     async def offsets(self) -> dict[tuple[str, int], int]:
@@ -47,6 +89,25 @@ class Group(Shown):
                 said = "it has committed nothing" if lag is None else f"it is {lag} offsets behind"
                 raise TimedOutError(ErrorCode.TIMED_OUT, f"group {self.name} has not caught up within {timeout} s: {said}", retriable=True)
             await self._connection._pause(0.01)
+
+    async def _read_members(self) -> list[GroupMember]:
+        told = (await self._connection._request("ConsumerGroupDescribe", {"groupIds": [self.name]}, to=f"group {self.name}"))["groups"][0]
+        self._connection._check(told["errorCode"], f"group {self.name}")
+        members = []
+        for one in told["members"]:
+            partitions = [(topic["topicName"], index) for topic in one["assignment"]["topicPartitions"] for index in topic["partitions"]]
+            members.append(GroupMember(one["memberId"], one["clientId"], one["clientHost"].lstrip("/"), sorted(partitions)))
+        return sorted(members)
+
+    async def _read_classic_members(self) -> list[GroupMember]:
+        told = (await self._connection._request("DescribeGroups", {"groups": [self.name]}, to=f"group {self.name}"))["groups"][0]
+        if told["errorCode"] != ErrorCode.GROUP_ID_NOT_FOUND:
+            self._connection._check(told["errorCode"], f"group {self.name}")
+        members = []
+        for one in told["members"]:
+            partitions = _classic_partitions(one["memberAssignment"]) if told["protocolType"] == "consumer" else []
+            members.append(GroupMember(one["memberId"], one["clientId"], one["clientHost"].lstrip("/"), partitions))
+        return sorted(members)
 
     async def _committed(self) -> dict[tuple[str, int], int]:
         return await self._connection._insist(self._read_committed)

@@ -66,8 +66,14 @@ class Range(Generic[K, V]):
         return iter(finish(self._newest(self._last)))
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        return self._export(self._table_starts())
+
+    def __arrow_c_schema__(self) -> Any:
+        return _native.schema_of_stream(self._export({}))
+
+    def _export(self, starts: dict[int, int]) -> Any:
         topic = self._topic
-        return self._open(self._table_starts(), False).export(*(codec.name in ("str", "json") for codec in (topic._key, topic._value)))
+        return self._open(starts, False).export(*(codec.name in ("str", "json") for codec in (topic._key, topic._value)))
 
     def _table_starts(self) -> dict[int, int]:
         if self._follow:

@@ -15,10 +15,10 @@ Column = tuple[str, str, list[Any]]  # its name, its format in Arrow, and its va
 class Table(Shown):
     """A table with named columns. Every tool that reads Arrow takes it: polars.DataFrame(table), duckdb.sql("select * from table").
 
-        history["high_watermark"]   a column, as a list
-        history.where(node=3)       the rows with these values
-        for row in history: ...     row.ms, row.node
-        history.plot()              its picture, which needs matplotlib; history.plot("log_end") draws one column
+        history["high_watermark"]  # a column, as a list
+        history.where(node=3)      # the rows with these values
+        for row in history: ...    # row.ms, row.node
+        history.plot()             # its picture, which needs matplotlib; history.plot("log_end") draws one column
     """
 
     def __init__(self, columns: list[Column]) -> None:

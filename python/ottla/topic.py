@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, Optional, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Optional, TypeVar, Union
 
 from ottla.checks import check_key, check_name, check_values, check_whole, header_list
 from ottla.codecs import CodecSpec, codec_of
@@ -23,6 +23,20 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 Headers = Union[Mapping[str, Optional[bytes]], Iterable[tuple[str, Optional[bytes]]]]
+
+
+class PartitionState(NamedTuple):
+    """Which nodes have a partition, and which offsets it has. `end` lies behind the last committed record.
+
+    A partition without a leader has None for `leader`, `first` and `end`.
+    """
+
+    partition: int
+    leader: Optional[int]
+    copies: list[int]
+    in_sync: list[int]
+    first: Optional[int]
+    end: Optional[int]
 
 
 def _rows_of(values: Any) -> Iterable[Any]:
@@ -132,6 +146,22 @@ class Topic(Generic[K, V], Shown):
         if not follow:
             self.connection.flush()  # what this connection has sent is there, too
         return Consumption(self, group, follow, by_hand)
+
+    @blocking
+    async def partitions(self) -> list[PartitionState]:
+        """The partitions in their order: who leads each, which copies are in sync, and where it begins and ends."""
+
+        async def ask() -> list[PartitionState]:
+            told = {one["partitionIndex"]: one for one in (await self.connection._describe(self.name))["partitions"]}
+            leaders = {index: one["leaderId"] for index, one in told.items() if one["leaderId"] >= 0}
+            first = await list_offsets(self.connection, self.name, leaders, EARLIEST)
+            end = await list_offsets(self.connection, self.name, leaders, LATEST)
+            return [
+                PartitionState(index, leaders.get(index), one["replicaNodes"], one["isrNodes"], first.get(index), end.get(index))
+                for index, one in sorted(told.items())
+            ]
+
+        return await self.connection._insist(ask)
 
     async def _offsets(self, place: Place, leaders: dict[int, int], default: dict[int, int], first: dict[int, int], stable: dict[int, int], what: str) -> dict[int, int]:
         if place is None:

@@ -189,6 +189,14 @@ py::capsule schema_of(const py::list& columns) {
   return capsule_of(std::make_unique<ArrowSchema>(schema_from(columns)), "arrow_schema");
 }
 
+py::capsule schema_of_stream(const py::capsule& capsule) {
+  auto* stream = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(capsule.ptr(), "arrow_array_stream"));
+  if (stream == nullptr) throw py::error_already_set();
+  auto schema = std::make_unique<ArrowSchema>();
+  if (stream->get_schema(stream, schema.get()) != 0) throw py::value_error("the stream has no schema");
+  return capsule_of(std::move(schema), "arrow_schema");
+}
+
 }  // namespace
 
 py::list columns_of(ArrowArrayStream& stream) {
@@ -212,6 +220,7 @@ py::list columns_of(ArrowArrayStream& stream) {
 void add_table(py::module_& module) {
   module.def("stream_of", &stream_of, py::arg("columns"));
   module.def("schema_of", &schema_of, py::arg("columns"));
+  module.def("schema_of_stream", &schema_of_stream, py::arg("stream"));
 }
 
 }  // namespace ottla::python

@@ -11,6 +11,7 @@ namespace ottla::python {
 pybind11::list columns_of(ArrowArrayStream& stream);
 
 // Adds stream_of(columns) and schema_of(columns), which return capsules for __arrow_c_stream__ and __arrow_c_schema__.
+// schema_of_stream(stream) makes the second out of the first.
 void add_table(pybind11::module_& module);
 
 }  // namespace ottla::python
