@@ -10,7 +10,7 @@ import pytest
 from apache import ApacheKafka
 
 TESTS = pathlib.Path(__file__).parents[1] / "python"
-FILES = [f"{name}_test.py" for name in ("connection", "table", "group", "consumer", "aio", "leaving", "wrong_values")]
+FILES = [f"{name}_test.py" for name in ("connection", "table", "group", "consumer", "aio", "leaving", "wrong_values", "admin", "scenario")]
 SECONDS = 600
 # Otherwise members would hear of their partitions every five seconds, and partitions be shared out once a second.
 NEW = {f"group.consumer.{name}": 50 for name in ("heartbeat.interval.ms", "min.heartbeat.interval.ms", "assignment.interval.ms", "min.assignment.interval.ms")}

@@ -11,7 +11,7 @@ import ottla
 import pytest
 from conftest import answers, is_free
 
-CYCLES = int(os.environ.get("OTTLA_CYCLES", "50"))
+CYCLES = int(os.environ.get("OTTLA_CYCLES", "1000"))
 
 
 @pytest.fixture(autouse=True)
@@ -147,3 +147,23 @@ def test_many_clusters_leave_the_process_as_it_was(temporary):
     assert counted() == before
     assert list(temporary.iterdir()) == []
     assert resident_kib() - resident < 2 * CYCLES + 2048, "KiB a cycle"
+
+
+def test_a_thousand_connections_leave_the_process_as_it_was(script):
+    servers = script("import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()").line()
+
+    def cycle():
+        with ottla.connect(servers, retry_backoff_ms=1) as kafka:
+            some = kafka.topic("some")
+            stored = some.send(b"x").result()
+            assert [record.value for record in some.read(start=stored.offset)] == [b"x"]
+
+    for _ in range(50):
+        cycle()
+    gc.collect()
+    before, resident = counted(), resident_kib()
+    for _ in range(1000):
+        cycle()
+    gc.collect()
+    assert counted() == before
+    assert resident_kib() - resident < 1024
