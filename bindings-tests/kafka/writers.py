@@ -1,0 +1,185 @@
+"""Foreign clients that write while accidents happen, each to a partition of the topic "t".
+
+`stop()` ends the writing. `check()` expects all that was acknowledged, once and in order, and says how much that is.
+"""
+
+import threading
+import time
+
+import pytest
+
+import fetched
+from programs import Program
+
+PATIENCE = 120
+IMPATIENT = {
+    "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
+    "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
+    "log_level": 0,
+}
+
+
+class Writer(threading.Thread):
+    """Calls `step()` until it is told to stop."""
+
+    def __init__(self, confluent, address, partition):
+        super().__init__(daemon=True)
+        self.confluent, self.partition = confluent, partition
+        self.settings = {"bootstrap.servers": address, **IMPATIENT}
+        self.stopping = threading.Event()
+        self.failures = []
+
+    def run(self):
+        try:
+            while not self.stopping.is_set():
+                self.step()
+        except Exception as error:
+            self.failures.append(repr(error))
+
+    def stop(self):
+        self.stopping.set()
+        self.join()
+
+    def read_all(self):
+        """The committed records of the partition."""
+        reader = self.confluent.Consumer({**self.settings, "group.id": "unused", "enable.partition.eof": True, "fetch.queue.backoff.ms": 10})
+        reader.assign([self.confluent.TopicPartition("t", self.partition, 0)])
+        deadline = time.monotonic() + PATIENCE  # for the next records, since there may be millions
+        while time.monotonic() < deadline:
+            records = reader.consume(10_000, timeout=0.2)
+            for record in records:
+                if record.error():
+                    assert record.error().name() == "_PARTITION_EOF"
+                    return reader.close()
+                yield record
+            if records:
+                deadline = time.monotonic() + PATIENCE
+        pytest.fail("the reader does not reach the end")
+
+
+class Counter(Writer):
+    """Writes 0, 1, 2 and so on, with five requests under way. Each number belongs at the offset of the same number."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.producer = self.confluent.Producer(
+            {
+                **self.settings,
+                "acks": "all",
+                "enable.idempotence": True,
+                "max.in.flight.requests.per.connection": 5,
+                "batch.num.messages": 500,
+                "queue.buffering.max.messages": 5000,  # enough for five requests, and soon sent in the end
+                "linger.ms": 1,
+            }
+        )
+        self.sent = self.stored = 0
+        self.start()
+
+    def delivered(self, error, record):
+        self.stored += 1
+        if error or int(record.value()) != record.offset():
+            self.failures.append((record.value(), record.offset(), str(error)))
+
+    def step(self):
+        try:
+            for _ in range(256):
+                self.producer.produce("t", b"%d" % self.sent, partition=self.partition, on_delivery=self.delivered)
+                self.sent += 1
+            self.producer.poll(0)
+        except BufferError:
+            self.producer.poll(0.01)
+
+    def check(self):
+        assert self.producer.flush(PATIENCE) == 0
+        assert not self.failures[:5]
+        count = 0
+        for count, record in enumerate(self.read_all(), 1):
+            assert int(record.value()) == record.offset() == count - 1
+        assert count == self.sent
+        return f"{count} records of confluent-kafka"
+
+
+class Transactor(Writer):
+    """Writes a number twice in each transaction, and commits it as a group's offset. Aborts each fifth."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.producer = self.confluent.Producer({**self.settings, "transactional.id": "counter", "transaction.timeout.ms": PATIENCE * 1000})
+        self.group = self.confluent.Consumer({**self.settings, "group.id": "counter"})
+        self.insist(self.producer.init_transactions)
+        self.number = 0
+        self.committed = []
+        self.start()
+
+    @property
+    def stored(self):
+        return len(self.committed)
+
+    def insist(self, call, *arguments, passes=lambda error: error.retriable()):
+        deadline = time.monotonic() + PATIENCE
+        while True:
+            try:
+                return call(*arguments, 5)
+            except self.confluent.KafkaException as problem:
+                if not passes(problem.args[0]) or time.monotonic() > deadline:
+                    raise
+                time.sleep(0.05)
+
+    def step(self):
+        self.number += 1
+        place = [self.confluent.TopicPartition("t", self.partition, self.number)]
+        self.producer.begin_transaction()
+        commits = self.number % 5 != 0
+        try:
+            for _ in range(2):
+                self.producer.produce("t", b"%d" % self.number, partition=self.partition)
+            self.insist(self.producer.send_offsets_to_transaction, place, self.group.consumer_group_metadata())
+            assert self.producer.flush(PATIENCE) == 0
+            if commits:
+                self.insist(self.producer.commit_transaction)
+                self.committed.append(self.number)
+        except self.confluent.KafkaException as problem:
+            if not problem.args[0].txn_requires_abort():
+                raise
+            commits = False
+        if not commits:
+            self.insist(self.producer.abort_transaction)
+        if self.committed:
+            assert self.insist(self.offset, place, passes=lambda error: not error.fatal()) == self.committed[-1], "the group's offset is another"
+
+    def offset(self, place, seconds):
+        [told] = self.group.committed(place, seconds)
+        if told.error:
+            raise self.confluent.KafkaException(told.error)
+        return told.offset
+
+    def check(self):
+        self.group.close()
+        assert not self.failures
+        expected = [number for number in self.committed for _ in range(2)]
+        deadline = time.monotonic() + 10  # the last marker follows the commit's answer
+        while (found := [int(record.value()) for record in self.read_all()]) == expected[:-2] and time.monotonic() < deadline:
+            pass
+        assert found == expected
+        return f"{self.stored} of {self.number} transactions"
+
+
+class JavaCounter(Program):
+    """drivers/java/Counter.java, which checks its records itself."""
+
+    def __init__(self, log, address, partition):
+        try:
+            fetched.get("tools", again=False)
+            classes = fetched.get("java", again=False)
+        except fetched.Missing as missing:
+            pytest.skip(str(missing))
+        super().__init__(log, "Counter", address, "t", partition, classpath=[classes])
+        self.wait_until("its first record", lambda: "writes" in self.said())
+
+    def stop(self):
+        self.process.stdin.close()
+
+    def check(self):
+        assert self.process.wait(5 * PATIENCE) == 0, self.said()[-3000:]
+        return self.said().splitlines()[-1]
