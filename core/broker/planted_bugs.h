@@ -20,6 +20,7 @@ enum class BrokerBug : uint8_t {
   marker_asked_twice,      // a leader is asked twice for a marker, and the transaction is complete by its first answer
   outlives_its_leader,     // a write waits on when its leader is replaced, and what the next one commits answers it
   old_end_told,            // a new leader tells where the records end before it knows what was committed
+  old_offsets_told,        // a coordinator tells a group's offsets without asking whether it still is one
   refused_marker_counts,   // a marker counts as written though its leader on another node refused it or was not reached
 };
 

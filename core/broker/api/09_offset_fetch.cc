@@ -14,6 +14,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/confirmation_wait.h"
 #include "core/broker/handlers.h"
+#include "core/broker/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -128,7 +129,8 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();
-    if (question != 0) questions.push_back({access.log, replica->leader_epoch(), question});
+    if (question == 0 || is_planted(BrokerBug::old_offsets_told)) continue;
+    questions.push_back({access.log, replica->leader_epoch(), question});
   }
   answer_when_confirmed(services, std::move(questions), kConfirmationWait, true,
                         [&services, request = std::move(request), &asked](std::span<const StillLeads> heard) mutable {

@@ -53,6 +53,51 @@ void ZombieAgent::act() {
   client_.changed();
 }
 
+RoamingAgent::RoamingAgent(World& world, Promises& promises, TopicPartition partition)
+    : promises_(promises),
+      partition_(std::move(partition)),
+      node_count_(static_cast<int32_t>(world.machine_count())),
+      prng_(world.prng().fork()),
+      writer_(world.add_client("roaming writer")),
+      reader_(world.add_client("roaming reader")),
+      habit_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
+
+void RoamingAgent::act() {
+  const Credentials as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
+  const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
+  writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+      Duration::from_s(1),
+      [this, as](wire::OffsetCommitRequest& request, wire::Arena& arena, wire::Version) {
+        describe_commit(as, partition_, Offset(1), request, arena);
+      },
+      [this, as, at](ErrorCode error, const wire::OffsetCommitResponse& response) {
+        if (error != ErrorCode::none || response.topics[0].partitions[0].error_code != 0) return;
+        ++commits_;
+        for (int32_t other = 1; other <= node_count_; ++other) {
+          if (other != at.value()) look_up(as.group, BrokerId(other));
+        }
+      },
+      kOffsetsByName, at);
+  writer_.changed();
+}
+
+void RoamingAgent::look_up(const std::string& group, BrokerId at) {
+  reader_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+      Duration::from_s(1),
+      [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
+        describe_lookup(group, partition_, request, arena);
+      },
+      [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& told) {
+        if (error != ErrorCode::none) return;
+        const auto [refused, offset] = read_lookup(told);
+        if (refused != ErrorCode::none || offset == Offset(1)) return;
+        promises_.broke(group + ": the committed offset regressed to " + std::to_string(offset.value()) + " at node " +
+                        std::to_string(at.value()));
+      },
+      kOffsetsByName, at);
+  reader_.changed();
+}
+
 ExactAgent::ExactAgent(World& world, Promises& promises, std::string name, TopicPartition partition)
     : promises_(promises),
       name_(std::move(name)),

@@ -1,5 +1,5 @@
-// Two clients that use groups without being members: one commits with epochs that are over, one commits in
-// transactions.
+// Clients that use groups without being members: one commits with epochs that are over, one asks nodes that may have been
+// replaced, and one commits in transactions.
 #pragma once
 
 #include <set>
@@ -27,6 +27,29 @@ class ZombieAgent {
   Prng prng_;
   SimClient& client_;
   uint64_t refused_ = 0;
+  Habit habit_;
+};
+
+// Offers a new group's first commit to some node. If that takes it, all others are asked for the offset. A coordinator that
+// is cut off may not know that it was replaced, and must not say that there is none.
+class RoamingAgent {
+ public:
+  RoamingAgent(World& world, Promises& promises, TopicPartition partition);
+  [[nodiscard]] uint64_t commit_count() const { return commits_; }
+  void rest() { habit_.stop(); }
+
+ private:
+  void act();
+  void look_up(const std::string& group, BrokerId at);
+
+  Promises& promises_;
+  TopicPartition partition_;
+  int32_t node_count_;
+  Prng prng_;
+  SimClient& writer_;
+  SimClient& reader_;  // its questions do not wait behind commits
+  uint64_t offers_ = 0;
+  uint64_t commits_ = 0;
   Habit habit_;
 };
 

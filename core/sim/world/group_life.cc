@@ -62,6 +62,7 @@ void GroupLife::begin() {
   add_own_group();
   zombie_.emplace(world_, promises_, groups_, partitions_);
   exact_.emplace(world_, promises_, "exact", partitions_.front());
+  if (is_cluster()) roaming_.emplace(world_, promises_, partitions_.front());
 }
 
 Duration GroupLife::session() const {
@@ -129,6 +130,7 @@ void GroupLife::rest() {
   for (const auto& member : members_) member->rest();
   for (const auto& client : clients_) client->rest();
   exact_->rest();
+  if (roaming_) roaming_->rest();
   settle();
   wait([&] { return exact_->idle() && writers_.front().idle(); }, "not everything is answered");
 }
@@ -183,6 +185,7 @@ void GroupLife::tell(LifeOutcome& outcome) const {
     outcome.done["own members that stayed away"] += client->absence_count();
   }
   if (zombie_) outcome.done["zombies' commits refused"] = zombie_->refused_count();
+  if (roaming_) outcome.done["commits looked for at other nodes"] = roaming_->commit_count();
   if (exact_) outcome.done["transactions of offsets"] = exact_->operation_count();
 }
 

@@ -42,6 +42,7 @@ class GroupLife : public Life {
   std::optional<HandledRecords> handled_;  // by the members of the own client
   std::vector<std::unique_ptr<GroupClient>> clients_;
   std::optional<ZombieAgent> zombie_;
+  std::optional<RoamingAgent> roaming_;
   std::optional<ExactAgent> exact_;
   uint64_t compacted_ = 0;  // partitions of the coordinators' topics
 };

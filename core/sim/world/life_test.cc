@@ -27,6 +27,7 @@ constexpr const char* kMustHappen[] = {
     "changes of leaders",
     "moves of copies",
     "zombies' commits refused",
+    "commits looked for at other nodes",
     "transactions of offsets",
     "changes of a group's protocol",
     "own members' commits",

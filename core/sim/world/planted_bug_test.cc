@@ -69,7 +69,6 @@ constexpr Expected kExpected[] = {
      live_in_transactions, 3},
     {"answered_before_known", 150, "is unknown to the node that has created it", live_in_cluster},
     {"lost_question_repeated", 20, "was refused: TOPIC_ALREADY_EXISTS|was refused: UNKNOWN_TOPIC", live_in_cluster},
-    // Members that had gone are there again, and an instance belongs to two.
     // Bugs of the client.
     // If the batch was not stored, its sequence is missing, and the broker refuses the next one.
     {"retry_renews_sequence", 20, "here and before at|is there a second time|comes behind|was refused"},
@@ -80,10 +79,12 @@ constexpr Expected kExpected[] = {
      live_in_groups},
     {"keys_follow_leaders", 200, "comes here, and went to partition", live, 3},
     {"joins_with_partitions", 100, "records come again that were committed", live_in_groups},
+    // Members that had gone are there again, and an instance belongs to two.
     {"tombstones_missed", 200, "FENCED_INSTANCE_ID|has two owners|offset regressed", live_with_short_tombstones, 3, 3},
     // A leader that was replaced answers a write by what the next one has committed at its offset.
     {"outlives_its_leader", 200, kLostOrRefused, live, 3, 3},
     {"old_end_told", 200, "the end fell", live, 3, 3},
+    {"old_offsets_told", 200, "offset regressed|not what was committed", live_in_groups, 3, 3},
     {"old_image_published", 200, "has set aside its copy of|a copy does not catch up", live, 3, 3},
     {"preferred_leads_early", 200, "is lost|was acknowledged where|was read where|the end fell", live, 3, 3},
     {"empty_epoch_kept", 200, "a copy does not catch up", live, 3, 3},
