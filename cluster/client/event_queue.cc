@@ -56,6 +56,8 @@ bool EventQueue::take(Events& events, Instant deadline) {
   events.clear();
   const std::chrono::steady_clock::time_point until{std::chrono::nanoseconds(deadline.ns())};
   std::unique_lock lock(mutex_);
+  // The system would sleep for 50 microseconds even if the deadline has just passed.
+  if (events_.tags.empty() && std::chrono::steady_clock::now() >= until) return false;
   if (!added_.wait_until(lock, until, [&] { return !events_.tags.empty(); })) return false;
   std::swap(events, events_);
   promised_ -= events.tags.size();

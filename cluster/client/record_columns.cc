@@ -32,7 +32,7 @@ void BytesColumn::add(std::optional<BytesView> cell) {
   bounds.push_back(static_cast<int64_t>(bytes.size()));
 }
 
-void RecordColumns::add(const RecordView& record) {
+[[gnu::flatten]] void RecordColumns::add(const RecordView& record) {
   offsets.push_back(record.offset().value());
   timestamps.push_back(record.timestamp().ms());
   keys.add(record.key());

@@ -129,10 +129,12 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
     at = routes_.emplace(topic, std::move(route)).first;
   }
   const ClientTopic* known = nullptr;  // unknown, because the lock was open
-  for (const RecordToAppend& record : records.first(granted)) {
-    sent = send(client, *at, known, partition, record, first_tag + taken, patience);
+  while (taken < granted) {
+    Producer::Run run = first_run(records.subspan(taken, granted - taken), partition.has_value());
+    run.is_of_many = records.size() > 1;
+    sent = send(client, *at, known, partition, run, first_tag + taken, patience);
     if (!sent.ok()) break;
-    ++taken;
+    taken += run.records.size();
   }
   queue_->take_back_promise(granted - taken);
   if (!sent.ok() && sent.error().code == ErrorCode::queue_full) refused_ = topic;
@@ -143,10 +145,28 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   return sent;
 }
 
+// Small records that need no choice of their own go to one partition together. A run is a small part of a batch, so that
+// batches still get full.
+Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
+  const auto goes_anywhere = [&](const RecordToAppend& record) {
+    return has_partition || options_.partitioning == Partitioning::batch_by_batch ||
+           (options_.partitioning == Partitioning::by_key && !record.key);
+  };
+  const size_t room = goes_anywhere(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;
+  size_t size = BatchBuilder::record_size_max(records.front());
+  size_t count = 1;
+  for (; size < room && count < records.size() && goes_anywhere(records[count]); ++count) {
+    const size_t next = BatchBuilder::record_size_max(records[count]);
+    if (size + next > room) break;
+    size += next;
+  }
+  return {records.first(count), size};
+}
+
 Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Routes::value_type& route,
                                              const ClientTopic*& known, std::optional<PartitionIndex> partition,
-                                             const RecordToAppend& record, uint64_t tag, Patience& patience) {
-  const size_t size = BatchBuilder::record_size_max(record);
+                                             const Producer::Run& run, uint64_t tag, Patience& patience) {
+  const size_t size = run.size_max;
   if (size > options_.request_size_max) {
     return Failure(ClientError{ErrorCode::message_too_large, "the record takes " + std::to_string(size) +
                                                                  " bytes, and max.request.size allows " +
@@ -156,8 +176,8 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
     if (known == nullptr) {
       OTTLA_TRY(known, find_partitions(client, route, patience));
     }
-    OTTLA_TRY(const TopicPartition* const chosen, choose(route, *known, partition, record, size));
-    const ErrorCode error = producer_->append(*chosen, record, tag);
+    OTTLA_TRY(const TopicPartition* const chosen, choose(route, *known, partition, run.records.front(), size));
+    const ErrorCode error = producer_->append(*chosen, run, tag);
     if (error == ErrorCode::none) return {};
     if (error != ErrorCode::queue_full) {
       return Failure(ClientError{error, error == ErrorCode::invalid_state

@@ -74,8 +74,9 @@ class RecordWriter final : SharedClient::Member {
 
   void turned() override;
   [[nodiscard]] bool may_go_on() const;
+  [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition) const;
   Result<void, ClientError> send(SharedClient::Locked& client, Routes::value_type& route, const ClientTopic*& known,
-                                 std::optional<PartitionIndex> partition, const RecordToAppend& record, uint64_t tag,
+                                 std::optional<PartitionIndex> partition, const Producer::Run& run, uint64_t tag,
                                  Patience& patience);
   Result<const TopicPartition*, ClientError> choose(Routes::value_type& topic, const ClientTopic& known,
                                                     std::optional<PartitionIndex> wanted, const RecordToAppend& record,

@@ -10,6 +10,7 @@ namespace ottla {
 void ClientMetadata::want(std::string_view topic) {
   if (!wanted_.emplace(topic).second) return;
   stale_ = true;
+  not_before_ = std::min(not_before_, network_.now());  // the pause is for questions that are repeated
 }
 
 void ClientMetadata::forget(std::string_view topic) {

@@ -34,8 +34,8 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
 
 Producer::~Producer() = default;
 
-ErrorCode Producer::append(const TopicPartition& partition, const RecordToAppend& record, uint64_t token) {
-  const size_t size_max = BatchBuilder::record_size_max(record);
+ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint64_t first_token) {
+  const size_t size_max = run.size_max;
   if (size_max > limits::kBatchSizeMax / 2) return ErrorCode::message_too_large;
   if (transactions_ != nullptr) {
     if (!in_transaction_ || ending_) return ErrorCode::invalid_state;
@@ -52,8 +52,9 @@ ErrorCode Producer::append(const TopicPartition& partition, const RecordToAppend
   }
   Lane& lane = *recent_;
   if (!lane.open.tokens.empty() && lane.builder.plain_size() + size_max > options_.batch_size) {
-    const size_t larger = std::min(options_.waiting_batch_size, lane.waiting_size_max);
-    if (!is_behind(lane) || lane.builder.plain_size() + size_max > larger) close(lane);
+    const size_t larger = std::min({options_.waiting_batch_size, options_.request_size_max, lane.waiting_size_max});
+    const bool may_grow = is_behind(lane) || (run.is_of_many && !lane.outbox.empty());
+    if (!may_grow || lane.builder.plain_size() + size_max > larger) close(lane);
   }
   if (lane.open.tokens.empty()) {
     lane.builder.start({.compression = options_.compression}, lane.open.bytes);
@@ -61,8 +62,10 @@ ErrorCode Producer::append(const TopicPartition& partition, const RecordToAppend
     lane.open.number = next_number_++;
     wants_tick_ |= !is_behind(lane);
   }
-  lane.builder.append(record);
-  lane.open.tokens.push_back(token);
+  for (const RecordToAppend& record : run.records) {
+    lane.builder.append(record);
+    lane.open.tokens.push_back(first_token++);
+  }
   lane.open.counted_size += size_max;
   outbox_size_ += size_max;
   return ErrorCode::none;
@@ -161,6 +164,9 @@ void Producer::ask_identity() {
       identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
     } else {
       identity_not_before_ = network_.now() + options_.pause;
+      // This client may write no topic at all, and waiting does not change that.
+      if (error_from_wire(response.error_code) == ErrorCode::cluster_authorization_failed)
+        abandon(ErrorCode::cluster_authorization_failed);
     }
   });
   if (asking_identity_) ++awaited_;

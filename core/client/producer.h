@@ -26,6 +26,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "core/client/metadata.h"
@@ -74,7 +75,16 @@ class Producer {
   Producer& operator=(const Producer&) = delete;
 
   // With queue_full the caller must wait for deliveries before it tries again.
-  ErrorCode append(const TopicPartition& partition, const RecordToAppend& record, uint64_t token);
+  ErrorCode append(const TopicPartition& partition, const RecordToAppend& record, uint64_t token) {
+    return append(partition, Run{{&record, 1}, BatchBuilder::record_size_max(record)}, token);
+  }
+  // Records that go into one batch, all or none. Their tokens count up.
+  struct Run {
+    std::span<const RecordToAppend> records;
+    size_t size_max = 0;      // the sum of their BatchBuilder::record_size_max()
+    bool is_of_many = false;  // the caller has more at hand, so the batch may grow as one that waits does
+  };
+  ErrorCode append(const TopicPartition& partition, const Run& run, uint64_t first_token);
   // Sends all records without waiting for `linger`.
   void flush();
   // Gives up all records: each gets a delivery with `error`. Records that were sent may have been stored.

@@ -110,8 +110,7 @@ uint8_t* BatchBuilder::begin_record(Offset offset, Timestamp timestamp, size_t r
   return to;
 }
 
-void BatchBuilder::append_at(Offset offset, const RecordToAppend& record) {
-  OTTLA_ASSERT(record_size_max(record) <= limits::kBatchUncompressedSizeMax);
+[[gnu::flatten]] void BatchBuilder::append_at(Offset offset, const RecordToAppend& record) {
   uint8_t* to = begin_record(offset, record.timestamp, payload_size(record));
   to = write_nullable(to, record.key);
   to = write_nullable(to, record.value);
@@ -191,7 +190,7 @@ size_t BatchBuilder::estimated_size() const {
   return out_->size() - start_ + plain_.size() * ratio / 1000;
 }
 
-size_t BatchBuilder::record_size_max(const RecordToAppend& record) {
+[[gnu::flatten]] size_t BatchBuilder::record_size_max(const RecordToAppend& record) {
   return kVarintMax + 1 + kVarlongMax + kVarintMax + payload_size(record);
 }
 
