@@ -77,6 +77,7 @@ include(.cmake/rooms.cmake)
 set(OTTLA_ALONE core/wire/internal_records.cc core/wire/registry.cc  # declare what the messages' files define
                 core/wire/allocation_test.cc core/base/alloc_count_testing.cc  # replace operator new
                 cluster/node/spdlog_sink.cc cluster/node/run_node.cc  # need spdlog, which libottla.so does without
+                cluster/node/invitation.cc cluster/node/secure_start.cc  # the same for Cap'n Proto's RPC
                 core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set(OTTLA_INNER_ROOMS core/sim/world core/sim/lab)  # rooms that lie inside another room's folder
 ottla_room(core/base)
@@ -105,7 +106,7 @@ ottla_room(core/sim/lab USES core/base core/model core/io core/record core/wire 
                              core/client core/broker core/sim core/sim/world BUDGET simulator)
 ottla_room(cluster/net  USES core/base core/model core/io core/os core/client core/broker LINKS ottla_capnp ${CMAKE_DL_LIBS})
 ottla_room(cluster/rpc  USES core/base core/model core/io core/os core/metadata core/broker cluster/net LINKS ottla_capnp)
-ottla_room(cluster/node USES core/base core/model core/io core/os core/access core/broker cluster/net cluster/rpc LINKS spdlog::spdlog TEST_USES core/client core/sim core/sim/world BUDGET clients)
+ottla_room(cluster/node USES core/base core/model core/io core/os core/metadata core/access core/broker cluster/net cluster/rpc LINKS spdlog::spdlog nlohmann_json::nlohmann_json TEST_USES core/client core/sim core/sim/world BUDGET clients)
 ottla_room(cluster/embedded USES core/base core/model core/io core/os core/broker cluster/net cluster/node TEST_USES core/client)
 ottla_room(cluster/client USES core/base core/model core/os core/record core/wire core/client cluster/net LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
 ottla_room(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client cluster/net cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)

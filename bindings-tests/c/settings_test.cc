@@ -41,9 +41,9 @@ TEST(CSettings, a_bad_value_gives_name_value_and_what_would_be_right) {
 }
 
 TEST(CSettings, one_that_is_not_built_is_refused) {
-  const auto [code, text] = refused({{"ssl.client.auth", "required"}});
+  const auto [code, text] = refused({{"sasl.kerberos.service.name", "kafka"}});
   EXPECT_EQ(code, OTTLA_ERROR_UNSUPPORTED_SETTING);
-  EXPECT_TRUE(has(text, "ssl.client.auth")) << text;
+  EXPECT_TRUE(has(text, "sasl.kerberos.service.name")) << text;
 }
 
 TEST(CSettings, all_wrong_ones_are_reported_at_once) {

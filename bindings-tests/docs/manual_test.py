@@ -39,12 +39,12 @@ class Network:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    def start(self, command):
+    def start(self, command, *variables):
         """Starts a node, and waits until it is ready."""
         words = command.split()
         assert words[:2] == ["ottla", "node"]
         log = open(self.folder / f"log-{len(self.nodes)}", "w")
-        node = subprocess.Popen(self.inside([PROGRAM, *words[1:]]), cwd=self.folder, stdout=subprocess.PIPE, stderr=log, text=True)
+        node = subprocess.Popen(self.inside(["env", *variables, PROGRAM, *words[1:]]), cwd=self.folder, stdout=subprocess.PIPE, stderr=log, text=True)
         self.nodes.append(node)
         assert "ready after" in node.stdout.readline(), (self.folder / log.name).read_text()
 
@@ -116,12 +116,15 @@ def shell_lines():
     return [shlex.split(line) for line in re.findall(r"```sh\n(ottla .*?)\n```", (ROOT / PAGE).read_text(encoding="utf-8"), re.S)]
 
 
-def test_a_secure_node(network):
-    node, add, _ = shell_lines()
+def test_a_secure_cluster(network):
+    node, add, invite, _ = shell_lines()
     network.start(" ".join(node).replace("alpha", "127.0.0.1"))
-    admin = add[-1]
+    for _ in range(2):
+        token, command = network.run(invite).split(" ", 1)
+        network.start(command + " --name 127.0.0.1", token)
+    assert "3 nodes" in network.run(["ottla", "cluster"])
     for topic in ("orders.eu", "salaries"):
-        network.run(["ottla", "topic", "create", topic, "--config", admin])
+        network.run(["ottla", "topic", "create", topic])
     network.run(add)
     listed = network.run(["ottla", "topic", "list", "--config", "billing.properties"])
     assert "orders.eu" in listed

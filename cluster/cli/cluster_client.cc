@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/cli/verbs.h"
+#include "cluster/node/secure_folder.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 #include "core/os/named_file.h"
@@ -27,12 +28,11 @@ constexpr Duration kRequestMax = Duration::from_s(60);
 
 Client::Options options_of(const ClusterChoice& choice, std::string& bootstrap) {
   Client::Options options;
-  if (!choice.config.empty()) {
+  if (const std::string file = client_file(choice.config, bootstrap); !file.empty()) {
     ClientSettings settings;
-    load_client_file(settings, choice.config, bootstrap);
+    load_client_file(settings, file, bootstrap);
     if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw Complaint(set.error().text);
-    if (const auto checked = settings.check(); !checked.ok())
-      throw Complaint(choice.config + ": " + checked.error().text);
+    if (const auto checked = settings.check(); !checked.ok()) throw Complaint(file + ": " + checked.error().text);
     options = settings.client();
   }
   options.network.bootstrap = read_addresses(bootstrap);
@@ -77,8 +77,15 @@ std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* 
 
 void add_config_option(CLI::App& verb, std::string& file) {
   verb.add_option("--config", file,
-                  "A file of client settings in Kafka's properties syntax, which say how to encrypt and who logs in.")
+                  "A file of client settings in Kafka's properties syntax, which say how to encrypt and who logs in. "
+                  "By default the admin's, if a secure node has its data in ./ottla-data.")
       ->type_name("FILE");
+}
+
+std::string client_file(const std::string& config, const std::string& bootstrap) {
+  const SecureFolder folder(kDefaultData);
+  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminLogin);
+  return is_admin ? folder.path(secure_file::kAdminLogin) : config;
 }
 
 std::vector<Property> read_client_file(const std::string& file) {

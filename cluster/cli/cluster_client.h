@@ -24,6 +24,7 @@ namespace ottla::cli {
 
 // Where `ottla node` listens by default.
 inline constexpr const char* kDefaultBootstrap = "127.0.0.1:9092";
+inline constexpr const char* kDefaultData = "ottla-data";
 
 // Reads the addresses that an option has, with commas between them. Throws a Complaint if one is wrong.
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option = "--bootstrap");
@@ -41,6 +42,9 @@ void add_cluster_options(CLI::App& verb, ClusterChoice& choice);
 // Only --config, for verbs that have other options.
 void add_config_option(CLI::App& verb, std::string& file);
 
+// The file that --config names. Who names neither a file nor an address is the admin of a secure node in ./ottla-data, if
+// there is one. Otherwise this is empty.
+std::string client_file(const std::string& config, const std::string& bootstrap);
 std::vector<Property> read_client_file(const std::string& file);
 // Takes the settings of such a file. Its addresses replace the default one, but none that the user has named.
 void load_client_file(ClientSettings& settings, const std::string& file, std::string& bootstrap);

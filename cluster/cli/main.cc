@@ -73,6 +73,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_group_verb(program);
   ottla::cli::add_config_verb(program);
   ottla::cli::add_transaction_verb(program);
+  ottla::cli::add_invite_verb(program);
   ottla::cli::add_user_verb(program);
   ottla::cli::add_acl_verb(program);
   ottla::cli::add_demo_verb(program);

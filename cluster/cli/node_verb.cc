@@ -29,13 +29,19 @@ void add_node_verb(CLI::App& program, int& exit_code) {
   verb->add_option("--join", *join,
                    "Joins the cluster of the nodes at these addresses, and never founds one. The same as ottla.join.")
       ->type_name("HOST:PORT");
+  auto secure = std::make_shared<bool>(false);
   verb->add_flag(
-      "--secure", source->secure,
+      "--secure", *secure,
       "Makes the cluster secure, for good: clients need TLS and a login, and may do what access rules allow. "
       "The first start makes the certificates, and a file with which the admin logs in.");
   verb->add_option("--name", source->names, "By which clients call a secure node. May be repeated.")
       ->type_name("HOST")
       ->allow_extra_args(false);
+  verb->add_option("--token-file", source->token_file,
+                   "Has the token of `ottla invite`, with which the node joins a secure cluster; - is standard input. "
+                   "The variable OTTLA_TOKEN may have it instead.")
+      ->type_name("FILE")
+      ->needs("--join");
   auto nodes = std::make_shared<size_t>(1);
   verb->add_option(
           "--dev", *nodes,
@@ -44,12 +50,15 @@ void add_node_verb(CLI::App& program, int& exit_code) {
           "node-1, node-2, ... of log.dirs.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kQuorumVotersMax));
-  verb->callback([source, join, nodes, &exit_code] {
+  verb->callback([source, join, secure, nodes, &exit_code] {
     if (!join->empty()) {
       (void)read_addresses(*join, "--join");
       source->assignments.push_back("ottla.join=" + *join);
     }
-    if (!source->names.empty()) source->secure = true;
+    if (*secure || !source->names.empty()) source->assignments.emplace_back("ottla.secure=true");
+    // A token never stands on the command line, which every user of the machine can read.
+    if (const char* token = std::getenv("OTTLA_TOKEN")) source->token = token;
+    if (source->token_file == "-") source->token_file = "/dev/stdin";
     exit_code = run_node(*source, open_posix_disk, *nodes);
   });
 }

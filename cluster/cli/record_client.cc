@@ -32,7 +32,8 @@ void add_client_options(CLI::App& verb, ClientChoice& choice) {
 ClientSettings read_client_settings(const ClientChoice& choice) {
   ClientSettings settings;
   std::string bootstrap = choice.bootstrap;
-  if (!choice.config.empty()) load_client_file(settings, choice.config, bootstrap);
+  if (const std::string file = client_file(choice.config, bootstrap); !file.empty())
+    load_client_file(settings, file, bootstrap);
   check(settings.set("bootstrap.servers", bootstrap));
   for (const std::string& one : choice.settings) {
     const size_t equals = one.find('=');

@@ -4,54 +4,12 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
 import time
 
 import pytest
 
-from node_program import OTTLA, lasting_port, ottla
-
-READY = re.compile(r"ottla \S+: node 1 listens at (.+), the admin logs in with (\S+), data in \S+, ready after \d+ ms\n")
-
-
-class SecureNode:
-    def __init__(self, folder):
-        self.folder = folder
-        self.data = folder / "data"
-        self.port = lasting_port()
-        self.listeners = f"SASL_SSL://127.0.0.1:{self.port}"
-        self.process = None
-
-    @property
-    def login(self):
-        return self.data / "ottla.secure/admin.properties"
-
-    def start(self, *words, expects=READY):
-        command = [OTTLA, "node", "--set", f"log.dirs={self.data}", "--set", f"listeners={self.listeners}", *words]
-        with open(self.folder / "log", "a") as log:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
-        line = self.process.stdout.readline()
-        assert expects.fullmatch(line), f"said {line!r} and {(self.folder / 'log').read_text()}"
-        return self
-
-    def stop(self, number=signal.SIGTERM):
-        self.process.send_signal(number)
-        self.process.wait(20)
-        self.process.stdout.close()
-
-    def refused(self, *words):
-        """What a start says that fails."""
-        done = ottla("node", "--set", f"log.dirs={self.data}", "--set", f"listeners={self.listeners}", *words)
-        assert done.returncode != 0
-        return done.stderr
-
-    def topics(self, file=None):
-        done = ottla("topic", "list", "--config", file or self.login, "--json")
-        return set(re.findall(r'"topic":"([^"]+)"', done.stdout)) if done.returncode == 0 else done.stderr
-
-    def create(self, topic):
-        done = ottla("topic", "create", topic, "--config", self.login)
-        assert done.returncode == 0, done.stderr
+from node_program import lasting_port, ottla
+from secure_program import SecureNode
 
 
 @pytest.fixture
@@ -64,6 +22,7 @@ def node(tmp_path):
 
 def test_is_secure_from_its_first_start_on(node, tmp_path):
     node.start("--secure", "--name", "kafka.example")
+    assert f"the admin logs in with {node.login}" in node.ready[0]
     node.create("orders.eu")
     assert node.topics() == {"orders.eu"}
     for path in [node.login.parent, *node.login.parent.iterdir()]:
@@ -140,9 +99,24 @@ def test_who_has_lost_the_password_gets_another_while_the_node_is_stopped(node, 
     assert "no secure node's data" in ottla("user", "reset", "admin", "--data", tmp_path).stderr
 
 
-def test_several_nodes_cannot_be_secure_together_yet(node):
-    for words in (("--join", "localhost:9093"), ("--dev", "3")):
-        assert "a secure cluster has one node for now" in node.refused("--secure", *words)
+def test_is_founded_by_one_node_and_joined_by_invitation(node):
+    assert "`ottla invite` on one of its nodes" in node.refused("--secure", "--join", "localhost:9093")
+    assert "founded by one node" in node.refused("--secure", "--set", f"controller.quorum.voters=1@127.0.0.1:{node.port},2@127.0.0.1:1")
+    assert "expects a host's name or address" in node.refused("--name", "a,DNS:b")
+    assert not node.login.parent.exists()
+
+
+@pytest.mark.parametrize("used", ["SCRAM-SHA-512", "SCRAM-SHA-256"])
+def test_the_admin_changes_its_own_password(node, tmp_path, used):
+    node.start("--secure")
+    assert "lock everybody out" in ottla("user", "remove", "admin", "--config", node.login).stderr
+    (tmp_path / "old").write_text(node.login.read_text().replace("SCRAM-SHA-512", used))
+    done = ottla("user", "add", "admin", "--file", tmp_path / "new.properties", "--config", tmp_path / "old")
+    assert done.returncode == 0, done.stderr
+    assert node.topics(tmp_path / "new.properties") == set()
+    for mechanism in ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"):
+        (tmp_path / "old").write_text(node.login.read_text().replace("SCRAM-SHA-512", mechanism))
+        assert "wrong user or password" in node.topics(tmp_path / "old")
 
 
 def test_a_new_certificate_needs_no_restart(node):
@@ -154,8 +128,7 @@ def test_a_new_certificate_needs_no_restart(node):
     before = served()
     file = node.login.parent / "server.pem"
     whole = file.read_text()
-    (node.login.parent / "names").write_text("another.example\n")
-    # A start makes a certificate for the names; here another data directory stands for the operator's own tools.
+    # Another data directory stands for the operator's own tools.
     other = SecureNode(node.folder / "other")
     other.folder.mkdir()
     other.start("--secure")

@@ -12,6 +12,7 @@
 #include "cluster/cli/verbs.h"
 #include "cluster/net/socket.h"
 #include "cluster/node/login_file.h"
+#include "cluster/node/members.h"
 #include "cluster/node/secure_files.h"
 #include "core/access/scram.h"
 #include "core/base/json_writer.h"
@@ -25,8 +26,6 @@
 namespace ottla::cli {
 namespace {
 
-constexpr ScramMechanism kMechanism = ScramMechanism::sha512;
-
 struct UserOptions : ClusterChoice {
   std::string name;
   std::vector<std::string> reads;
@@ -35,25 +34,40 @@ struct UserOptions : ClusterChoice {
   std::string file;
   std::string at;
   std::string trust;
-  std::string data = "ottla-data";
+  std::string data = kDefaultData;
 };
 
-// The place where the user will log in, and its settings for TLS.
-struct Entrance {
-  std::string address;
-  bool is_encrypted = false;
-  std::string settings{};  // further lines of its file
+// The cluster has changed nothing.
+struct Refusal : Complaint {
+  using Complaint::Complaint;
 };
 
-// Takes it from --at, or else from the administrator's own connection.
-Entrance find_entrance(const UserOptions& options) {
-  Entrance entrance{.address = options.bootstrap};
-  if (!options.config.empty()) {
-    for (const Property& line : read_client_file(options.config)) {
-      entrance.is_encrypted |= line.name == "security.protocol" && line.value.ends_with("SSL");
-      if (line.name == "bootstrap.servers" && options.bootstrap == kDefaultBootstrap) entrance.address = line.value;
-      if (line.name.starts_with("ssl.")) entrance.settings += line.name + "=" + line.value + "\n";
-    }
+std::map<std::string, std::string> own_settings(const UserOptions& options) {
+  std::map<std::string, std::string> own;
+  if (const std::string file = client_file(options.config, options.bootstrap); !file.empty()) {
+    for (const Property& line : read_client_file(file)) own[line.name] = line.value;
+  }
+  return own;
+}
+
+// Users may change themselves. So the mechanism by which this program logs in comes last.
+std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
+  using enum ScramMechanism;
+  return own_settings(options)["sasl.mechanism"] == mechanism_name(sha256) ? std::array{sha512, sha256}
+                                                                           : std::array{sha256, sha512};
+}
+
+// Where the user will log in: at --at, or else where the administrator does. The administrator's own keys stay out of it.
+LoginFile find_entrance(const UserOptions& options) {
+  LoginFile entrance{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
+  const std::map<std::string, std::string> own = own_settings(options);
+  const bool trusts_pem = own.contains("ssl.truststore.location") && !own.contains("ssl.truststore.password");
+  for (const auto& [name, value] : own) {
+    entrance.is_encrypted |= name == "security.protocol" && value.ends_with("SSL");
+    if (name == "bootstrap.servers" && options.bootstrap == kDefaultBootstrap) entrance.address = value;
+    if (name == "ssl.truststore.location" && trusts_pem) entrance.trusted = value;
+    if (name.starts_with("ssl.endpoint.") || (name.starts_with("ssl.truststore.") && !trusts_pem))
+      entrance.settings += name + "=" + value + "\n";
   }
   if (!options.at.empty()) {
     const auto listener = read_listener(options.at);
@@ -64,34 +78,39 @@ Entrance find_entrance(const UserOptions& options) {
   }
   if (!options.trust.empty()) {
     entrance.is_encrypted = true;
-    entrance.settings =
-        "ssl.truststore.type=PEM\nssl.truststore.location=" + std::filesystem::absolute(options.trust).string() + "\n";
+    entrance.settings.clear();
+    entrance.trusted = std::filesystem::absolute(options.trust);
   }
   return entrance;
 }
 
-void change(ClusterClient& client, const wire::AlterUserScramCredentialsRequest& request, const std::string& user) {
-  const auto told =
-      client.ask_at<wire::AlterUserScramCredentialsResponse>({}, request, [](const auto&) { return int16_t{0}; });
-  if (told.results.size() != 1) throw Complaint("the node says nothing of user " + user);
-  const int16_t error = told.results[0].error_code;
-  if (error != 0) throw Complaint("user " + user + ": " + refusal_text(error, told.results[0].error_message));
+// Returns false if there was nothing to delete. Each change has a connection of its own, because a change of one's own
+// password ends it.
+bool change(const UserOptions& options, const wire::AlterUserScramCredentialsRequest& request) {
+  ClusterClient client(options);
+  const auto told = client.ask<wire::AlterUserScramCredentialsResponse>(request, Duration::from_s(40));
+  if (!told || told->results.size() != 1) throw Complaint("the node says nothing of user " + options.name);
+  const int16_t error = told->results[0].error_code;
+  if (error == 0 || error_from_wire(error) == ErrorCode::resource_not_found) return error == 0;
+  const std::string text = "user " + options.name + ": " + refusal_text(error, told->results[0].error_message);
+  if (is_retriable(error_from_wire(error))) throw Complaint(text);
+  throw Refusal(text);
 }
 
-void set_password(ClusterClient& client, const std::string& user, const std::string& password) {
+void set_password(const UserOptions& options, ScramMechanism mechanism, const std::string& password) {
   uint8_t salt[kScramSaltSize];
   PosixEntropy().fill(salt);
   const BytesView salt_bytes(salt, sizeof salt);
-  const Digest salted = stretch_password(Sha2::sha512, BytesView::of(password), salt_bytes, kScramIterationsMin);
+  const Digest salted = stretch_password(hash_of(mechanism), BytesView::of(password), salt_bytes, kScramIterationsMin);
   wire::AlterUserScramCredentialsRequest::Upsertion one;
-  one.name = std::string_view(user);
-  one.mechanism = static_cast<int8_t>(kMechanism);
+  one.name = std::string_view(options.name);
+  one.mechanism = static_cast<int8_t>(mechanism);
   one.iterations = kScramIterationsMin;
   one.salt = wire::Bytes(salt_bytes);
   one.salted_password = wire::Bytes(salted.view());
   wire::AlterUserScramCredentialsRequest request;
   request.upsertions = std::span(&one, 1);
-  change(client, request, user);
+  change(options, request);
 }
 
 std::vector<AccessRule> rules_of(const UserOptions& options) {
@@ -114,36 +133,44 @@ std::vector<AccessRule> rules_of(const UserOptions& options) {
 
 void add(const UserOptions& options) {
   PosixEntropy entropy;
-  const std::string password = make_password(entropy);
-  const Entrance entrance = find_entrance(options);
-  const std::string text = text_of({.user = options.name,
-                                    .password = password,
-                                    .address = entrance.address,
-                                    .is_encrypted = entrance.is_encrypted,
-                                    .settings = entrance.settings});
+  LoginFile login = find_entrance(options);
+  login.password = make_password(entropy);
+  const std::filesystem::path path = options.file.empty() ? options.name + ".properties" : options.file;
+  const auto other = std::filesystem::path(path).replace_extension(".librdkafka.conf");
+  if (std::filesystem::exists(path)) throw Complaint(path.string() + ": File exists; --file names another one");
   ClusterClient client(options);
   if (const auto rules = rules_of(options); !rules.empty()) create_rules(client, rules);
-  const std::string path = options.file.empty() ? options.name + ".properties" : options.file;
-  // The file comes first: a password that nobody knows would lock the user out.
-  if (std::filesystem::exists(path)) throw Complaint(path + ": File exists; --file names another one");
-  if (const std::string wrong = write_secret(path, text); !wrong.empty()) throw Complaint(wrong);
+  // The files come first: a password that nobody knows would lock the user out.
+  for (const auto& written : {write_secret(path, text_of(login)), write_secret(other, librdkafka_text_of(login))}) {
+    if (!written.ok()) throw Complaint(written.error());
+  }
+  const auto [first, last] = mechanisms_in_order(options);
   try {
-    set_password(client, options.name, password);
-  } catch (...) {
+    set_password(options, first, login.password);
+  } catch (const Refusal&) {  // after other failures the password may count
     ::unlink(path.c_str());
+    ::unlink(other.c_str());
     throw;
   }
-  std::printf("User %s can log in with %s.\n", options.name.c_str(), path.c_str());
+  set_password(options, last, login.password);
+  std::printf("User %s can log in with %s (Java, Python, ottla)\nor %s (librdkafka, kcat).\n", options.name.c_str(),
+              path.c_str(), other.c_str());
 }
 
 void remove(const UserOptions& options) {
-  ClusterClient client(options);
-  wire::AlterUserScramCredentialsRequest::Deletion one;
-  one.name = std::string_view(options.name);
-  one.mechanism = static_cast<int8_t>(kMechanism);
-  wire::AlterUserScramCredentialsRequest request;
-  request.deletions = std::span(&one, 1);
-  change(client, request, options.name);
+  if (options.name == kAdmin)
+    throw Complaint(
+        "without its admin, a secure cluster may lock everybody out. `ottla user add admin` replaces the password");
+  bool was_there = false;
+  for (const ScramMechanism mechanism : mechanisms_in_order(options)) {
+    wire::AlterUserScramCredentialsRequest::Deletion one;
+    one.name = std::string_view(options.name);
+    one.mechanism = static_cast<int8_t>(mechanism);
+    wire::AlterUserScramCredentialsRequest request;
+    request.deletions = std::span(&one, 1);
+    was_there |= change(options, request);
+  }
+  if (!was_there) throw Complaint("there is no user " + options.name + ". `ottla user list` shows all that there are");
   std::printf("User %s cannot log in any more. Its access rules stay; `ottla acl list` shows them.\n",
               options.name.c_str());
 }
@@ -184,7 +211,16 @@ void reset_admin(const std::string& directory) {
   if (!lock.ok())
     throw Complaint("the node in " + directory + " runs. Stop it first, or ask it: ottla user add admin --config FILE");
   PosixEntropy entropy;
-  if (const std::string wrong = SecureFiles::renew_password(directory, entropy); !wrong.empty()) throw Complaint(wrong);
+  const SecureFolder folder(directory);
+  const auto text = folder.read(secure_file::kMembers);
+  const auto members = text.ok() ? Members::parse(*text) : std::nullopt;
+  if (members ? !members->votes_alone : folder.has(secure_file::kInvited)) {
+    throw Complaint(
+        "this node is not the only voter of its cluster, so it cannot decide that alone. A user who may alter the "
+        "cluster can: ottla user add admin --config FILE");
+  }
+  if (const auto renewed = SecureFiles::renew_password(folder, entropy); !renewed.ok())
+    throw Complaint(renewed.error());
   std::printf("The next start of the node gives the admin a new password, and writes it to %s/%s/admin.properties.\n",
               directory.c_str(), std::string(kSecureFolder).c_str());
 }

@@ -25,6 +25,7 @@ void add_topic_verb(CLI::App& program);
 void add_group_verb(CLI::App& program);
 void add_config_verb(CLI::App& program);
 void add_transaction_verb(CLI::App& program);
+void add_invite_verb(CLI::App& program);
 void add_user_verb(CLI::App& program);
 void add_acl_verb(CLI::App& program);
 void add_completion_verb(CLI::App& program);

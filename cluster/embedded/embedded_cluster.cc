@@ -13,6 +13,8 @@
 #include "cluster/node/local_nodes.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/missing_copy.h"
+#include "cluster/node/own_directory.h"
+#include "cluster/node/secure_files.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -78,11 +80,13 @@ struct EmbeddedCluster::Parts {
   size_t node_count;
   LogSink& sink;
   PosixEntropy entropy;
+  std::optional<SecureFiles> secure;
   std::optional<JobThreads> jobs;
   std::unique_ptr<LoopThread> thread;
   std::unique_ptr<LocalNodes> nodes;
 
   Result<void, ClusterError> choose_directory();
+  Result<void, ClusterError> make_secure();
   Result<void, ClusterError> start_nodes();
   Result<void, ClusterError> start_node(size_t number);
   Result<void, ClusterError> stop_nodes();
@@ -106,6 +110,17 @@ Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
   return {};
 }
 
+Result<void, ClusterError> EmbeddedCluster::Parts::make_secure() {
+  auto files = SecureFiles::configure(settings, {});
+  if (!files.ok()) return Failure(ClusterError{ErrorCode::bad_setting, files.error()});
+  const auto locked = claim_directory(first_directory(settings));
+  if (!locked.ok()) return Failure(ClusterError{locked.error().code, locked.error().text});
+  const auto made = secure.emplace(std::move(*files)).make(entropy);
+  if (made.ok()) return {};
+  secure->undo();
+  return Failure(ClusterError{ErrorCode::kafka_storage_error, made.error()});
+}
+
 Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
   std::optional<ClusterError> failure;
   thread->run_until([&](Loop& loop) {
@@ -119,15 +134,20 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
         options.ephemeral = true;
         options.open_disk = open_without_syncs;
       }
+      if (secure) secure->lend_to(options);
       auto started = LocalNodes::start(loop, options, node_count);
       if (!started.ok()) {
+        if (secure) secure->undo();
         failure.emplace(ClusterError{started.error().code, started.error().text});
         return true;
       }
       nodes = std::move(*started);
     }
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
-    return failure.has_value() || nodes->ready();
+    if (failure || !nodes->ready()) return failure.has_value();
+    const auto finished = SecureFiles::finish(secure ? &*secure : nullptr, *nodes->node(1));
+    if (!finished.ok()) failure.emplace(ClusterError{ErrorCode::bad_setting, finished.error()});
+    return true;
   });
   if (failure) return Failure(std::move(*failure));
   return {};
@@ -196,6 +216,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
 
 Result<void, ClusterError> EmbeddedCluster::start() {
   OTTLA_TRY_DONE(parts_->choose_directory());
+  if (SecureFiles::are_wanted(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
   SettingList directories = parts_->settings.get(settings::kLogDirs);
   data_directory_ = absolute(directories.next().value_or(""));
   try {

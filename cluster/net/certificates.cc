@@ -2,47 +2,29 @@
 
 #include <openssl/x509v3.h>
 
-#include <memory>
+#include <algorithm>
+#include <cctype>
 
 #include "cluster/net/open_ssl.h"
 #include "cluster/net/socket.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 namespace {
 
 constexpr long kDay = 24 * 3600;
-constexpr int kAuthorityDays = 30 * 365;
+constexpr int kAuthorityDays = 100 * 365;
+constexpr int kNodeDays = 99 * 365;
 
-template <class T>
-using Owned = std::unique_ptr<T, void (*)(T*)>;
-
-Owned<EVP_PKEY> make_key() {
-  return {OpenSsl::get().EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), OpenSsl::get().EVP_PKEY_free};
+std::string pem_of(const X509* certificate) {
+  const SslMemory text;
+  return OpenSsl::get().PEM_write_bio_X509(text.bio(), certificate) == 1 ? text.written() : "";
 }
-
-std::string pem_of(X509* certificate, EVP_PKEY* key) {
-  const OpenSsl& ssl = OpenSsl::get();
-  const Owned<BIO> bio(ssl.BIO_new(ssl.BIO_s_mem()), [](BIO* one) { (void)OpenSsl::get().BIO_free(one); });
-  const int written = certificate != nullptr
-                          ? ssl.PEM_write_bio_X509(bio.get(), certificate)
-                          : ssl.PEM_write_bio_PrivateKey(bio.get(), key, nullptr, nullptr, 0, nullptr, nullptr);
-  OTTLA_ASSERT(written == 1);
-  char* text = nullptr;
-  const long size = ssl.BIO_ctrl(bio.get(), BIO_CTRL_INFO, 0, &text);
-  return {text, static_cast<size_t>(size)};
-}
-
-Owned<X509> read_certificate(const std::string& pem) {
-  const OpenSsl& ssl = OpenSsl::get();
-  const Owned<BIO> bio(ssl.BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())),
-                       [](BIO* one) { (void)OpenSsl::get().BIO_free(one); });
-  return {ssl.PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr), ssl.X509_free};
-}
-Owned<EVP_PKEY> read_key(const std::string& pem) {
-  const OpenSsl& ssl = OpenSsl::get();
-  const Owned<BIO> bio(ssl.BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())),
-                       [](BIO* one) { (void)OpenSsl::get().BIO_free(one); });
-  return {ssl.PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, nullptr), ssl.EVP_PKEY_free};
+std::string pem_of(const EVP_PKEY* key) {
+  const SslMemory text;
+  return OpenSsl::get().PEM_write_bio_PrivateKey(text.bio(), key, nullptr, nullptr, 0, nullptr, nullptr) == 1
+             ? text.written()
+             : "";
 }
 
 // Says in a certificate what it is good for.
@@ -50,34 +32,47 @@ bool add(X509* to, X509* issuer, int what, const std::string& value) {
   const OpenSsl& ssl = OpenSsl::get();
   X509V3_CTX context;
   ssl.X509V3_set_ctx(&context, issuer, to, nullptr, nullptr, 0);
-  const Owned<X509_EXTENSION> extension(ssl.X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()),
-                                        ssl.X509_EXTENSION_free);
+  const SslOwned<X509_EXTENSION> extension(ssl.X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()),
+                                           ssl.X509_EXTENSION_free);
   return extension != nullptr && ssl.X509_add_ext(to, extension.get(), -1) == 1;
 }
 
-// Without an issuer it vouches for itself.
-Result<Certificate, std::string> make(const std::string& name, const std::string& names, int days, X509* issuer,
-                                      EVP_PKEY* issuer_key) {
+struct Wanted {
+  std::string name;
+  std::string uses{};   // empty: it is an authority, which vouches for itself
+  std::string names{};  // by which it is called
+  int days = 0;
+};
+
+Result<std::string, std::string> certify(const std::string& authority, const std::string& public_key,
+                                         const Wanted& wanted) {
+  OTTLA_TRY_DONE(OpenSsl::load());
   const OpenSsl& ssl = OpenSsl::get();
-  const Owned<X509> made(ssl.X509_new(), ssl.X509_free);
-  const Owned<EVP_PKEY> key = make_key();
-  if (made == nullptr || key == nullptr) return Failure(std::string("OpenSSL cannot make a key"));
+  const auto& [name, uses, names, days] = wanted;
+  const SslOwned<X509> made(ssl.X509_new(), ssl.X509_free);
+  const auto key = SslMemory(public_key).public_key();
+  const auto issuer = SslMemory(authority).next_certificate();
+  const auto issuer_key = SslMemory(authority).private_key();
+  ssl.ERR_clear_error();
+  if (made == nullptr || key == nullptr) return Failure(std::string("the public key cannot be read"));
+  if (issuer_key == nullptr || (issuer == nullptr) != uses.empty())
+    return Failure(std::string("the authority cannot be read"));
   X509_NAME* subject = ssl.X509_get_subject_name(made.get());
   constexpr size_t kNameMax = 64;  // longer ones are not allowed here; the list of names has them whole
   const std::string short_name = name.substr(0, kNameMax);
   const auto* text = reinterpret_cast<const unsigned char*>(short_name.c_str());
   uint64_t number = 0;
-  bool is_good =
-      ssl.RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof(number)) == 1 &&
-      ssl.ASN1_INTEGER_set_uint64(ssl.X509_get_serialNumber(made.get()), number >> 1 | 1) == 1 &&
-      ssl.X509_set_version(made.get(), X509_VERSION_3) == 1 &&
-      ssl.X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
-      ssl.X509_set_issuer_name(made.get(), issuer == nullptr ? subject : ssl.X509_get_subject_name(issuer)) == 1 &&
-      ssl.X509_set_pubkey(made.get(), key.get()) == 1;
+  bool is_good = ssl.RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof(number)) == 1 &&
+                 ssl.ASN1_INTEGER_set_uint64(ssl.X509_get_serialNumber(made.get()), number >> 1 | 1) == 1 &&
+                 ssl.X509_set_version(made.get(), X509_VERSION_3) == 1 &&
+                 ssl.X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
+                 ssl.X509_set_issuer_name(made.get(),
+                                          issuer == nullptr ? subject : ssl.X509_get_subject_name(issuer.get())) == 1 &&
+                 ssl.X509_set_pubkey(made.get(), key.get()) == 1;
   // The clocks of clients may be behind.
   ssl.X509_gmtime_adj(ssl.X509_getm_notBefore(made.get()), -kDay);
   ssl.X509_gmtime_adj(ssl.X509_getm_notAfter(made.get()), days * kDay);
-  X509* vouches = issuer == nullptr ? made.get() : issuer;
+  X509* vouches = issuer == nullptr ? made.get() : issuer.get();
   is_good = is_good && add(made.get(), vouches, NID_subject_key_identifier, "hash");
   if (issuer == nullptr) {
     is_good = is_good && add(made.get(), vouches, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
@@ -85,48 +80,101 @@ Result<Certificate, std::string> make(const std::string& name, const std::string
   } else {
     is_good = is_good && add(made.get(), vouches, NID_basic_constraints, "critical,CA:FALSE") &&
               add(made.get(), vouches, NID_key_usage, "critical,digitalSignature") &&
-              add(made.get(), vouches, NID_ext_key_usage, "serverAuth") &&
+              add(made.get(), vouches, NID_ext_key_usage, uses) &&
               add(made.get(), vouches, NID_authority_key_identifier, "keyid") &&
-              add(made.get(), vouches, NID_subject_alt_name, names);
+              (names.empty() || add(made.get(), vouches, NID_subject_alt_name, names));
   }
-  if (!is_good || ssl.X509_sign(made.get(), issuer_key == nullptr ? key.get() : issuer_key, ssl.EVP_sha256()) == 0) {
+  if (!is_good || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
     ssl.ERR_clear_error();
     return Failure("OpenSSL cannot make a certificate for " + (names.empty() ? name : names));
   }
-  return Certificate{.certificate = pem_of(made.get(), nullptr), .key = pem_of(nullptr, key.get())};
+  return pem_of(made.get());
 }
 
 }  // namespace
 
-Result<Certificate, std::string> make_authority(const std::string& name) {
-  if (const auto loaded = OpenSsl::load(); !loaded.ok()) return Failure(std::string(loaded.error()));
-  return make(name, "", kAuthorityDays, nullptr, nullptr);
+Result<KeyPair, std::string> make_key_pair() {
+  OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
+  const SslOwned<EVP_PKEY> key(ssl->EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), ssl->EVP_PKEY_free);
+  const SslMemory public_key;
+  if (key == nullptr || ssl->PEM_write_bio_PUBKEY(public_key.bio(), key.get()) != 1)
+    return Failure(std::string("OpenSSL cannot make a key"));
+  return KeyPair{pem_of(key.get()), public_key.written()};
 }
 
-Result<Certificate, std::string> make_server_certificate(const Certificate& authority,
-                                                         const std::vector<std::string>& names, int days) {
-  if (const auto loaded = OpenSsl::load(); !loaded.ok()) return Failure(std::string(loaded.error()));
-  const Owned<X509> issuer = read_certificate(authority.certificate);
-  const Owned<EVP_PKEY> key = read_key(authority.key);
-  if (issuer == nullptr || key == nullptr) return Failure(std::string("the authority cannot be read"));
+Result<std::string, std::string> make_authority(const std::string& name) {
+  OTTLA_TRY(const KeyPair keys, make_key_pair());
+  OTTLA_TRY(const std::string certificate,
+            certify(keys.private_key, keys.public_key, {.name = name, .days = kAuthorityDays}));
+  return certificate + keys.private_key;
+}
+
+// Other characters mean something in the list that OpenSSL reads.
+Result<void, std::string> check_host_name(const std::string& name) {
+  const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_'; };
+  if (is_ip_address(name) || (!name.empty() && name.size() < 254 && std::ranges::all_of(name, fits))) return {};
+  return Failure("\"" + name + "\" cannot stand in a certificate; expects a host's name or address, without a port");
+}
+
+Result<std::string, std::string> certify_server(const std::string& authority, const std::string& public_key,
+                                                const std::vector<std::string>& names, int days) {
+  if (names.empty() || names.size() > limits::kCertificateNamesMax)
+    return Failure("a certificate needs 1 to " + std::to_string(limits::kCertificateNamesMax) + " names");
   std::string list;
   for (const std::string& name : names) {
+    OTTLA_TRY_DONE(check_host_name(name));
     list += (list.empty() ? "" : ",") + std::string(is_ip_address(name) ? "IP:" : "DNS:") + name;
   }
-  return make(names.front(), list, days, issuer.get(), key.get());
+  return certify(authority, public_key, {.name = names.front(), .uses = "serverAuth", .names = list, .days = days});
 }
 
-std::optional<Duration> time_left(const std::string& certificate) {
-  if (!OpenSsl::load().ok()) return std::nullopt;
-  const OpenSsl& ssl = OpenSsl::get();
-  const Owned<X509> read = read_certificate(certificate);
+Result<std::string, std::string> certify_node(const std::string& authority, const std::string& public_key,
+                                              const std::string& name) {
+  return certify(authority, public_key, {.name = name, .uses = "serverAuth,clientAuth", .days = kNodeDays});
+}
+
+Result<CertificateFacts, std::string> read_certificate(const std::string& text) {
+  OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
+  const auto read = SslMemory(text).next_certificate();
   int days = 0;
   int seconds = 0;
-  if (read == nullptr || ssl.ASN1_TIME_diff(&days, &seconds, nullptr, ssl.X509_get0_notAfter(read.get())) != 1) {
-    ssl.ERR_clear_error();
-    return std::nullopt;
+  if (read == nullptr || ssl->ASN1_TIME_diff(&days, &seconds, nullptr, ssl->X509_get0_notAfter(read.get())) != 1) {
+    ssl->ERR_clear_error();
+    return Failure(std::string("expects a certificate in PEM"));
   }
-  return Duration::from_s(int64_t{days} * kDay + seconds);
+  return CertificateFacts{pem_of(read.get()), subject_of(read.get()), fingerprint_of(read.get()),
+                          Duration::from_s(int64_t{days} * kDay + seconds)};
+}
+
+Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password) {
+  if (store.starts_with("\xFE\xED\xFE\xED")) {
+    return Failure(
+        std::string("is in Java's format JKS; this converts it: keytool -importkeystore -srckeystore FILE "
+                    "-destkeystore store.p12 -deststoretype PKCS12"));
+  }
+  if (store.find("-----BEGIN ") != store.npos) return store;
+  OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
+  const SslOwned<PKCS12> read(ssl->d2i_PKCS12_bio(SslMemory(store).bio(), nullptr), ssl->PKCS12_free);
+  EVP_PKEY* key = nullptr;
+  X509* own = nullptr;
+  STACK_OF(X509)* others = nullptr;
+  const bool is_open = read != nullptr && ssl->PKCS12_parse(read.get(), password.c_str(), &key, &own, &others) == 1;
+  ssl->ERR_clear_error();
+  std::string pem = (key == nullptr ? "" : pem_of(key)) + (own == nullptr ? "" : pem_of(own));
+  ssl->EVP_PKEY_free(key);
+  ssl->X509_free(own);
+  const SslOwned<OPENSSL_STACK> rest(reinterpret_cast<OPENSSL_STACK*>(others), ssl->OPENSSL_sk_free);
+  while (auto* next = static_cast<X509*>(ssl->OPENSSL_sk_shift(rest.get()))) {
+    pem += pem_of(next);
+    ssl->X509_free(next);
+  }
+  if (read == nullptr) return Failure(std::string("expects PEM, which begins with -----BEGIN, or PKCS12"));
+  if (!is_open)
+    return Failure(
+        std::string("cannot be opened; is the store's password right? If it is, the store's cipher is too old, and "
+                    "this converts it: openssl pkcs12 -legacy -in FILE -nodes -out store.pem"));
+  if (pem.empty()) return Failure(std::string("holds no certificate"));
+  return pem;
 }
 
 }  // namespace ottla

@@ -1,7 +1,6 @@
-// Makes certificates, so that nobody has to. Texts are PEM.
+// Makes certificates, so that nobody has to, and reads those of others. Texts are PEM.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,17 +9,33 @@
 
 namespace ottla {
 
-struct Certificate {
-  std::string certificate;
-  std::string key;
+struct KeyPair {
+  std::string private_key;
+  std::string public_key;
 };
+Result<KeyPair, std::string> make_key_pair();
 
-// One that vouches for others, for thirty years.
-Result<Certificate, std::string> make_authority(const std::string& name);
-// One for a server that is called by these names or addresses.
-Result<Certificate, std::string> make_server_certificate(const Certificate& authority,
-                                                         const std::vector<std::string>& names, int days);
-// How long a certificate still counts. Nothing if it cannot be read.
-std::optional<Duration> time_left(const std::string& certificate);
+// An authority is its certificate, followed by its private key. It vouches for others, for a hundred years.
+Result<std::string, std::string> make_authority(const std::string& name);
+// Whether a name or address can stand in a certificate.
+Result<void, std::string> check_host_name(const std::string& name);
+// For a server that clients call by these names or addresses.
+Result<std::string, std::string> certify_server(const std::string& authority, const std::string& public_key,
+                                                const std::vector<std::string>& names, int days);
+// For both ends of links between nodes, for 99 years.
+Result<std::string, std::string> certify_node(const std::string& authority, const std::string& public_key,
+                                              const std::string& name);
+
+struct CertificateFacts {
+  std::string pem;  // the certificate alone
+  std::string subject;
+  std::string fingerprint;
+  Duration time_left;
+};
+// Of the first certificate in a text.
+Result<CertificateFacts, std::string> read_certificate(const std::string& text);
+
+// What a key store or trust store holds, which may be PEM already, or PKCS12. The error for JKS says how to convert it.
+Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password);
 
 }  // namespace ottla

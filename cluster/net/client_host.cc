@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "cluster/net/certificates.h"
 #include "cluster/net/socket.h"
 #include "core/model/limits.h"
 #include "core/os/named_file.h"
@@ -18,13 +19,19 @@
 namespace ottla {
 namespace {
 
+Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Store& store, const std::string& setting) {
+  if (store.file.empty()) return store.pem;
+  const auto bytes = read_named_file(store.file, limits::kPropertiesSizeMax);
+  if (!bytes.ok()) return Failure(setting + ": " + bytes.error());
+  auto pem = pem_of_store(*bytes, store.password);
+  if (!pem.ok()) return Failure(setting + ": " + store.file + ": " + pem.error());
+  return pem;
+}
+
 Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
-  TlsClient::Options options{.trusted = wanted.trusted, .checks_name = wanted.checks_name};
-  if (!wanted.trusted_file.empty()) {
-    auto text = read_named_file(wanted.trusted_file, limits::kPropertiesSizeMax);
-    if (!text.ok()) return Failure("ssl.truststore.location: " + text.error());
-    options.trusted = std::move(*text);
-  }
+  TlsClient::Options options{.checks_name = wanted.checks_name, .key_password = wanted.key_password};
+  OTTLA_TRY(options.trusted, read_store(wanted.trusted, "ssl.truststore.location"));
+  OTTLA_TRY(options.own, read_store(wanted.own, "ssl.keystore.location"));
   return TlsClient::make(options);
 }
 
@@ -165,7 +172,7 @@ int64_t ClientHost::receive(Socket& socket) {
   }
   size_t size = 0;
   while (size < buffer_.size()) {
-    const TlsSession::Moved moved = socket.tls->read(std::span(buffer_).subspan(size), false);
+    const TlsSession::Moved moved = socket.tls->read(std::span(buffer_).subspan(size));
     size += moved.size;
     if (moved.outcome == TlsSession::Outcome::done) continue;
     const bool waits =
@@ -185,6 +192,10 @@ void ClientHost::read_from(ClientConnectionId id) {
       error = errno;
       return received;
     });
+    // With TLS 1.3 a client hears only now that the broker refuses its certificate.
+    if (size == 0 && socket.tls != nullptr && socket.tls->trouble().find("alert") != std::string::npos) {
+      return fail_to_connect(id, ClientEndpoint(socket.endpoint), "TLS: " + socket.tls->trouble());
+    }
     if (size == 0 || (size < 0 && error != EAGAIN)) return lose(id);
     if (size < 0) return;
     client_.network().received(id, {buffer_.data(), static_cast<size_t>(size)});

@@ -85,7 +85,7 @@ void Host::finish_jobs() {
 void Host::schedule(ClientSocket& connection) {
   if (connection.scheduled) return;
   connection.scheduled = true;
-  if (connection.shakes_hands) {
+  if (connection.shakes_hands && !connection.may_be_peer) {
     shaking_.push_back(connection.id());
   } else {
     scheduled_.push_back(connection.id());
@@ -104,13 +104,15 @@ void Host::shake_hands() {
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
       sink_.debug("a TLS handshake failed",
-                  {{"client", connection->address().text}, {"why", connection->tls_trouble()}});
+                  {{"client", connection->address().text}, {"why", connection->tls()->trouble()}});
       drop(*connection);
       continue;
     }
     connection->shakes_hands = false;
     --handshake_count_;
-    brain_.client_opened(connection->id(), connection->listener(), connection->address());
+    ClientAddress address = connection->address();
+    address.certified_name = connection->tls()->peer_name();
+    brain_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
 }
@@ -174,7 +176,8 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now) {
     handshakes_.emplace_back(now + kHandshakeMax, id);
     ++handshake_count_;
   }
-  connection->may_be_peer = peers_ != nullptr && tls == nullptr && !listener.guard.has_logins;
+  connection->may_be_peer =
+      peers_ != nullptr && (peers_->is_guarded() || (tls == nullptr && !listener.guard.has_logins));
   schedule(*connection);
   connections_.emplace(id.value(), std::move(connection));
 }
@@ -196,6 +199,7 @@ void Host::forget(ClientSocket& connection) {
 // Sends before it reads: answers that leave make room for new requests.
 void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
+  if (connection.shakes_hands) return schedule(connection);
   if (connection.can_send() && !send_to(connection)) return;
   if (connection.closing || connection.reading_stopped || !connection.readable()) return;
   if (read_from(connection)) return;
@@ -211,8 +215,12 @@ bool Host::came_from_peer(ClientSocket& connection) {
   const bool fits = !seen.ended && std::equal(first.begin(), first.begin() + seen.size, kPeerGreeting.begin());
   if (fits && seen.size == first.size()) {
     AcceptedSocket socket{connection.release(), connection.address()};
-    brain_.client_closed(connection.id());
-    forget(connection);
+    if (connection.shakes_hands) {
+      drop(connection);
+    } else {
+      brain_.client_closed(connection.id());
+      forget(connection);
+    }
     peers_->take(std::move(socket));
     return true;
   }

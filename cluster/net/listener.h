@@ -14,8 +14,7 @@
 
 namespace ottla {
 
-// Keeps strangers out. Links between nodes know neither TLS nor logins yet, so only a listener with neither of them
-// accepts links.
+// Keeps strangers out. A listener with TLS or logins accepts links between nodes only if these have a guard of their own.
 struct ListenerGuard {
   std::shared_ptr<const TlsServer> tls{};  // null: plain text. The brain hears of a client after its handshake
   bool has_logins = false;                 // which are the brain's affair

@@ -2,6 +2,9 @@
 
 #include <dlfcn.h>
 
+#include "core/base/assert.h"
+#include "core/base/hex.h"
+
 namespace ottla {
 namespace {
 
@@ -22,12 +25,66 @@ Result<OpenSsl, std::string> load_once() {
   return functions;
 }
 
+void free_bio(BIO* bio) { (void)OpenSsl::get().BIO_free(bio); }
+
+// Without this, OpenSSL would ask at the terminal.
+int give_password(char* into, int room, int, void* password) {
+  const auto* text = static_cast<const std::string*>(password);
+  if (text == nullptr || text->size() > static_cast<size_t>(room)) return -1;
+  return static_cast<int>(text->copy(into, text->size()));
+}
+
 }  // namespace
 
 Result<const OpenSsl*, std::string> OpenSsl::load() {
   static const Result<OpenSsl, std::string> loaded = load_once();
   if (!loaded.ok()) return Failure(std::string(loaded.error()));
   return &*loaded;
+}
+
+SslMemory::SslMemory() : bio_(OpenSsl::get().BIO_new(OpenSsl::get().BIO_s_mem()), &free_bio) {
+  OTTLA_ASSERT(bio_ != nullptr);
+}
+
+SslMemory::SslMemory(std::string_view to_read)
+    : bio_(OpenSsl::get().BIO_new_mem_buf(to_read.empty() ? "" : to_read.data(), static_cast<int>(to_read.size())),
+           &free_bio) {
+  OTTLA_ASSERT(bio_ != nullptr);
+}
+
+std::string SslMemory::written() const {
+  char* text = nullptr;
+  const long size = OpenSsl::get().BIO_ctrl(bio(), BIO_CTRL_INFO, 0, &text);
+  return size <= 0 ? std::string() : std::string(text, static_cast<size_t>(size));
+}
+
+SslOwned<X509> SslMemory::next_certificate() const {
+  return {OpenSsl::get().PEM_read_bio_X509(bio(), nullptr, &give_password, nullptr), OpenSsl::get().X509_free};
+}
+
+SslOwned<EVP_PKEY> SslMemory::private_key(const std::optional<std::string>& password) const {
+  auto* given = const_cast<std::string*>(password ? &*password : nullptr);
+  return {OpenSsl::get().PEM_read_bio_PrivateKey(bio(), nullptr, &give_password, given), OpenSsl::get().EVP_PKEY_free};
+}
+
+SslOwned<EVP_PKEY> SslMemory::public_key() const {
+  return {OpenSsl::get().PEM_read_bio_PUBKEY(bio(), nullptr, &give_password, nullptr), OpenSsl::get().EVP_PKEY_free};
+}
+
+std::string subject_of(const X509* certificate) {
+  const OpenSsl& ssl = OpenSsl::get();
+  const SslMemory text;
+  constexpr unsigned long kInUtf8 = XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB;
+  return ssl.X509_NAME_print_ex(text.bio(), ssl.X509_get_subject_name(certificate), 0, kInUtf8) < 0 ? ""
+                                                                                                    : text.written();
+}
+
+std::string fingerprint_of(const X509* certificate) {
+  uint8_t digest[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  return OpenSsl::get().X509_digest(certificate, OpenSsl::get().EVP_sha256(), digest, &size) == 1
+             ? hex_encode({digest, size})
+             : "";
 }
 
 }  // namespace ottla

@@ -20,6 +20,8 @@ class PeerCarrier {
 
   // Takes over a connection that begins with the greeting, which is still unread.
   virtual void take(AcceptedSocket connection) = 0;
+  // Whether links prove who is at their ends. Then every listener may take them.
+  [[nodiscard]] virtual bool is_guarded() const { return false; }
   // Whether tell_news() has something to tell.
   [[nodiscard]] virtual bool has_news() const = 0;
   // Tells the broker what came from other nodes. The host calls it in its turn, after tick().

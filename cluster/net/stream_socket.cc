@@ -27,9 +27,9 @@ StreamSocket::Handshake StreamSocket::shake_hands() {
 }
 
 // Decrypted bytes may wait inside the session, so it is asked until it wants more from the socket.
-StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into, bool look) {
+StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
   using Outcome = TlsSession::Outcome;
-  const TlsSession::Moved moved = tls_->read(into, look);
+  const TlsSession::Moved moved = tls_->read(into);
   if (moved.outcome == Outcome::done) return {moved.size, false};
   if (moved.outcome == Outcome::wants_read) wait_until_readable();
   if (moved.outcome == Outcome::wants_write) {
@@ -40,7 +40,6 @@ StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into, bool
 }
 
 StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {
-  if (tls_ != nullptr) return receive_encrypted(into, (flags & MSG_PEEK) != 0);
   const int64_t size = retry_interrupted([&] { return ::recv(socket_.number(), into.data(), into.size(), flags); });
   if (size == 0) return {0, true};
   if (size < 0 && errno != EAGAIN) {
@@ -55,9 +54,10 @@ StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {
 }
 
 StreamSocket::Read StreamSocket::read(std::span<uint8_t> into) {
+  if (tls_ != nullptr) return receive_encrypted(into);
   const Read got = receive(into, 0);
   // KJ does not report an end that it has already seen, so read on instead of waiting for it.
-  if (tls_ == nullptr && got.size != 0 && got.size < into.size() && !is_at_end()) wait_until_readable();
+  if (got.size != 0 && got.size < into.size() && !is_at_end()) wait_until_readable();
   return got;
 }
 

@@ -32,7 +32,7 @@ class StreamSocket {
     bool ended;   // closed by the other side, or broken
   };
   Read read(std::span<uint8_t> into);
-  // Reads, but leaves the bytes where they are.
+  // Reads, but leaves the bytes where they are. It does not decrypt them.
   Read look(std::span<uint8_t> into);
   // After a look that showed too little. Returns false if no more can come.
   bool wait_for_more();
@@ -48,7 +48,7 @@ class StreamSocket {
   void encrypt(std::unique_ptr<TlsSession> tls) { tls_ = std::move(tls); }
   enum class Handshake : uint8_t { done, waits, failed };
   Handshake shake_hands();
-  [[nodiscard]] const std::string& tls_trouble() const { return tls_->trouble(); }
+  [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text
 
   // Why it is broken, as errno says it; 0 if it is not, or if the other side has closed it.
   [[nodiscard]] int error() const { return error_; }
@@ -64,7 +64,7 @@ class StreamSocket {
 
  private:
   Read receive(std::span<uint8_t> into, int flags);
-  Read receive_encrypted(std::span<uint8_t> into, bool look);
+  Read receive_encrypted(std::span<uint8_t> into);
   [[nodiscard]] bool is_at_end() { return observer_.atEndHint().orDefault(false); }
   void wait_until_readable();
   void wait_until_writable();

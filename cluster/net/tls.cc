@@ -27,65 +27,56 @@ std::string take_error() {
   return reason == nullptr ? "" : reason;
 }
 
-// Reads one PEM block after another.
-class PemReader {
- public:
-  explicit PemReader(const std::string& text)
-      : bio_(OpenSsl::get().BIO_new_mem_buf(text.data(), static_cast<int>(text.size()))) {
-    OTTLA_ASSERT(bio_ != nullptr);
-  }
-  ~PemReader() { OpenSsl::get().BIO_free(bio_); }
-  PemReader(const PemReader&) = delete;
-  PemReader& operator=(const PemReader&) = delete;
-
-  X509* next_certificate() { return OpenSsl::get().PEM_read_bio_X509(bio_, nullptr, &no_password, nullptr); }
-  EVP_PKEY* key(const std::optional<std::string>& password) {
-    return OpenSsl::get().PEM_read_bio_PrivateKey(bio_, nullptr, &give_password,
-                                                  const_cast<std::string*>(password ? &*password : nullptr));
-  }
-
- private:
-  // Without these, OpenSSL would ask at the terminal.
-  static int no_password(char*, int, int, void*) { return -1; }
-  static int give_password(char* into, int room, int, void* password) {
-    if (password == nullptr) return -1;
-    const auto& text = *static_cast<const std::string*>(password);
-    if (text.size() > static_cast<size_t>(room)) return -1;
-    text.copy(into, text.size());
-    return static_cast<int>(text.size());
-  }
-
-  BIO* bio_;
-};
-
 // Returns what is wrong.
 std::string use_certificates(SSL_CTX* context, const std::string& pem) {
   const OpenSsl& ssl = OpenSsl::get();
-  PemReader reader(pem);
+  const SslMemory reader(pem);
   size_t count = 0;
-  while (X509* certificate = reader.next_certificate()) {
-    const long taken = count++ == 0 ? ssl.SSL_CTX_use_certificate(context, certificate)
-                                    : ssl.SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, certificate);
-    ssl.X509_free(certificate);
+  while (const auto certificate = reader.next_certificate()) {
+    const long taken = count++ == 0 ? ssl.SSL_CTX_use_certificate(context, certificate.get())
+                                    : ssl.SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, certificate.get());
     if (taken != 1) return "certificate " + std::to_string(count) + " cannot be used: " + take_error();
   }
   (void)take_error();  // that there is no further certificate
   return count == 0 ? "expects a certificate in PEM, which begins with -----BEGIN CERTIFICATE-----" : "";
 }
 
-std::string use_key(SSL_CTX* context, const TlsServer::Options& options) {
+std::string use_key(SSL_CTX* context, const std::string& pem, const std::optional<std::string>& password) {
   const OpenSsl& ssl = OpenSsl::get();
-  EVP_PKEY* key = PemReader(options.key).key(options.key_password);
+  const auto key = SslMemory(pem).private_key(password);
   if (key == nullptr) {
     (void)take_error();
-    return options.key_password ? "the private key cannot be read; is its password right?"
-                                : "expects a private key in PEM; if it has a password, ssl.key.password must say it";
+    return password ? "the private key cannot be read; is its password right?"
+                    : "expects a private key in PEM; if it has a password, ssl.key.password must say it";
   }
-  const int taken = ssl.SSL_CTX_use_PrivateKey(context, key);
-  ssl.EVP_PKEY_free(key);
+  const int taken = ssl.SSL_CTX_use_PrivateKey(context, key.get());
   if (taken == 1 && ssl.SSL_CTX_check_private_key(context) == 1) return "";
   (void)take_error();
   return "the private key does not belong to the certificate";
+}
+
+std::string trust(SSL_CTX* context, const std::string& pem) {
+  const OpenSsl& ssl = OpenSsl::get();
+  const SslMemory reader(pem);
+  size_t count = 0;
+  for (; const auto certificate = reader.next_certificate(); ++count)
+    ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(context), certificate.get());
+  (void)take_error();
+  return count == 0 ? "expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----" : "";
+}
+
+// Checks the whole chain as usual. Of the certificates that the server has sent, the one with the fingerprint is trusted.
+int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
+  const OpenSsl& ssl = OpenSsl::get();
+  const auto* sent = reinterpret_cast<OPENSSL_STACK*>(ssl.X509_STORE_CTX_get0_untrusted(chain));
+  const SslOwned<OPENSSL_STACK> trusted(ssl.OPENSSL_sk_new_null(), ssl.OPENSSL_sk_free);
+  OTTLA_ASSERT(trusted != nullptr);
+  for (int i = 0; i < ssl.OPENSSL_sk_num(sent); ++i) {
+    const auto* one = static_cast<X509*>(ssl.OPENSSL_sk_value(sent, i));
+    if (fingerprint_of(one) == *static_cast<const std::string*>(fingerprint)) ssl.OPENSSL_sk_push(trusted.get(), one);
+  }
+  ssl.X509_STORE_CTX_set0_trusted_stack(chain, reinterpret_cast<STACK_OF(X509)*>(trusted.get()));
+  return ssl.X509_verify_cert(chain) == 1 ? 1 : 0;
 }
 
 }  // namespace
@@ -155,7 +146,20 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   std::string wrong = use_certificates(context, options.certificates);
-  if (wrong.empty()) wrong = use_key(context, options);
+  if (wrong.empty()) wrong = use_key(context, options.key, options.key_password);
+  if (wrong.empty() && options.trusted) {
+    wrong = trust(context, *options.trusted);
+    // A client with several certificates chooses by these names.
+    for (const SslMemory reader(*options.trusted); const auto one = reader.next_certificate();)
+      ssl.SSL_CTX_add_client_CA(context, one.get());
+    ssl.ERR_clear_error();
+    ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (options.needs_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                           nullptr);
+    // No session is resumed, so every connection shows its certificate anew.
+    ssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    ssl.SSL_CTX_set_num_tickets(context, 0);
+    ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, nullptr);
+  }
   if (!wrong.empty()) return Failure(std::move(wrong));
   return server;
 }
@@ -181,21 +185,18 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, nullptr);
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  if (options.trusted.empty()) {
-    if (ssl.SSL_CTX_set_default_verify_paths(context) != 1)
-      return Failure(std::string("this system names no certificates to trust; ssl.truststore.location can"));
-    return client;
+  std::string wrong;
+  if (!options.pinned.empty()) {
+    client->pinned_ = options.pinned;
+    ssl.SSL_CTX_set_cert_verify_callback(context, &check_pinned, &client->pinned_);
+  } else if (!options.trusted.empty()) {
+    wrong = trust(context, options.trusted);
+  } else if (ssl.SSL_CTX_set_default_verify_paths(context) != 1) {
+    wrong = "this system names no certificates to trust; ssl.truststore.location can";
   }
-  PemReader reader(options.trusted);
-  size_t count = 0;
-  while (X509* certificate = reader.next_certificate()) {
-    ++count;
-    ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(context), certificate);
-    ssl.X509_free(certificate);
-  }
-  (void)take_error();
-  if (count == 0)
-    return Failure(std::string("expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----"));
+  if (wrong.empty() && !options.own.empty()) wrong = use_certificates(context, options.own);
+  if (wrong.empty() && !options.own.empty()) wrong = use_key(context, options.own, options.key_password);
+  if (!wrong.empty()) return Failure(std::move(wrong));
   return client;
 }
 
@@ -205,7 +206,9 @@ std::unique_ptr<TlsSession> TlsClient::connect(int socket, const std::string& ho
   auto session = std::make_unique<TlsSession>(context_, socket, TlsSession::Side::client);
   const OpenSsl& ssl = OpenSsl::get();
   // Servers with several names choose a certificate by it.
-  ssl.SSL_ctrl(session->ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, const_cast<char*>(host.c_str()));
+  if (!host.empty())
+    ssl.SSL_ctrl(session->ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+                 const_cast<char*>(host.c_str()));
   if (checks_name_) ssl.SSL_set1_host(session->ssl_, host.c_str());
   return session;
 }
@@ -249,12 +252,18 @@ TlsSession::Outcome TlsSession::shake_hands() {
   return judge(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
-TlsSession::Moved TlsSession::read(std::span<uint8_t> into, bool look) {
+std::string TlsSession::peer_name() const {
+  const X509* certificate = OpenSsl::get().SSL_get0_peer_certificate(ssl_);
+  return certificate == nullptr || OpenSsl::get().SSL_get_verify_result(ssl_) != X509_V_OK ? ""
+                                                                                           : subject_of(certificate);
+}
+
+TlsSession::Moved TlsSession::read(std::span<uint8_t> into) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
   wire_.may_receive = kReceiveMax;
   const int size = static_cast<int>(std::min<size_t>(into.size(), INT_MAX));
-  const int got = (look ? ssl.SSL_peek : ssl.SSL_read)(ssl_, into.data(), size);
+  const int got = ssl.SSL_read(ssl_, into.data(), size);
   return {judge(got), got > 0 ? static_cast<size_t>(got) : 0};
 }
 

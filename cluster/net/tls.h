@@ -1,4 +1,4 @@
-// TLS for the sockets of clients, on both sides. A session reads and writes the socket itself, and says when it has to wait.
+// TLS for the sockets of clients and nodes, on both sides. A session reads and writes the socket itself, and says when it has to wait.
 #pragma once
 
 #include <cstddef>
@@ -33,9 +33,11 @@ class TlsSession {
 
   // The handshake must be done before anything else is called.
   Outcome shake_hands();
-  Moved read(std::span<uint8_t> into, bool look);
+  Moved read(std::span<uint8_t> into);
   // After wants_write, the caller must offer the same bytes again, or more.
   Moved write(BytesView bytes);
+  // The subject of the other side's certificate, for which somebody trusted vouches; empty if it has shown none.
+  [[nodiscard]] std::string peer_name() const;
   // Why it failed; empty if the other side only went away.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
 
@@ -65,6 +67,8 @@ class TlsServer {
     std::optional<std::string> key_password{};
     bool knows_1_2 = true;  // beside TLS 1.3
     bool knows_1_3 = true;
+    std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate for which one of these vouches
+    bool needs_certificate = false;        // of every client
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);
@@ -90,6 +94,10 @@ class TlsClient {
   struct Options {
     std::string trusted{};    // PEM; empty: those that the system trusts
     bool checks_name = true;  // a server must have a certificate for the name by which it was called
+    std::string own{};        // PEM: the key and the certificates for servers that ask
+    std::optional<std::string> key_password{};
+    // In place of `trusted`: the fingerprint of the only authority that counts. The server has to send that authority along.
+    std::string pinned{};
   };
   static Result<std::shared_ptr<TlsClient>, std::string> make(const Options& options);
   ~TlsClient();
@@ -102,6 +110,7 @@ class TlsClient {
   TlsClient(ssl_ctx_st* context, bool checks_name) : context_(context), checks_name_(checks_name) {}
   ssl_ctx_st* context_;
   bool checks_name_;
+  std::string pinned_;
 };
 
 }  // namespace ottla

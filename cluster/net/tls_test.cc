@@ -49,7 +49,7 @@ class SecretClient {
     std::string text(size, '\0');
     size_t at = 0;
     while (at < size) {
-      const TlsSession::Moved moved = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at}, false);
+      const TlsSession::Moved moved = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at});
       ended_ = moved.outcome == TlsSession::Outcome::ended;
       if (moved.outcome != TlsSession::Outcome::done) break;
       at += moved.size;

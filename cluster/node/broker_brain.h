@@ -22,7 +22,9 @@ class BrokerBrain final : public Brain, public PeerListener {
   void tick(Instant now, Timestamp wall) override { broker_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override {
-    broker_.client_opened(connection, listener, address);
+    const std::string& name = address.certified_name;
+    broker_.client_opened(connection, listener, address,
+                          name.empty() ? Principal::anonymous() : Principal{"User", name});
   }
   std::span<uint8_t> receive_buffer(ConnectionId connection) override { return broker_.receive_buffer(connection); }
   void client_received(ConnectionId connection, size_t size) override { broker_.client_received(connection, size); }

@@ -4,9 +4,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "cluster/node/tls_settings.h"
 #include "core/model/limits.h"
-#include "core/model/settings_handles.h"
 #include "core/os/named_file.h"
 #include "core/os/posix_clock.h"
 
@@ -23,27 +21,26 @@ class FilesRead final : public Job {
     if (renew_) trouble_ = renew_();
     for (const std::string& path : paths_) {
       std::error_code error;
-      texts_.emplace_back();
       if (!std::filesystem::is_regular_file(path, error)) continue;  // a pipe would keep the thread waiting
-      if (auto text = read_named_file(path, limits::kPropertiesSizeMax); text.ok()) texts_.back() = std::move(*text);
+      if (auto text = read_named_file(path, limits::kPropertiesSizeMax); text.ok()) texts_[path] = std::move(*text);
     }
     return Step::done;
   }
   [[nodiscard]] std::string_view name() const override { return kName; }
-  [[nodiscard]] const std::vector<std::string>& texts() const { return texts_; }
+  [[nodiscard]] const ListenerKeys::Files& texts() const { return texts_; }
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
 
  private:
   std::vector<std::string> paths_;
   std::function<std::string()> renew_;
-  std::vector<std::string> texts_;
+  ListenerKeys::Files texts_;
   std::string trouble_;
 };
 
 }  // namespace
 
 CertificateKeeper::CertificateKeeper(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
-                                     std::vector<Kept> kept, std::function<std::string()> renew)
+                                     std::vector<ListenerKeys> kept, std::function<std::string()> renew)
     : loop_(loop),
       settings_(settings),
       sink_(sink),
@@ -51,10 +48,7 @@ CertificateKeeper::CertificateKeeper(Loop& loop, JobThreads& threads, const Sett
       renew_(std::move(renew)),
       desk_(threads, [&loop] { loop.wake(); }),
       look_at_(monotonic_now()) {
-  std::erase_if(kept_, [&](const Kept& one) {
-    return one.server == nullptr || !settings_.find(settings::kSslKeystoreLocation, one.listener).has_value();
-  });
-  texts_.resize(kept_.size());
+  std::erase_if(kept_, [](const ListenerKeys& one) { return one.files.empty(); });
   if (kept_.empty()) look_at_ = Instant::never();
   loop_.join(*this);
 }
@@ -64,8 +58,7 @@ CertificateKeeper::~CertificateKeeper() { loop_.leave(*this); }
 void CertificateKeeper::turn(Instant now) {
   desk_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    const std::vector<std::string>& texts = finished<FilesRead>(*result).texts();
-    for (size_t i = 0; i < kept_.size(); ++i) take(i, texts[i]);
+    for (ListenerKeys& keys : kept_) take(keys, finished<FilesRead>(*result).texts());
     const std::string& trouble = finished<FilesRead>(*result).trouble();
     if (trouble != std::exchange(trouble_, trouble) && !trouble.empty()) {
       sink_.warn("cannot renew the certificate", {{"why", trouble}});
@@ -76,24 +69,27 @@ void CertificateKeeper::turn(Instant now) {
   finished_.clear();
   if (is_reading_ || now < look_at_) return;
   std::vector<std::string> paths;
-  for (const Kept& one : kept_) paths.emplace_back(*settings_.find(settings::kSslKeystoreLocation, one.listener));
+  for (const ListenerKeys& one : kept_) {
+    for (const auto& [path, text] : one.files) paths.push_back(path);
+  }
   is_reading_ = true;
   look_at_ = Instant::never();
   desk_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
 }
 
-// The first look only remembers what the node has started with. A file that is being replaced may be gone for a moment,
-// or have a key without its certificate: the next look finds it whole.
-void CertificateKeeper::take(size_t at, const std::string& text) {
-  const std::string before = std::exchange(texts_[at], text.empty() ? texts_[at] : text);
-  if (text.empty() || before == text || before.empty()) return;
-  const auto options = tls_options(settings_, kept_[at].listener, text);
-  const std::string wrong = options.ok() ? kept_[at].server->renew(*options) : options.error().text;
-  if (wrong.empty()) {
-    sink_.info("answers with a new certificate", {{"listener", kept_[at].listener}});
+// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it whole.
+void CertificateKeeper::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
+  bool has_changed = false;
+  for (auto& [path, text] : keys.files) {
+    if (const auto now = read.find(path); now != read.end())
+      has_changed |= std::exchange(text, now->second) != now->second;
+  }
+  if (!has_changed) return;
+  if (const auto renewed = keys.renew(settings_); renewed.ok()) {
+    sink_.info("uses new certificates or keys", {{"listener", keys.listener}});
   } else {
-    sink_.warn("a new certificate cannot be used, so the old one stays",
-               {{"listener", kept_[at].listener}, {"why", wrong}});
+    sink_.warn("a new certificate or key cannot be used, so the old one stays",
+               {{"listener", keys.listener}, {"why", renewed.error()}});
   }
 }
 

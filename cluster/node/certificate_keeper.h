@@ -1,4 +1,4 @@
-// Takes new certificates without a restart: reads their files again every ten seconds, and answers with what is there.
+// Takes new certificates and keys without a restart: reads their files again every ten seconds, and answers with what is there.
 // Key and certificate change together or not at all.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
-#include "cluster/net/tls.h"
+#include "cluster/node/listener_keys.h"
 #include "core/base/log_sink.h"
 #include "core/model/settings_values.h"
 
@@ -17,14 +17,10 @@ namespace ottla {
 
 class CertificateKeeper final : private LoopMember {
  public:
-  struct Kept {
-    std::string listener;
-    std::shared_ptr<TlsServer> server;
-  };
   // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew` makes
   // new files if that is due, on another thread, and returns what went wrong.
   CertificateKeeper(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
-                    std::vector<Kept> kept, std::function<std::string()> renew = nullptr);
+                    std::vector<ListenerKeys> kept, std::function<std::string()> renew = nullptr);
   ~CertificateKeeper() override;
 
  private:
@@ -33,15 +29,14 @@ class CertificateKeeper final : private LoopMember {
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return desk_.any_finished(); }
   [[nodiscard]] Instant next_deadline() const override { return look_at_; }
-  void take(size_t at, const std::string& text);
+  void take(ListenerKeys& keys, const ListenerKeys::Files& read);
 
   Loop& loop_;
   const SettingValues& settings_;
   LogSink& sink_;
-  std::vector<Kept> kept_;
+  std::vector<ListenerKeys> kept_;
   std::function<std::string()> renew_;
-  std::string trouble_;             // with that, as it was told last
-  std::vector<std::string> texts_;  // of their files, as they were read last; empty: not yet
+  std::string trouble_;  // with that, as it was told last
   JobThreads::Desk desk_;
   JobThreads::Desk::Finished finished_;
   Instant look_at_;

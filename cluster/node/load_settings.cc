@@ -44,14 +44,19 @@ void assign(const std::string& assignment, LoadedSettings& loaded) {
 }  // namespace
 
 LoadedSettings load_node_settings(const SettingsSource& source) {
-  LoadedSettings loaded;
-  if (source.file) load_file(*source.file, loaded);
-  add_settings(loaded, source.assignments);
+  LoadedSettings loaded = read_node_settings(source);
+  check_together(loaded);
   return loaded;
 }
 
-void add_settings(LoadedSettings& loaded, const std::vector<std::string>& assignments) {
-  for (const std::string& assignment : assignments) assign(assignment, loaded);
+LoadedSettings read_node_settings(const SettingsSource& source) {
+  LoadedSettings loaded;
+  if (source.file) load_file(*source.file, loaded);
+  for (const std::string& assignment : source.assignments) assign(assignment, loaded);
+  return loaded;
+}
+
+void check_together(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;
   for (const SettingError& error : check_node_settings(loaded.values)) loaded.errors.push_back(error.text);
 }

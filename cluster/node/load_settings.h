@@ -13,8 +13,10 @@ namespace ottla {
 struct SettingsSource {
   std::optional<std::string> file;
   std::vector<std::string> assignments;  // "name=value"; the last one for a name applies
-  bool secure = false;                   // the node is to be secure
   std::vector<std::string> names{};      // by which clients call a secure node
+  // Of an invitation to a secure cluster. The file is read only if the node still needs one.
+  std::string token{};
+  std::string token_file{};
 };
 
 struct LoadedSettings {
@@ -23,8 +25,10 @@ struct LoadedSettings {
   std::vector<std::string> warnings;
 };
 
+// Checks each value. Whether they fit together is another step, because a secure node first adds some.
+LoadedSettings read_node_settings(const SettingsSource& source);
+void check_together(LoadedSettings& loaded);
+// Both steps.
 LoadedSettings load_node_settings(const SettingsSource& source);
-// More assignments, which overrule what was loaded.
-void add_settings(LoadedSettings& loaded, const std::vector<std::string>& assignments);
 
 }  // namespace ottla

@@ -96,6 +96,7 @@ Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t c
     member.options.settings = member.settings.get();
     member.options.sink = member.sink.get();
     member.options.cluster = &cluster_;
+    if (members_.size() > 1) member.options.renew_certificate = nullptr;  // all have the same one
     cluster_.voters.emplace_back(static_cast<int32_t>(members_.size()));
   }
   return {};
@@ -123,18 +124,22 @@ Result<void, StartError> LocalNodes::start(size_t number) {
     member.options.links = member.links.get();
   }
   OTTLA_TRY(member.node, Node::start(loop_, member.options));
-  if (members_.size() == 1) return {};
-  // When it starts again, clients expect it at the same ports.
-  std::string listeners;
-  for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;
-  const auto set = member.settings->set(settings::kListeners.name, listeners, SettingOrigin::start);
-  OTTLA_ASSERT(set.ok(), listeners);
+  member.options.admin.reset();  // or a restart would bring the first password back
   return {};
 }
 
 Node* LocalNodes::node(size_t number) const { return members_.at(number - 1)->node.get(); }
 
-void LocalNodes::kill(size_t number) { members_.at(number - 1)->end(); }
+void LocalNodes::kill(size_t number) {
+  Member& member = *members_.at(number - 1);
+  if (member.node == nullptr) return;
+  // When it starts again, clients expect it at the same ports.
+  std::string listeners;
+  for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;
+  member.end();
+  const auto set = member.options.settings->set(settings::kListeners.name, listeners, SettingOrigin::start);
+  OTTLA_ASSERT(set.ok(), listeners);
+}
 
 std::vector<Node*> LocalNodes::nodes() const {
   std::vector<Node*> nodes;

@@ -15,14 +15,21 @@ namespace ottla {
 
 std::string text_of(const LoginFile& login) {
   return "# Settings with which programs of " + login.user +
-         " log in. Java's clients and `ottla --config` read this file.\n"
-         "# librdkafka calls the user and the password sasl.username and sasl.password.\n"
+         " log in. Java's clients, `ottla --config` and ottla.connect(config=...) read this file.\n"
          "bootstrap.servers=" +
          login.address + "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
+         (login.trusted.empty() ? "" : "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n") +
          login.settings +
          "sasl.mechanism=SCRAM-SHA-512\n"
          "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"" +
          login.user + "\" password=\"" + login.password + "\";\n";
+}
+
+std::string librdkafka_text_of(const LoginFile& login) {
+  return "bootstrap.servers=" + login.address +
+         "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
+         (login.trusted.empty() ? "" : "ssl.ca.location=" + login.trusted + "\n") +
+         "sasl.mechanism=SCRAM-SHA-512\nsasl.username=" + login.user + "\nsasl.password=" + login.password + "\n";
 }
 
 std::string make_password(Entropy& entropy) {
@@ -36,9 +43,9 @@ std::string make_password(Entropy& entropy) {
   return password;
 }
 
-std::string write_secret(const std::string& path, const std::string& text) {
+Result<void, std::string> write_secret(const std::string& path, const std::string& text) {
   const std::string next = path + ".tmp";
-  const auto trouble = [&] { return "cannot write " + path + ": " + std::strerror(errno); };
+  const auto trouble = [&] { return Failure("cannot write " + path + ": " + std::strerror(errno)); };
   (void)::unlink(next.c_str());  // an interrupted attempt has left it
   const FileDescriptor file(::open(next.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (!file.is_open()) return trouble();
@@ -48,7 +55,8 @@ std::string write_secret(const std::string& path, const std::string& text) {
   if (std::rename(next.c_str(), path.c_str()) != 0) return trouble();
   const std::string folder = path.substr(0, path.rfind('/') + 1);
   const FileDescriptor directory(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return directory.is_open() && ::fsync(directory.number()) == 0 ? "" : trouble();
+  if (!directory.is_open() || ::fsync(directory.number()) != 0) return trouble();
+  return {};
 }
 
 }  // namespace ottla

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/base/entropy.h"
+#include "core/base/result.h"
 
 namespace ottla {
 
@@ -12,15 +13,18 @@ struct LoginFile {
   std::string password;
   std::string address;  // "host:port"
   bool is_encrypted = true;
+  std::string trusted{};   // the file of PEM with what vouches for the nodes; empty: the system knows it
   std::string settings{};  // further lines
 };
 // In the syntax of Java's clients, which `ottla --config` reads, too.
 std::string text_of(const LoginFile& login);
+// The same for librdkafka and what is built on it, such as kcat.
+std::string librdkafka_text_of(const LoginFile& login);
 
 // 24 letters and digits, which need no quotes anywhere.
 std::string make_password(Entropy& entropy);
 
-// Writes a file as a whole, so that a reader finds all of it or what was there before. Returns what went wrong.
-std::string write_secret(const std::string& path, const std::string& text);
+// Writes a file as a whole, so that a reader finds all of it or what was there before.
+Result<void, std::string> write_secret(const std::string& path, const std::string& text);
 
 }  // namespace ottla

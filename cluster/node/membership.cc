@@ -46,7 +46,7 @@ Result<ClusterFinder::Found, StartError> find_cluster(Loop& loop, const NodeOpti
   // The others' settings may name any of these, but no node calls where clients log in or speak TLS. Those wait.
   std::vector<BoundListener*> listeners;
   for (BoundListener& listener : clients) {
-    if (listener.tls == nullptr && listener.endpoint.mechanisms.empty()) listeners.push_back(&listener);
+    if (listener.keys.tls == nullptr && listener.endpoint.mechanisms.empty()) listeners.push_back(&listener);
   }
   for (BoundListener& listener : controllers) listeners.push_back(&listener);
   for (BoundListener* listener : listeners) finder.listen(std::move(listener->socket));
@@ -103,7 +103,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   PeerNode self;
   self.cluster = owner.has_value() ? owner->cluster_id : "";
   self.id = known_id(node, owner, !seeds.empty());
-  self.incarnation = Uuid::random(*options.entropy);
+  self.incarnation = options.incarnation.value_or(Uuid::random(*options.entropy));
   self.address = address_for_nodes(node, controllers, clients);
   broker.incarnation = self.incarnation;
   broker.joined = !seeds.empty();

@@ -65,6 +65,7 @@ struct Node::Parts {
   std::unique_ptr<Host> page_host;
   std::vector<std::string> listeners;
   std::string bootstrap;
+  std::string local_address;
   std::string metrics_address;
   NodeOrigin origin = NodeOrigin::returned;
 
@@ -118,7 +119,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   // Nodes of one process know each other, and take no calls.
   const bool is_reachable = options.links != nullptr && options.cluster == nullptr;
   if (!is_reachable && (joins || !first_voters(settings).empty())) {
-    return Failure(StartError{"the settings name other nodes, and an embedded or secure cluster cannot reach any",
+    return Failure(StartError{"the settings name other nodes, and an embedded cluster cannot reach any",
                               ErrorCode::unsupported_setting});
   }
   // The ports come first: if another node already runs with these settings, its directories stay untouched.
@@ -155,9 +156,12 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.ephemeral = options.ephemeral;
   broker.boot_id = boot_id();
   broker.admin = options.admin;
+  broker.login_secret = options.login_secret;
+  broker.has_secure_links = !is_reachable || options.links->is_guarded();
   for (const BoundListener& listener : clients) {
     broker.listeners.push_back({listener.endpoint.name, listener.endpoint.advertised_host,
-                                listener.endpoint.advertised_port, false, listener.endpoint.mechanisms});
+                                listener.endpoint.advertised_port, false, listener.endpoint.mechanisms,
+                                listener.keys.tokens});
   }
   for (const BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;
@@ -181,8 +185,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.disks = parts->all_disks();
   OTTLA_TRY(parts->broker, Broker::start(broker, monotonic_now(), wall_now()));
 
-  std::vector<CertificateKeeper::Kept> certificates;
-  for (const BoundListener& client : clients) certificates.push_back({client.endpoint.name, client.tls});
+  std::vector<ListenerKeys> certificates;
+  for (const BoundListener& client : clients) certificates.push_back(client.keys);
   parts->certificates = std::make_unique<CertificateKeeper>(loop, *options.threads, settings, *options.sink,
                                                             std::move(certificates), options.renew_certificate);
 
@@ -215,12 +219,14 @@ void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListene
                          std::vector<BoundListener> controllers) {
   const Endpoint& first = (clients.empty() ? controllers : clients).front().endpoint;
   bootstrap = address_text(first.advertised_host, first.advertised_port);
+  const bool is_everywhere = first.host.empty() || first.host == "0.0.0.0";
+  local_address = address_text(is_everywhere ? "127.0.0.1" : first.host, first.port);
   uint32_t id = 0;
   for (BoundListener& client : clients) {
     const Endpoint& endpoint = client.endpoint;
     listeners.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
     host->listen(ListenerId(id++), endpoint.name, std::move(client.socket), socket_options(settings),
-                 {.tls = std::move(client.tls), .has_logins = !endpoint.mechanisms.empty()});
+                 {.tls = std::move(client.keys.tls), .has_logins = !endpoint.mechanisms.empty()});
   }
   for (BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;
@@ -274,6 +280,8 @@ bool Node::paused() const { return parts_->host->paused(); }
 const std::vector<std::string>& Node::listeners() const { return parts_->listeners; }
 NodeOrigin Node::origin() const { return parts_->origin; }
 const std::string& Node::bootstrap() const { return parts_->bootstrap; }
+const std::string& Node::local_address() const { return parts_->local_address; }
+std::string Node::address_of(BrokerId node) const { return parts_->brain->registered_address(node); }
 const std::string& Node::metrics_address() const { return parts_->metrics_address; }
 const Broker& Node::broker() const { return *parts_->broker; }
 

@@ -45,8 +45,10 @@ struct NodeOptions {
   bool ephemeral = false;  // the data directories are deleted with the process, so nothing is synced
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
-  const SharedCluster* cluster = nullptr;   // null: the settings say who the others are
-  std::optional<AdminCredentials> admin{};  // makes the cluster secure
+  const SharedCluster* cluster = nullptr;    // null: the settings say who the others are
+  std::optional<AdminCredentials> admin{};   // makes the cluster secure
+  std::string login_secret{};                // as in BrokerOptions
+  std::optional<Incarnation> incarnation{};  // by which the cluster knows an invited node already
   // Called now and then on another thread: makes a new certificate if that is due. Returns what went wrong.
   std::function<std::string()> renew_certificate = nullptr;
   // Ends the start of a node that still looks for its cluster.
@@ -80,6 +82,10 @@ class Node {
   [[nodiscard]] const std::vector<std::string>& listeners() const;
   // The advertised address of the first listener, as "host:port".
   [[nodiscard]] const std::string& bootstrap() const;
+  // Where programs of this machine reach that listener, also if its advertised name means nothing here.
+  [[nodiscard]] const std::string& local_address() const;
+  // Where the metadata say that a node takes calls of others; empty if they do not.
+  [[nodiscard]] std::string address_of(BrokerId node) const;
   // "http://127.0.0.1:9100/metrics"; empty when metrics are not served.
   [[nodiscard]] const std::string& metrics_address() const;
   [[nodiscard]] const Broker& broker() const;

@@ -31,6 +31,13 @@ Result<OwnDirectory, StartError> take(std::string name, std::unique_ptr<PosixDis
 
 }  // namespace
 
+Result<OwnDirectory, StartError> claim_directory(const std::string& name) {
+  auto disk = PosixDisk::open_or_make(name);
+  if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
+  if (const IoResult<> claimed = (*disk)->claim(); !claimed.ok()) return Failure(cannot_use(name, claimed.error()));
+  return OwnDirectory{.name = name, .disk = std::move(*disk)};
+}
+
 Result<OwnDirectory, StartError> find_left_directory(const std::string& first) {
   for (int number = 1; number <= kDirectoriesMax; ++number) {
     std::string name = name_of(first, number);

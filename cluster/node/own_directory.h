@@ -18,6 +18,8 @@ struct OwnDirectory {
   std::string name;
   std::unique_ptr<Disk> disk;  // locked for its next owner; null if there is no such directory
 };
+// This very one, which is created if need be.
+Result<OwnDirectory, StartError> claim_directory(const std::string& name);
 // One that a node of a cluster has left behind. `first` is the name of the first directory, and blocks.
 Result<OwnDirectory, StartError> find_left_directory(const std::string& first);
 // A new or empty one. It is created if need be.

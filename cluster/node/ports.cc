@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/node/tls_settings.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 
@@ -13,11 +12,6 @@ namespace ottla {
 namespace {
 
 constexpr int kPortsTried = 50;
-
-std::string machine_name() {
-  char name[256] = "";
-  return ::gethostname(name, sizeof(name) - 1) == 0 && name[0] != '\0' ? name : "localhost";
-}
 
 Result<FileDescriptor, NetError> listen_near(const Endpoint& endpoint, const SocketOptions& options, LogSink& sink) {
   auto socket = listen_at(endpoint.host, endpoint.port, options);
@@ -35,6 +29,19 @@ Result<FileDescriptor, NetError> listen_near(const Endpoint& endpoint, const Soc
 }
 
 }  // namespace
+
+std::string machine_name() {
+  char name[256] = "";
+  return ::gethostname(name, sizeof(name) - 1) == 0 && name[0] != '\0' ? name : "localhost";
+}
+
+uint16_t find_free_port(uint16_t first) {
+  for (int tried = 0; tried < kPortsTried; ++tried) {
+    const auto port = static_cast<uint16_t>(first + tried * kPortsApart);
+    if (listen_at("0.0.0.0", port, {}).ok()) return port;
+  }
+  return 0;
+}
 
 SocketOptions socket_options(const SettingValues& node) {
   return {.backlog = static_cast<int>(node.get(settings::kSocketListenBacklogSize)),
@@ -62,8 +69,10 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
     endpoint.port = local_port(*socket);
     if (endpoint.advertised_port == 0) endpoint.advertised_port = endpoint.port;
     if (endpoint.advertised_host.empty()) endpoint.advertised_host = machine_name();
-    OTTLA_TRY(auto tls, read_tls_server(node, endpoint.name));
-    bound.push_back({std::move(endpoint), std::move(*socket), std::move(tls)});
+    auto keys = ListenerKeys::read(node, endpoint);
+    if (!keys.ok())
+      return Failure(StartError{"listener " + endpoint.name + ": " + keys.error(), ErrorCode::bad_setting});
+    bound.push_back({std::move(endpoint), std::move(*socket), std::move(*keys)});
   }
   return bound;
 }

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cluster/net/socket.h"
-#include "cluster/net/tls.h"
 #include "cluster/node/endpoints.h"
+#include "cluster/node/listener_keys.h"
 #include "core/base/log_sink.h"
 #include "core/broker/start_error.h"
 
@@ -17,8 +17,12 @@ namespace ottla {
 struct BoundListener {
   Endpoint endpoint;  // with its real port
   FileDescriptor socket;
-  std::shared_ptr<TlsServer> tls;  // null: plain text
+  ListenerKeys keys;
 };
+
+std::string machine_name();
+// The first of `first`, `first` + 2, ... at which nobody listens now; 0 if there is none nearby.
+uint16_t find_free_port(uint16_t first);
 
 SocketOptions socket_options(const SettingValues& node);
 Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValues& node,

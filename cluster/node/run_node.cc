@@ -11,10 +11,9 @@
 
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
-#include "cluster/node/address_book.h"
-#include "cluster/node/endpoints.h"
+#include "cluster/node/doorkeeper.h"
 #include "cluster/node/local_nodes.h"
-#include "cluster/node/secure_files.h"
+#include "cluster/node/secure_start.h"
 #include "cluster/node/spdlog_sink.h"
 #include "cluster/node/start_report.h"
 #include "core/model/settings_handles.h"
@@ -62,25 +61,9 @@ std::string joined(const std::vector<std::string>& parts) {
   return text;
 }
 
-// Empty if it can be.
-std::string why_not_secure(const SettingValues& node, size_t node_count) {
-  const bool joins = !cluster_to_join(node).empty() || !first_voters(node).empty();
-  if (node_count == 1 && !joins && !has_address_book(std::string(node.get(settings::kLogDirs).next().value_or(""))))
-    return "";
-  return "a secure cluster has one node for now, because links between nodes know neither TLS nor logins yet. Keep "
-         "several nodes in a network of their own (see SECURITY.md)";
-}
-
-// The admin's file names the first listener.
-bool has_secure_entrance(const SettingValues& node) {
-  const std::vector<Endpoint> endpoints = client_endpoints(node);
-  return !endpoints.empty() && listener_protocol(node, endpoints.front().name) == "SASL_SSL";
-}
-
 class Program {
  public:
-  Program(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, std::optional<SecureFiles> secure,
-          Instant begun)
+  Program(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, SecureStart secure, Instant begun)
       : loaded_(loaded),
         secure_(std::move(secure)),
         open_disk_(open_disk),
@@ -89,43 +72,29 @@ class Program {
         sink_(loaded.values.get(settings::kLogFormat) == "json" ? LogFormat::json : LogFormat::logfmt,
               level_of(loaded.values.get(settings::kLogLevel))),
         threads_(kJobThreads) {
-    // Links between nodes know neither TLS nor logins yet, so a secure node has none.
-    if (node_count == 1 && !secure_) links_ = Links::make(loop_, threads_, sink_);
+    if (node_count == 1) links_ = Links::make(loop_, threads_, sink_);
   }
 
   int run() {
     for (const std::string& warning : loaded_.warnings) sink_.warn("a setting has no effect", {{"text", warning}});
     auto terminated = on_signal(SIGTERM);
     auto interrupted = on_signal(SIGINT);
-    NodeOptions options;
-    options.settings = &loaded_.values;
-    options.sink = &sink_;
-    options.entropy = &entropy_;
-    options.threads = &threads_;
-    options.open_disk = open_disk_;
-    options.links = links_.get();
-    if (secure_) {
-      options.admin = secure_->admin(entropy_);
-      options.renew_certificate = [this] { return secure_->renew_certificate(); };
+    if (const auto started = start_nodes(); !started.ok()) {
+      if (secure_.files) secure_.files->undo();
+      return stopping_ ? kNodeStopped : complain(started.error(), kNodeFailed);
     }
-    options.gives_up = [this] { return stopping_; };
-    auto nodes = LocalNodes::start(loop_, options, node_count_);
-    if (!nodes.ok()) {
-      if (secure_) secure_->undo();
-      return stopping_ ? kNodeStopped : complain(nodes.error().text, kNodeFailed);
-    }
-    nodes_ = std::move(*nodes);
     std::optional<StartReport> report;
     if (links_ != nullptr) report.emplace(loop_, *nodes_->nodes().front(), loaded_.values, sink_);
-    loop_.run_until([this] { return stopping_ || nodes_->ready() || nodes_->failed(); });
-    if (!stopping_ && !nodes_->failed()) {
+    loop_.run_until([this] { return stopping_ || nodes_->ready() || failure(); });
+    if (!stopping_ && !failure()) {
       if (report.has_value()) report->end();
-      if (const std::string wrong = end_securing(); !wrong.empty()) return complain(wrong, kNodeFailed);
+      const auto finished = SecureFiles::finish(secure_.files ? &*secure_.files : nullptr, *nodes_->node(1));
+      if (!finished.ok()) return complain(finished.error(), kNodeFailed);
       say_ready();
     }
-    loop_.run_until([this] { return stopping_ || nodes_->failed(); });
+    loop_.run_until([this] { return stopping_ || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
-    if (nodes_->failed()) return complain(nodes_->failed()->text, kNodeFailed);
+    if (failure()) return complain(failure()->text, kNodeFailed);
     sink_.info("stopping");
     nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
@@ -145,14 +114,42 @@ class Program {
         .eagerlyEvaluate(nullptr);
   }
 
-  // Returns why the node must not go on.
-  std::string end_securing() {
-    const Node& node = *nodes_->nodes().front();
-    if (secure_) return secure_->finish(node.bootstrap());
-    if (!node.broker().is_secure()) return "";
-    return "the cluster is secure, and the folder ottla.secure is missing in " + directories_text(loaded_.values) +
-           ". Bring it back from a backup, or start the node with --secure: that makes new certificates and a new "
-           "password for the admin";
+  [[nodiscard]] std::optional<StartError> failure() const {
+    if (doorkeeper_ && !doorkeeper_->dismissal().empty()) return StartError{doorkeeper_->dismissal()};
+    return nodes_->failed();
+  }
+
+  Result<void, std::string> start_nodes() {
+    NodeOptions options;
+    options.settings = &loaded_.values;
+    options.sink = &sink_;
+    options.entropy = &entropy_;
+    options.threads = &threads_;
+    options.open_disk = [this](const std::string& name) -> IoResult<std::unique_ptr<Disk>> {
+      if (secure_.directory.disk != nullptr && name == secure_.directory.name) return std::move(secure_.directory.disk);
+      return open_disk_(name);
+    };
+    options.links = links_.get();
+    options.incarnation = secure_.incarnation;
+    options.gives_up = [this] { return stopping_; };
+    if (secure_.files) secure_.files->lend_to(options);
+    if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(guard_links());
+    auto nodes = LocalNodes::start(loop_, options, node_count_);
+    if (!nodes.ok()) return Failure(nodes.error().text);
+    nodes_ = std::move(*nodes);
+    if (!doorkeeper_) return {};
+    return doorkeeper_->attend(*nodes_->node(1), BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
+  }
+
+  // An invited node has the id that its certificate names.
+  Result<void, std::string> guard_links() {
+    OTTLA_TRY_DONE(doorkeeper_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
+    SettingValues& node = loaded_.values;
+    if (doorkeeper_->id() == kNoBroker || node.origin(settings::kNodeId.name) != SettingOrigin::default_value)
+      return {};
+    OTTLA_ASSERT(
+        node.set(settings::kNodeId.name, std::to_string(doorkeeper_->id().value()), SettingOrigin::start).ok());
+    return {};
   }
 
   void say_ready() {
@@ -167,7 +164,9 @@ class Program {
                                 : std::to_string(node_count_) + " nodes listen";
     std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners);
     if (!metrics.empty()) text += ", metrics at " + joined(metrics);
-    if (secure_) text += ", the admin logs in with " + secure_->login_file();
+    if (secure_.files && secure_.files->folder().has(secure_file::kAdminLogin)) {
+      text += ", the admin logs in with " + secure_.files->folder().path(secure_file::kAdminLogin);
+    }
     text += ", data in " + directories_text(loaded_.values) + ", ready after " +
             std::to_string((monotonic_now() - begun_).ms()) + " ms";
     (void)std::printf("%s\n", text.c_str());
@@ -175,7 +174,7 @@ class Program {
   }
 
   LoadedSettings& loaded_;
-  std::optional<SecureFiles> secure_;
+  SecureStart secure_;
   const OpenDisk& open_disk_;
   size_t node_count_;
   Instant begun_;
@@ -184,6 +183,7 @@ class Program {
   JobThreads threads_;
   Loop loop_;
   std::unique_ptr<Links> links_;  // several nodes of one process have none
+  std::optional<Doorkeeper> doorkeeper_;
   std::unique_ptr<LocalNodes> nodes_;
   bool stopping_ = false;
 };
@@ -192,25 +192,19 @@ class Program {
 
 int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t node_count) {
   const Instant begun = monotonic_now();
-  LoadedSettings loaded = load_node_settings(source);
-  std::optional<SecureFiles> secure;
-  if (loaded.errors.empty() && (source.secure || SecureFiles::are_there(loaded.values))) {
-    if (const std::string why = why_not_secure(loaded.values, node_count); !why.empty())
-      return complain(why, kNodeMisused);
-    SecureFiles files(loaded.values, source.names);
-    add_settings(loaded, files.assignments());
-    if (loaded.errors.empty() && !has_secure_entrance(loaded.values)) {
-      loaded.errors.emplace_back(
-          "listeners: a secure node needs one with TLS and logins, as SASL_SSL://0.0.0.0:9092, and it must be the "
-          "first");
-    }
-    secure = std::move(files);
+  LoadedSettings loaded = read_node_settings(source);
+  SecureStart secure;
+  if (loaded.errors.empty()) {
+    PosixEntropy entropy;
+    auto prepared = prepare_start(loaded.values, source, node_count, entropy);
+    if (!prepared.ok())
+      return complain(prepared.error().text,
+                      prepared.error().code == ErrorCode::bad_setting ? kNodeMisused : kNodeFailed);
+    secure = std::move(*prepared);
   }
+  check_together(loaded);
   for (const std::string& error : loaded.errors) complain(error, kNodeMisused);
   if (!loaded.errors.empty()) return kNodeMisused;
-  PosixEntropy entropy;
-  if (const std::string wrong = secure ? secure->make(entropy) : ""; !wrong.empty())
-    return complain(wrong, kNodeFailed);
   set_up_heap();
   raise_descriptor_limit();
   // This comes before any thread starts, because threads inherit the signal mask.

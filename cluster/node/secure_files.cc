@@ -1,6 +1,5 @@
 #include "cluster/node/secure_files.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -8,174 +7,193 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <sstream>
 #include <utility>
 
 #include "cluster/net/certificates.h"
 #include "cluster/node/login_file.h"
-#include "core/model/data_directory.h"
-#include "core/model/limits.h"
+#include "cluster/node/ports.h"
 #include "core/model/settings_handles.h"
-#include "core/os/file_descriptor.h"
-#include "core/os/named_file.h"
-#include "core/os/posix_disk.h"
+#include "core/model/settings_load.h"
 
 namespace ottla {
 namespace {
 
-constexpr int kServerDays = 365;
-constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerDays} * 24 * 3600 / 3);  // what is left of its time
+constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateDays} * 24 * 3600 / 3);
+constexpr uint16_t kUsualPort = 9092;
 
-std::string folder_in(const std::string& data_directory) { return data_directory + "/" + std::string(kSecureFolder); }
-std::string first_directory(const SettingValues& node) {
-  return std::string(node.get(settings::kLogDirs).next().value_or("."));
-}
-bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
-Result<std::string, std::string> read(const std::string& path) {
-  return read_named_file(path, limits::kPropertiesSizeMax);
-}
 bool is_chosen(const SettingValues& node, std::string_view name) {
   return node.origin(name) != SettingOrigin::default_value;
 }
 
-// Those by which this machine can always be called, after those that were given.
-std::vector<std::string> with_own_names(std::vector<std::string> names) {
-  char machine[256] = "";
-  if (::gethostname(machine, sizeof(machine) - 1) != 0) machine[0] = '\0';
-  for (const std::string& one :
-       {std::string(machine), std::string("localhost"), std::string("127.0.0.1"), std::string("::1")}) {
-    if (!one.empty() && std::ranges::find(names, one) == names.end()) names.push_back(one);
-  }
-  return names;
+Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_view name, const std::string& value) {
+  if (is_chosen(node, name)) return {};
+  const auto set = node.set(name, value, SettingOrigin::start);
+  if (!set.ok()) return Failure(set.error().text);
+  return {};
 }
 
-std::vector<std::string> lines_of(const std::string& text) {
-  std::vector<std::string> lines;
-  for (size_t begin = 0, end = 0; (end = text.find('\n', begin)) != std::string::npos; begin = end + 1) {
-    lines.push_back(text.substr(begin, end - begin));
-  }
-  return lines;
+// A node that joins on the machine of another takes the next free port, and keeps it.
+uint16_t default_port(const SettingValues& node, const SecureFolder& folder) {
+  if (const auto noted = folder.read(secure_file::kInvited); noted.ok())
+    return static_cast<uint16_t>(read_integer(*noted).value_or(kUsualPort));
+  return folder.exists() || cluster_to_join(node).empty() ? kUsualPort : find_free_port(kUsualPort);
+}
+
+Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder& folder,
+                                        const std::vector<std::string>& names) {
+  if (node.profile() == SettingProfile::embedded)
+    return set_unless_chosen(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
+  if (is_chosen(node, settings::kListeners.name)) return {};
+  const uint16_t port = default_port(node, folder);
+  if (!names.empty())
+    OTTLA_TRY_DONE(
+        set_unless_chosen(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
+  return set_unless_chosen(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
+}
+
+// The key comes last: without it, the next start makes both files anew.
+Result<void, std::string> make_authority_files(const SecureFolder& folder, std::string_view with_key,
+                                               std::string_view without, const std::string& name) {
+  if (folder.has(with_key)) return {};
+  OTTLA_TRY(const std::string authority, make_authority(name));
+  OTTLA_TRY(const CertificateFacts facts, read_certificate(authority));
+  OTTLA_TRY_DONE(folder.write(without, facts.pem));
+  return folder.write(with_key, authority);
 }
 
 }  // namespace
 
-bool SecureFiles::are_there(const SettingValues& node) { return exists(folder_in(first_directory(node))); }
+std::string first_directory(const SettingValues& node) {
+  return std::string(node.get(settings::kLogDirs).next().value_or("."));
+}
 
-SecureFiles::SecureFiles(const SettingValues& node, std::vector<std::string> names)
-    : data_(first_directory(node)), folder_(folder_in(data_)), names_(std::move(names)) {
-  if (!is_chosen(node, settings::kListeners.name)) {
-    assignments_.emplace_back("listeners=SASL_SSL://0.0.0.0:9092");
-    if (!names_.empty() && !is_chosen(node, settings::kAdvertisedListeners.name)) {
-      assignments_.push_back("advertised.listeners=SASL_SSL://" + names_.front() + ":9092");
-    }
+bool SecureFiles::are_wanted(const SettingValues& node) {
+  return node.get(settings::kSecure) || SecureFolder(first_directory(node)).exists();
+}
+
+Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std::vector<std::string> names) {
+  SecureFiles files(node);
+  if (const auto before = files.folder_.read(secure_file::kNames); before.ok() && names.empty()) {
+    std::istringstream lines(*before);
+    for (std::string name; lines >> name;) names.push_back(name);
   }
-  has_own_certificate_ =
+  for (const std::string& name : names) files.given_names_ += name + "\n";
+  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSecure.name, "true"));
+  OTTLA_TRY_DONE(set_listeners(node, files.folder_, names));
+  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
+  files.has_own_certificate_ =
       !is_chosen(node, settings::kSslKeystoreLocation.name) && !is_chosen(node, settings::kSslKeystoreKey.name);
-  if (!has_own_certificate_) return;
-  assignments_.emplace_back("ssl.keystore.type=PEM");
-  assignments_.push_back("ssl.keystore.location=" + folder_ + "/server.pem");
+  if (files.has_own_certificate_)
+    OTTLA_TRY_DONE(
+        set_unless_chosen(node, settings::kSslKeystoreLocation.name, files.folder_.path(secure_file::kServer)));
+  if (const auto errors = check_node_settings(node); !errors.empty()) return Failure(errors.front().text);
+  // The admin's file names the first listener.
+  const std::vector<Endpoint> endpoints = client_endpoints(node);
+  if (endpoints.empty() || listener_protocol(node, endpoints.front().name) != "SASL_SSL") {
+    return Failure(
+        std::string("listeners: a secure node needs one with TLS and logins, as SASL_SSL://0.0.0.0:9092, and it must "
+                    "be the first"));
+  }
+  for (const Endpoint& endpoint : endpoints) names.push_back(endpoint.advertised_host);
+  names.insert(names.end(), {machine_name(), "localhost", "127.0.0.1", "::1"});
+  for (const std::string& name : names) {
+    if (name.empty() || std::ranges::find(files.names_, name) != files.names_.end()) continue;
+    OTTLA_TRY_DONE(check_host_name(name));
+    files.names_.push_back(name);
+  }
+  return files;
 }
 
-// A node that runs there keeps its files, whoever else is started with the same settings.
-std::string SecureFiles::make(Entropy& entropy) {
-  const auto disk = PosixDisk::open_or_make(data_);
-  if (!disk.ok()) return describe(disk.error(), data_);
-  const auto lock = (*disk)->lock();
-  if (!lock.ok())
-    return data_ + ": " + (lock.error() == IoError::locked ? "is in use already" : describe(lock.error(), ".lock"));
-  if (!exists(folder_)) {
-    if (std::string wrong = make_folder(entropy); !wrong.empty()) return wrong;
+Result<void, std::string> SecureFiles::make(Entropy& entropy) {
+  if (!folder_.exists()) {
+    OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
+    has_made_folder_ = true;
   }
-  if (exists(folder_ + "/admin.new")) {
-    auto password = read(folder_ + "/admin.new");
-    if (!password.ok()) return password.error();
-    password_ = std::move(*password);
+  if (folder_.has(secure_file::kNewPassword)) {
+    OTTLA_TRY(password_, folder_.read(secure_file::kNewPassword));
   }
-  return has_own_certificate_ ? make_certificates() : "";
+  // Once the node has its certificate, new authorities would only lock the others out.
+  if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_founders_files(entropy));
+  OTTLA_TRY(login_secret_, folder_.read(secure_file::kLoginSecret));
+  const auto before = folder_.read(secure_file::kNames);
+  if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(folder_.write(secure_file::kNames, given_names_));
+  return renew_certificate();
 }
 
-// The folder is never there without a password in it.
-std::string SecureFiles::make_folder(Entropy& entropy) {
-  const std::string next = folder_ + ".tmp";
-  std::error_code error;
-  std::filesystem::remove_all(next, error);
-  const auto trouble = [&] { return "cannot make " + folder_ + ": " + std::strerror(errno); };
-  if (::mkdir(next.c_str(), S_IRWXU) != 0) return trouble();
-  if (std::string wrong = write_secret(next + "/admin.new", make_password(entropy)); !wrong.empty()) return wrong;
-  if (std::rename(next.c_str(), folder_.c_str()) != 0) return trouble();
-  has_made_folder_ = true;
-  return "";
+Result<void, std::string> SecureFiles::make_founders_files(Entropy& entropy) const {
+  if (!folder_.has(secure_file::kLoginSecret))
+    OTTLA_TRY_DONE(folder_.write(secure_file::kLoginSecret, make_password(entropy)));
+  OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
+                                      "Ottla's authority for " + names_.front()));
+  return make_authority_files(folder_, secure_file::kNodesAuthority, secure_file::kNodesTrust,
+                              "Ottla's authority for nodes");
+}
+
+void SecureFiles::lend_to(NodeOptions& options) const {
+  if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
+  options.login_secret = login_secret_;
+  options.renew_certificate = [this] {
+    const auto renewed = renew_certificate();
+    return renewed.ok() ? std::string() : renewed.error();
+  };
 }
 
 void SecureFiles::undo() const {
-  std::error_code error;
-  if (has_made_folder_) std::filesystem::remove_all(folder_, error);
+  std::error_code ignored;  // the start fails for a better reason
+  if (has_made_folder_) std::filesystem::remove_all(folder_.path(""), ignored);
 }
 
-std::string SecureFiles::renew_password(const std::string& data_directory, Entropy& entropy) {
-  const std::string folder = folder_in(data_directory);
-  const std::string path = folder + "/admin.new";
-  if (std::string wrong = write_secret(path, make_password(entropy)); !wrong.empty()) return wrong;
+Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& node) {
+  if (files == nullptr && !node.broker().is_secure()) return {};
+  if (files == nullptr) {
+    return Failure(std::string(
+        "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
+        "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
+  }
+  const SecureFolder& folder = files->folder_;
+  if (!node.broker().is_secure())
+    return Failure(folder.path("") +
+                   " belongs to another cluster than the data beside it. Remove it, and start with --secure");
+  if (files->password_.empty()) return {};
+  LoginFile login{
+      .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
+  if (files->has_own_certificate_) login.trusted = std::filesystem::absolute(folder.path(secure_file::kTrust));
+  OTTLA_TRY_DONE(folder.write(secure_file::kAdminLogin, text_of(login)));
+  return folder.remove(secure_file::kNewPassword);
+}
+
+Result<void, std::string> SecureFiles::renew_password(const SecureFolder& folder, Entropy& entropy) {
+  OTTLA_TRY_DONE(folder.write(secure_file::kNewPassword, make_password(entropy)));
   // Root may help a node that runs as somebody else, who has to read the file.
+  const std::string path = folder.path(secure_file::kNewPassword);
   struct stat owner {};
-  if (::stat(folder.c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0) return "";
-  return "cannot give " + path + " to the owner of its folder: " + std::strerror(errno);
+  if (::stat(folder.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
+    return {};
+  return Failure("cannot give " + path + " to the owner of its folder: " + std::strerror(errno));
 }
 
-std::optional<AdminCredentials> SecureFiles::admin(Entropy& entropy) const {
-  if (password_.empty()) return std::nullopt;
-  return make_admin_credentials(password_, entropy);
+// --- The certificate that clients see
+
+std::string SecureFiles::server_file(const std::string& certificate, const std::string& key) const {
+  std::string text = "For";
+  for (const std::string& name : names_) text += " " + name;
+  return text + "\n" + certificate + key;
 }
 
-std::string SecureFiles::finish(const std::string& address) {
-  if (password_.empty()) return "";
-  LoginFile login{.user = std::string(kAdmin), .password = std::exchange(password_, ""), .address = address};
-  if (has_own_certificate_) {
-    login.settings = "ssl.truststore.type=PEM\nssl.truststore.location=" +
-                     std::filesystem::absolute(folder_ + "/trust.pem").string() + "\n";
-  }
-  if (std::string wrong = write_secret(login_file(), text_of(login)); !wrong.empty()) return wrong;
-  // If it came back after a power cut, the next start would bring back this password, too.
-  const FileDescriptor folder(::open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (::unlink((folder_ + "/admin.new").c_str()) == 0 && folder.is_open() && ::fsync(folder.number()) == 0) return "";
-  return "cannot remove " + folder_ + "/admin.new: " + std::strerror(errno);
+bool SecureFiles::is_due(const std::string& text) const {
+  if (!has_own_certificate_) return false;
+  const auto facts = read_certificate(text);
+  return !facts.ok() || facts->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
 }
 
-// --- Certificates
-
-std::string SecureFiles::make_certificates() const {
-  const bool is_new = !exists(folder_ + "/authority.pem");
-  const auto before = read(folder_ + "/names");
-  std::vector<std::string> names = before.ok() ? lines_of(*before) : std::vector<std::string>();
-  if (!names_.empty() || names.empty()) names = with_own_names(names_);
-  if (is_new) {
-    const auto authority = make_authority("Ottla's authority for " + names.front());
-    if (!authority.ok()) return authority.error();
-    std::string wrong = write_secret(folder_ + "/trust.pem", authority->certificate);
-    if (wrong.empty()) wrong = write_secret(folder_ + "/authority.pem", authority->certificate + authority->key);
-    if (!wrong.empty()) return wrong;
-  }
-  std::string text;
-  for (const std::string& name : names) text += name + "\n";
-  if (!is_new && before.ok() && *before == text) return renew_certificate();
-  // The names come last: as long as they differ, each start makes the certificate again.
-  if (std::string wrong = make_server_certificate(names); !wrong.empty()) return wrong;
-  return write_secret(folder_ + "/names", text);
-}
-
-std::string SecureFiles::make_server_certificate(const std::vector<std::string>& names) const {
-  const auto authority = read(folder_ + "/authority.pem");
-  if (!authority.ok()) return authority.error();
-  const auto made = ottla::make_server_certificate({*authority, *authority}, names, kServerDays);
-  return made.ok() ? write_secret(folder_ + "/server.pem", made->certificate + made->key) : made.error();
-}
-
-std::string SecureFiles::renew_certificate() const {
-  if (!has_own_certificate_) return "";
-  const auto server = read(folder_ + "/server.pem");
-  const auto left = server.ok() ? time_left(*server) : std::nullopt;
-  if (left.has_value() && *left > kRenewedAt) return "";
-  const auto names = read(folder_ + "/names");
-  return names.ok() ? make_server_certificate(lines_of(*names)) : names.error();
+Result<void, std::string> SecureFiles::renew_certificate() const {
+  const auto server = folder_.read(secure_file::kServer);
+  if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
+  OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
+  OTTLA_TRY(const KeyPair keys, make_key_pair());
+  OTTLA_TRY(const std::string certificate, certify_server(authority, keys.public_key, names_, kServerCertificateDays));
+  return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
 }
 
 }  // namespace ottla

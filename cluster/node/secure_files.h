@@ -1,62 +1,62 @@
-// What makes a node secure, in the folder ottla.secure of its first data directory, which only its owner may read:
+// Makes what a secure node needs (secure_folder.h), and the settings that use it. The first start does that before the
+// node takes anything from a client. If it is killed halfway, the next start goes on with what is there.
 //
-//   authority.pem      an authority of the node's own, with its key, which vouches for the node's certificate
-//   trust.pem          the authority without its key: whoever trusts that can be sure to speak to the node
-//   names              by which clients call the node, a line each
-//   server.pem         the node's certificate and key, for a year. A new one is made when a third of that is left
-//   admin.new          the admin's password, until the cluster has it
-//   admin.properties   with which the admin logs in
+//   configure() -> make() -> lend_to() -> the node starts -> finish()
 //
-// The first start makes them before the node takes anything from a client. If it is killed halfway, the next start goes on
-// with what is there.
+// Errors are sentences for people.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "core/access/credentials.h"
-#include "core/base/entropy.h"
-#include "core/base/result.h"
-#include "core/model/settings_values.h"
+#include "cluster/node/node.h"
+#include "cluster/node/secure_folder.h"
 
 namespace ottla {
 
+// How long the certificate lasts that clients see. A new one is due when a third of that is left.
+inline constexpr int kServerCertificateDays = 365;
+
+std::string first_directory(const SettingValues& node);
+
 class SecureFiles {
  public:
-  // Whether the node was made secure before.
-  static bool are_there(const SettingValues& node);
-  // `names` are those by which clients call the node; none: those of the last start.
-  SecureFiles(const SettingValues& node, std::vector<std::string> names);
-  // Makes what is missing. Returns what went wrong, as a sentence for people.
-  std::string make(Entropy& entropy);
+  // Whether the node is to be secure, or was made so before.
+  static bool are_wanted(const SettingValues& node);
+  // Sets what people have not chosen. `names` are those by which clients call the node; none: those of the last start.
+  static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
+
+  // Makes what is missing. The caller has locked the data directory.
+  Result<void, std::string> make(Entropy& entropy);
+  // This object outlives the nodes.
+  void lend_to(NodeOptions& options) const;
   // The start has failed before the cluster heard of anything: an open node stays one.
   void undo() const;
-  // The next start gives the admin a new password. Returns what went wrong.
-  static std::string renew_password(const std::string& data_directory, Entropy& entropy);
+  // The node is ready, and must not go on if this fails. `files` is null for a node that was not started as a secure one.
+  static Result<void, std::string> finish(SecureFiles* files, const Node& node);
+  // The next start gives the admin a new password.
+  static Result<void, std::string> renew_password(const SecureFolder& folder, Entropy& entropy);
 
-  // Settings that make use of the files, as "name=value", but for those that people have chosen.
-  [[nodiscard]] const std::vector<std::string>& assignments() const { return assignments_; }
-  // For the cluster, if the admin has a new password.
-  [[nodiscard]] std::optional<AdminCredentials> admin(Entropy& entropy) const;
-  // The cluster has the password, and clients reach the node at `address`. Returns what went wrong.
-  std::string finish(const std::string& address);
-  [[nodiscard]] std::string login_file() const { return folder_ + "/admin.properties"; }
-  // To be called now and then. Returns what went wrong.
-  [[nodiscard]] std::string renew_certificate() const;
+  [[nodiscard]] const SecureFolder& folder() const { return folder_; }
+  [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
+  [[nodiscard]] const std::string& login_secret() const { return login_secret_; }
+  // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
+  [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
+  [[nodiscard]] bool is_due(const std::string& server_file) const;
 
  private:
-  std::string make_folder(Entropy& entropy);
-  [[nodiscard]] std::string make_certificates() const;
-  [[nodiscard]] std::string make_server_certificate(const std::vector<std::string>& names) const;
+  explicit SecureFiles(const SettingValues& node) : folder_(first_directory(node)) {}
+  Result<void, std::string> make_founders_files(Entropy& entropy) const;
+  // If that is due, and this node has the authority's key. Any thread may call this.
+  [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
-  std::string data_;  // the directory
-  std::string folder_;
+  SecureFolder folder_;
+  std::string given_names_;  // as their file has them
   std::vector<std::string> names_;
   bool has_made_folder_ = false;
-  std::string password_;  // empty: the cluster has it already
   bool has_own_certificate_ = false;
-  std::vector<std::string> assignments_;
+  std::string password_;  // empty: the cluster has it already
+  std::string login_secret_;
 };
 
 }  // namespace ottla

@@ -19,7 +19,8 @@ void write(const ForwardedRequest& asked, peer::ControllerRequest::Builder reque
   to.setTimeoutMs(timeout_ms);
 }
 void write(const RegisterBroker& asked, peer::ControllerRequest::Builder request) {
-  const auto& [id, incarnation, rack, listeners, directories, features, last_life] = asked;
+  const auto& [id, incarnation, rack, listeners, directories, features, last_life, is_invited] =
+      asked;  // no link carries the last
   auto to = request.initRegisterBroker();
   to.setId(id.value());
   write(incarnation, to.initIncarnation());

@@ -31,13 +31,14 @@ class Callee final : public PeerConnection::Owner, private LoopMember {
     has_ended_ = false;
     caller_ = caller.number();
     rest_ = said;
-    connection_ = std::make_unique<PeerConnection>(1, *this, std::move(socket), loop_.port(), PeerStream::Side::callee);
+    connection_ =
+        std::make_unique<PeerConnection>(1, *this, std::move(socket), loop_.port(), PeerStream::Side::callee, nullptr);
     loop_.run_until([this] { return has_ended_; });
     connection_.reset();
   }
 
  private:
-  void introduce(peer::Door::IntroduceResults::Builder self) override {
+  void introduce(PeerConnection&, peer::Door::IntroduceResults::Builder self) override {
     write(PeerNode{.cluster = "one", .id = BrokerId(1)}, self.initNode());
   }
   void called(PeerConnection& control, OpenContext context) override {
@@ -55,6 +56,10 @@ class Callee final : public PeerConnection::Owner, private LoopMember {
   }
   kj::Promise<void> called_for_id(PeerConnection&, EnrollContext context) override {
     KJ_REQUIRE(read(context.getParams().getQuestion()).has_value());
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> called_for_errand(PeerConnection&, ErrandContext context) override {
+    write(ErrandAnswer{.refusal = read(context.getParams().getErrand()).secret}, context.getResults().initAnswer());
     return kj::READY_NOW;
   }
   void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) override {

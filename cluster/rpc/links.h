@@ -19,6 +19,7 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
 #include "cluster/net/peer_carrier.h"
+#include "cluster/rpc/link_guard.h"
 #include "core/base/log_sink.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/metadata/image.h"
@@ -122,6 +123,13 @@ class Links : public PeerCarrier {
   virtual void introduce_as(PeerNode self) = 0;
   virtual void start(PeerNode self, PeerListener& listener) = 0;
   [[nodiscard]] virtual LinkCounts counts() const { return {}; }
+
+  // --- In a secure cluster. Nodes of one process need none of this.
+  // From now on the guard is asked about each connection. It lives as long as the loop runs these links.
+  virtual void guard_by(LinkGuard&) {}
+  // Ends all connections to nodes that the guard does not know any more.
+  virtual void drop_former_members() {}
+  virtual void run_errand(const std::string& /*address*/, const Errand&, Answered<ErrandAnswer>) {}
 };
 
 }  // namespace ottla

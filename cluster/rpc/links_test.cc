@@ -1,5 +1,8 @@
 #include "cluster/rpc/links.h"
 
+#include <capnp/message.h>
+#include <capnp/rpc.capnp.h>
+#include <capnp/serialize.h>
 #include <gmock/gmock.h>
 
 #include <numeric>
@@ -60,6 +63,18 @@ TEST_F(LinksTest, carry_messages_of_all_sizes_in_order) {
   EXPECT_EQ(two->diary.questions, numbers_to(2 * kCount));
   EXPECT_EQ(one->diary.lines, std::vector<std::string>{"opened 2 process 1"});
   EXPECT_EQ(two->diary.lines, std::vector<std::string>{"opened 1 process 1"});
+}
+
+// The library would keep such a promise for ever.
+TEST_F(LinksTest, take_no_promise_from_a_stranger) {
+  const auto one = node(1);
+  capnp::MallocMessageBuilder message;
+  message.initRoot<capnp::rpc::Message>().initResolve().initCap().setSenderPromise(0);  // resolves to itself
+  const auto words = capnp::messageToFlatArray(message);
+  TestClient stranger(one->port());
+  stranger.send(std::string(kPeerGreeting.begin(), kPeerGreeting.end()) +
+                std::string(words.asChars().begin(), words.asChars().end()));
+  EXPECT_TRUE(loop_.run_until([&] { return has_ended(stranger); }, Duration::from_s(3)));  // strangers have five
 }
 
 // Large batches are sent from where they lie, if they begin at a word, and are slices of the message at the other end.

@@ -35,6 +35,19 @@
 # If another process with the caller's id still has a link, the callee refuses too: two nodes may have been given one
 # id. In both cases `again` is set, because the reason may be gone in a moment.
 #
+# Secure clusters
+# ---------------
+# In a secure cluster, a handshake of TLS 1.3 follows the eight bytes, and the RPC runs inside TLS. Both ends show a
+# certificate of the cluster's authority for nodes, and trust no other authority. Its subject is
+#
+#   CN=node ID since EPOCH of CLUSTER
+#
+# EPOCH is that of the registration by which the node was admitted; 0 for the founder. The metadata keep it. A node refuses
+# a certificate if it has read the metadata log beyond EPOCH, and finds no node that was admitted with this ID and EPOCH.
+# What a node says of itself in Door.open() and in the answer must be what its certificate says.
+#
+# A caller without such a certificate can do one thing: Door.errand() with `join`. Nobody can call Door.enroll().
+#
 # Versions
 # --------
 # A node says which versions of this protocol it speaks, and both then speak the highest that they have in common.
@@ -81,6 +94,34 @@ interface Door {
   # For a new node without an id, which can open no link. It asks the controller to register it under the id -1, and the
   # answer has the id that it gets. If the node that was asked is not the controller, it says so, and the new one asks
   # another.
+
+  errand @4 (errand :Errand) -> (answer :ErrandAnswer);
+  # Only in a secure cluster.
+}
+
+struct Errand {
+  enum What {
+    invite @0;            # the controller notes an invitation; answers with its own nodeCertificate
+    join @1;              # the controller strikes it off, registers the caller, and answers with everything
+    renew @2;             # a voter answers with a serverCertificate
+    fetchAuthorities @3;  # a voter gives another voter both authorities with their private keys
+  }
+  what @0 :What;
+  secret @1 :Text;       # join: that of the invitation. invite: its SHA-256, in hexadecimal digits
+  node @2 :Node;         # join: id (-1: any), incarnation and address
+  nodeKey @3 :Text;      # join: a public key in PEM, for links
+  serverKey @4 :Text;    # join, renew: another one, for clients
+  names @5 :List(Text);  # join, renew: by which clients call the node
+}
+
+struct ErrandAnswer {
+  refusal @0 :Text;     # a sentence for people; empty: it is done
+  controller @1 :Text;  # invite, also if it is refused: where the controller is, "host:port"
+  nodeCertificate @2 :Text;  # this and the next three are PEM
+  serverCertificate @3 :Text;
+  nodesAuthority @4 :Text;
+  clientsAuthority @5 :Text;
+  loginSecret @6 :Text;  # from which all nodes invent the same salts for unknown users
 }
 
 struct Neighbour {
@@ -102,6 +143,7 @@ struct Answer {
 struct Refusal {
   why @0 :Text;   # a sentence for people, which names both nodes
   again @1 :Bool; # the same call may succeed in a moment
+  noMember @2 :Bool;  # the caller's certificate does not count, so it should stop
 }
 
 interface Ear {

@@ -23,8 +23,7 @@ class Door final : public peer::Door::Server {
   Door(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
 
   kj::Promise<void> introduce(IntroduceContext context) override {
-    (void)connection_at(place_);
-    owner_.introduce(context.getResults());
+    owner_.introduce(connection_at(place_), context.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> open(OpenContext context) override {
@@ -37,6 +36,9 @@ class Door final : public peer::Door::Server {
   }
   kj::Promise<void> enroll(EnrollContext context) override {
     return owner_.called_for_id(connection_at(place_), context);
+  }
+  kj::Promise<void> errand(ErrandContext context) override {
+    return owner_.called_for_errand(connection_at(place_), context);
   }
 
  private:
@@ -78,10 +80,10 @@ kj::Maybe<capnp::Capability::Client> door_for(PeerStream::Side side, const Place
 }  // namespace
 
 PeerConnection::PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port,
-                               PeerStream::Side side)
+                               PeerStream::Side side, std::unique_ptr<TlsSession> tls)
     : number_(number),
       owner_(owner),
-      stream_(std::move(socket), port, side),
+      stream_(std::move(socket), port, side, std::move(tls)),
       network_(stream_, side_of(side), large_messages()),
       rpc_(network_, door_for(side, place_, owner)),
       tasks_(*this) {

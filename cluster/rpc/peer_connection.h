@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "cluster/rpc/link_guard.h"
 #include "cluster/rpc/peer_stream.h"
 #include "core/base/time.h"
 #include "core/model/ids.h"
@@ -24,11 +25,13 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
     using OpenDataContext = capnp::CallContext<peer::Door::OpenDataParams, peer::Door::OpenDataResults>;
 
     using EnrollContext = capnp::CallContext<peer::Door::EnrollParams, peer::Door::EnrollResults>;
+    using ErrandContext = capnp::CallContext<peer::Door::ErrandParams, peer::Door::ErrandResults>;
 
-    virtual void introduce(peer::Door::IntroduceResults::Builder self) = 0;
+    virtual void introduce(PeerConnection& connection, peer::Door::IntroduceResults::Builder self) = 0;
     virtual void called(PeerConnection& control, OpenContext context) = 0;
     virtual void called_for_data(PeerConnection& data, OpenDataContext context) = 0;
     virtual kj::Promise<void> called_for_id(PeerConnection& connection, EnrollContext context) = 0;
+    virtual kj::Promise<void> called_for_errand(PeerConnection& connection, ErrandContext context) = 0;
     // Fails if no node may say this here.
     virtual void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) = 0;
     // The other node has what was said, and this one has heard so after `took`.
@@ -39,10 +42,12 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
     ~Owner() = default;
   };
 
-  PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port, PeerStream::Side side);
+  PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port, PeerStream::Side side,
+                 std::unique_ptr<TlsSession> tls);
   ~PeerConnection() { *place_ = nullptr; }
 
   [[nodiscard]] uint64_t number() const { return number_; }
+  [[nodiscard]] bool has_called() { return network_.getSide() == capnp::rpc::twoparty::Side::CLIENT; }
   PeerStream& stream() { return stream_; }
   // The other node's, if this one has called.
   peer::Door::Client door();
@@ -60,8 +65,9 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
 
   // State that the owner keeps here.
-  BrokerId peer = kNoBroker;  // at the other end, once it is known
-  bool is_closed = false;     // nothing that comes from it counts any more
+  BrokerId peer = kNoBroker;     // at the other end, once it is known
+  std::optional<NodePass> pass;  // in a secure cluster: the member that the other end has proved to be
+  bool is_closed = false;        // nothing that comes from it counts any more
 
  private:
   void taskFailed(kj::Exception&&) override {}  // the end of the connection is told by ended()

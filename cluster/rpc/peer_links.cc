@@ -88,10 +88,10 @@ void PeerLinks::turn(Instant now) {
   closed_.clear();
   desk_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    const GoOn go_on = std::move(lookups_.front().go_on);
+    const std::deque<GoOn> waiting = std::move(lookups_.front().waiting);
     lookups_.pop_front();
     if (!lookups_.empty()) begin_lookup();
-    go_on(finished<NameLookup>(*result).found());
+    for (const GoOn& go_on : waiting) go_on(finished<NameLookup>(*result).found());
   }
   finished_.clear();
   for (auto at = strangers_.begin(); at != strangers_.end();) {
@@ -102,13 +102,15 @@ void PeerLinks::turn(Instant now) {
     if (peer.next != nullptr && is_over(peer.next->opens_until, now)) next_failed(peer, false, true);
     if (peer.wants_link && peer.next == nullptr && peer.call_at <= now) call(peer, now);
   }
+  if (guard_ != nullptr) shake_hands();
   for (const auto& [number, connection] : connections_) connection->stream().flush(now);
 }
 
 bool PeerLinks::wants_turn() const {
   return !closed_.empty() || desk_.any_finished() ||
-         std::any_of(connections_.begin(), connections_.end(),
-                     [](const auto& each) { return each.second->stream().wants_flush(); });
+         std::any_of(connections_.begin(), connections_.end(), [](const auto& each) {
+           return each.second->stream().wants_flush() || each.second->stream().wants_handshake();
+         });
 }
 
 Instant PeerLinks::next_deadline() const {
@@ -166,10 +168,11 @@ void PeerLinks::with_address(const std::string& text, GoOn go_on) {
   const auto same =
       std::find_if(lookups_.begin(), lookups_.end(), [&](const Lookup& lookup) { return lookup.address == text; });
   if (same != lookups_.end()) {
-    same->go_on = std::move(go_on);  // whoever waited for it has given up by now, or wants the same
-    return;
+    // Calls are repeated while a name server is slow, and the oldest ones have given up.
+    if (same->waiting.size() == limits::kPeerStrangersMax) same->waiting.pop_front();
+    return same->waiting.push_back(std::move(go_on));
   }
-  lookups_.push_back({text, std::move(go_on)});
+  lookups_.push_back({text, {std::move(go_on)}});
   if (lookups_.size() == 1) begin_lookup();
 }
 
@@ -198,10 +201,12 @@ void PeerLinks::answered(PeerConnection& control, peer::Answer::Reader answer) {
   Peer& peer = peers_.at(control.peer);
   const auto node = read(answer.getNode());
   std::string why = node.has_value() ? refusal_of(*node, peer.id) : "its answer is malformed";
+  if (why.empty()) why = doubt_about(control, *node);
   bool again = false;
   if (answer.isRefused()) {
     why = answer.getRefused().getWhy().cStr();
     again = answer.getRefused().getAgain();
+    if (guard_ != nullptr && answer.getRefused().getNoMember()) guard_->disowned(why);
   }
   if (!why.empty()) {
     peer.refusal = std::move(why);
@@ -222,6 +227,7 @@ void PeerLinks::answered(PeerConnection& control, peer::Answer::Reader answer) {
   data.add(request.send().then(
       [this, &data](auto&& said) {
         if (data.is_closed) return;
+        if (data.pass != peers_.at(data.peer).next->control->pass) return ended(data);
         data.trust(said.getEar(), limits::kPeerMessageSizeMax);
         link_opened(peers_.at(data.peer));
       },
@@ -258,12 +264,23 @@ void PeerLinks::complain(Peer& peer, std::string_view what, std::string_view why
 
 // --- Being called
 
+// Strangers must not keep nodes out. So the address with the most of them loses its oldest one, which has had the most time
+// to say who it is.
+void PeerLinks::drop_a_stranger() {
+  std::map<std::string_view, size_t> counts;
+  for (const auto& [number, stranger] : strangers_) counts[stranger.from] += stranger.from.empty() ? 0 : 1;
+  const auto victim =
+      std::ranges::max_element(strangers_, {}, [&](const auto& each) { return counts[each.second.from]; });
+  ended(*connections_.at(victim->first));
+}
+
 void PeerLinks::take(AcceptedSocket connection) {
-  // The oldest one has had the most time to say who it is. Silent ones must not keep nodes out.
-  if (strangers_.size() >= limits::kPeerStrangersMax) ended(*connections_.at(strangers_.begin()->first));
+  if (strangers_.size() >= limits::kPeerStrangersMax) drop_a_stranger();
   limit_silence(connection.socket, kSilenceMax);
   const PeerConnection& opened = open_connection(std::move(connection.socket), PeerStream::Side::callee);
-  strangers_.emplace(opened.number(), Stranger{.deadline = monotonic_now() + kStrangerPatience, .failed = nullptr});
+  strangers_.emplace(
+      opened.number(),
+      Stranger{.deadline = monotonic_now() + kStrangerPatience, .failed = nullptr, .from = connection.address.text});
 }
 
 // Why this node has no link to the other one; empty if it can have one.
@@ -289,13 +306,15 @@ void PeerLinks::called(PeerConnection& control, OpenContext context) {
   peer::Ear::Client ear = params.getEar();  // fails if it is malformed, so it comes before any change
   KJ_REQUIRE(caller.has_value() && caller->id > kNoBroker && control.peer == kNoBroker && !control.is_closed);
   auto answer = context.getResults().initAnswer();
-  write(self_, answer.initNode());
   const auto refuse = [&](const std::string& why, bool again) {
     auto refused = answer.initRefused();
     refused.setWhy(why);
     refused.setAgain(again);
+    refused.setNoMember(guard_ != nullptr && !control.pass);
     ++counts_.calls_refused;
   };
+  if (const std::string why = doubt_about(control, *caller); !why.empty()) return refuse(why, false);
+  write(self_, answer.initNode());
   if (listener_ == nullptr) return refuse(describe(self_) + " is still starting", true);
   if (BrokerId(params.getCalled()) != self_.id) {
     return refuse(describe(*caller) + " reached " + describe(self_) + " where node " +
@@ -345,7 +364,7 @@ void PeerLinks::called_for_data(PeerConnection& data, OpenDataContext context) {
   peer::Ear::Client ear = context.getParams().getEar();  // fails if it is malformed, so it comes before any change
   const auto at = std::find_if(peers_.begin(), peers_.end(), [&](const auto& each) {
     const auto& next = each.second.next;
-    return next != nullptr && !next->called_here && next->number == number;
+    return next != nullptr && !next->called_here && next->number == number && next->control->pass == data.pass;
   });
   KJ_REQUIRE(at != peers_.end() && data.peer == kNoBroker && !data.is_closed, "there is no such link");
   Peer& peer = at->second;
@@ -362,7 +381,10 @@ void PeerLinks::called_for_data(PeerConnection& data, OpenDataContext context) {
 PeerConnection& PeerLinks::open_connection(FileDescriptor socket, PeerStream::Side side) {
   const uint64_t number = ++last_number_;
   PeerConnection::Owner& owner = *this;
-  auto connection = std::make_unique<PeerConnection>(number, owner, std::move(socket), loop_.port(), side);
+  const auto role = side == PeerStream::Side::caller ? TlsSession::Side::client : TlsSession::Side::server;
+  auto tls = guard_ == nullptr ? nullptr : guard_->begin_tls(socket.number(), role);
+  auto connection =
+      std::make_unique<PeerConnection>(number, owner, std::move(socket), loop_.port(), side, std::move(tls));
   return *connections_.emplace(number, std::move(connection)).first->second;
 }
 
@@ -381,8 +403,12 @@ void PeerLinks::close(std::unique_ptr<Link> link) {
 void PeerLinks::ended(PeerConnection& connection) {
   if (connection.is_closed) return;
   if (connection.peer == kNoBroker) {
-    const int error = connection.stream().error();
-    return leave(connection, error == 0 ? "does not speak the protocol between nodes" : std::strerror(error));
+    const std::string why = connection.stream().trouble();
+    const bool is_rebuffed = why.empty() || connection.stream().error() == ECONNRESET;
+    return leave(connection,
+                 is_rebuffed
+                     ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
+                     : why);
   }
   Peer& peer = peers_.at(connection.peer);
   if (peer.link != nullptr && peer.link->has(connection)) return link_ended(peer);

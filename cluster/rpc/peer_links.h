@@ -1,5 +1,6 @@
 // The links, as links.h promises and peer.capnp describes them. peer_links.cc has one node's part in opening and ending
 // them, peer_messages.cc what goes over them, and peer_strangers.cc what nodes say to each other without a link.
+// peer_guarded.cc has what a secure cluster adds.
 #pragma once
 
 #include <deque>
@@ -30,9 +31,13 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) override;
 
   [[nodiscard]] LinkCounts counts() const override;
+  void guard_by(LinkGuard& guard) override { guard_ = &guard; }
+  void drop_former_members() override;
+  void run_errand(const std::string& address, const Errand& errand, Answered<ErrandAnswer> answered) override;
 
   // --- PeerCarrier
   void take(AcceptedSocket connection) override;
+  [[nodiscard]] bool is_guarded() const override { return guard_ != nullptr; }
   [[nodiscard]] bool has_news() const override { return !news_.empty(); }
   void tell_news() override;
   void send(std::vector<PeerEnvelope>& messages) override;
@@ -41,6 +46,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   static constexpr Duration kOwnCallMax = Duration::from_ms(200);     // how long this node's call keeps out the other's
   static constexpr Duration kStrangerPatience = Duration::from_s(5);  // until a caller has said who it is
   static constexpr Duration kSilenceMax = Duration::from_s(3);        // of a machine, before its connections break
+  static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);  // of strangers
   static constexpr Duration kLatenessMax = Duration::from_ms(200);
   static constexpr Duration kPauseMin = Duration::from_ms(10);  // before a node is called again
   static constexpr Duration kPauseMax = Duration::from_ms(500);
@@ -89,11 +95,12 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   struct Stranger {
     Instant deadline;
     std::function<void(std::string)> failed;  // if this node asks something there, and has no answer yet
+    std::string from{};                       // the address of one that has called and has proved nothing yet
   };
   using GoOn = std::function<void(const Result<SocketAddress, NetError>&)>;
   struct Lookup {
     std::string address;
-    GoOn go_on;
+    std::deque<GoOn> waiting;
   };
 
   // Whether a node can be called at what it gave as its address.
@@ -118,13 +125,22 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
 
   // --- Strangers (peer_strangers.cc)
   void visit(const std::string& address, std::function<void(PeerConnection&)> ask,
-             std::function<void(std::string)> failed);
+             std::function<void(std::string)> failed, Duration patience);
   void leave(PeerConnection& connection, const std::string& why);
-  void introduce(peer::Door::IntroduceResults::Builder self) override;
+  void introduce(PeerConnection& connection, peer::Door::IntroduceResults::Builder self) override;
   kj::Promise<void> called_for_id(PeerConnection& connection, EnrollContext context) override;
+  kj::Promise<PeerMessage> register_newcomer(PeerMessage question);
   void answer_newcomer(PeerMessage answer);
 
+  // --- In a secure cluster (peer_guarded.cc)
+  void shake_hands();
+  void turn_away(PeerConnection& connection, const std::string& why);
+  // Why the other end cannot be this node; empty if it is, or if the cluster is not secure.
+  [[nodiscard]] std::string doubt_about(const PeerConnection& connection, const PeerNode& claimed) const;
+  kj::Promise<void> called_for_errand(PeerConnection& connection, ErrandContext context) override;
+
   // --- Being called
+  void drop_a_stranger();
   void called(PeerConnection& control, OpenContext context) override;
   void called_for_data(PeerConnection& data, OpenDataContext context) override;
   [[nodiscard]] std::string refusal_of(const PeerNode& other, BrokerId wanted) const;
@@ -155,7 +171,8 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   std::deque<Lookup> lookups_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
-  Prng prng_;  // for pauses
+  LinkGuard* guard_ = nullptr;  // null: the cluster is not secure
+  Prng prng_;                   // for pauses
   std::map<BrokerId, Peer> peers_;
   std::map<uint64_t, std::unique_ptr<PeerConnection>> connections_;
   std::vector<uint64_t> closed_;            // to be destroyed in the next turn, when no call of theirs runs

@@ -15,15 +15,17 @@ namespace ottla {
 // Connects to a node of which only the address is known. `ask` leaves the connection when it has its answer. If it gets
 // none, `failed` hears why.
 void PeerLinks::visit(const std::string& address, std::function<void(PeerConnection&)> ask,
-                      std::function<void(std::string)> failed) {
-  with_address(address, [this, ask = std::move(ask), failed = std::move(failed)](const auto& found) {
+                      std::function<void(std::string)> failed, Duration patience) {
+  with_address(address, [this, patience, ask = std::move(ask), failed = std::move(failed)](const auto& found) {
     if (!found.ok()) return failed(found.error().text);
     // The rest is for those who call this node.
-    if (strangers_.size() >= limits::kPeerStrangersMax / 2) return failed("too many others are asked");
+    const auto asked =
+        std::ranges::count_if(strangers_, [](const auto& each) { return each.second.failed != nullptr; });
+    if (static_cast<size_t>(asked) >= limits::kPeerStrangersMax / 2) return failed("too many others are asked");
     auto socket = connect_to(*found, kSilenceMax);
     if (!socket.ok()) return failed(std::strerror(socket.error()));
     PeerConnection& connection = open_connection(std::move(*socket), PeerStream::Side::caller);
-    strangers_.emplace(connection.number(), Stranger{.deadline = monotonic_now() + patience_, .failed = failed});
+    strangers_.emplace(connection.number(), Stranger{.deadline = monotonic_now() + patience, .failed = failed});
     ask(connection);
   });
 }
@@ -58,7 +60,7 @@ void PeerLinks::ask(const std::string& address, Answered<Introduction> answered)
             [&connection, hear](auto&& said) { hear(connection, said); },
             [this, &connection](kj::Exception&&) { ended(connection); }));
       },
-      [answered](std::string why) { answered(Failure(std::move(why))); });
+      [answered](std::string why) { answered(Failure(std::move(why))); }, patience_);
 }
 
 void PeerLinks::enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) {
@@ -80,12 +82,13 @@ void PeerLinks::enroll(const std::string& address, RegisterBroker broker, Answer
         connection.add(request.send().then([&connection, hear](auto&& said) { hear(connection, said); },
                                            [this, &connection](kj::Exception&&) { ended(connection); }));
       },
-      [answered](std::string why) { answered(Failure(std::move(why))); });
+      [answered](std::string why) { answered(Failure(std::move(why))); }, patience_);
 }
 
 // --- Answering
 
-void PeerLinks::introduce(peer::Door::IntroduceResults::Builder self) {
+void PeerLinks::introduce(PeerConnection& connection, peer::Door::IntroduceResults::Builder self) {
+  KJ_REQUIRE(guard_ == nullptr || connection.pass.has_value(), "only for nodes of this cluster");
   write(self_, self.initNode());
   std::vector<const Peer*> linked;
   for (const auto& [id, peer] : peers_) {
@@ -100,19 +103,25 @@ void PeerLinks::introduce(peer::Door::IntroduceResults::Builder self) {
   }
 }
 
-// The broker hears the question as one of node -1, and its answer goes to that node.
 kj::Promise<void> PeerLinks::called_for_id(PeerConnection& connection, EnrollContext context) {
+  KJ_REQUIRE(guard_ == nullptr, "a secure cluster takes nodes by invitation");
   auto question = read(context.getParams().getQuestion());
   const auto* request = question.has_value() ? std::get_if<ControllerRequest>(&question->what) : nullptr;
   const auto* broker = request == nullptr ? nullptr : std::get_if<RegisterBroker>(&request->what);
   KJ_REQUIRE(broker != nullptr && broker->id == kNoBroker && connection.peer == kNoBroker);
+  return register_newcomer(std::move(*question)).then([context](const PeerMessage& said) mutable {
+    write(said, context.getResults().initAnswer());
+  });
+}
+
+// The broker hears the question as one of node -1, and its answer goes to that node.
+kj::Promise<PeerMessage> PeerLinks::register_newcomer(PeerMessage question) {
   KJ_REQUIRE(listener_ != nullptr && newcomers_.size() < limits::kPeerStrangersMax, "ask again");
   auto answer = kj::newPromiseAndFulfiller<PeerMessage>();
-  question->question = ++last_number_;
+  question.question = ++last_number_;
   newcomers_.emplace(last_number_, kj::mv(answer.fulfiller));
-  news_.push_back({kNoBroker, std::move(*question)});
-  return answer.promise.then(
-      [context](const PeerMessage& said) mutable { write(said, context.getResults().initAnswer()); });
+  news_.push_back({kNoBroker, std::move(question)});
+  return kj::mv(answer.promise);
 }
 
 void PeerLinks::answer_newcomer(PeerMessage answer) {

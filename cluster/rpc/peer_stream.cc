@@ -38,25 +38,72 @@ bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
          message.getReturn().getResults().getContent().targetSize().wordCount == 0;
 }
 
+// A stranger gets no more of the RPC protocol than it needs to call the door. With promises that resolve to themselves, for
+// instance, it could make the library keep memory for ever.
+bool is_for_strangers(capnp::rpc::Message::Reader message) {
+  if (!message.isCall()) return message.isBootstrap() || message.isFinish() || message.isRelease();
+  const auto ears = message.getCall().getParams().getCapTable();
+  return message.getCall().getSendResultsTo().isCaller() &&
+         (ears.size() == 0 || (ears.size() == 1 && ears[0].isSenderHosted()));
+}
+
 }  // namespace
 
-PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side)
+PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls)
     : StreamSocket(std::move(socket), port),
+      next_tls_(std::move(tls)),
+      is_held_(next_tls_ != nullptr),
+      is_stranger_(side == Side::callee),
       greeting_left_(side == Side::callee ? kPeerGreeting.size() : 0),
       message_size_max_(limits::kPeerStrangerSizeMax),
       received_max_(limits::kPeerStrangerSizeMax) {
   if (side == Side::caller) written_.append({kPeerGreeting.data(), kPeerGreeting.size()});
+  if (is_held_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
+}
+
+// --- TLS
+
+// The callee's host has seen the whole greeting before it gave the connection away.
+PeerStream::Handshake PeerStream::greet() {
+  if (std::exchange(greeting_left_, 0) != 0) {
+    std::array<uint8_t, kPeerGreeting.size()> first{};
+    return read(first).size == first.size() && first == kPeerGreeting ? Handshake::done : Handshake::failed;
+  }
+  const OutputQueue::State state = send(kSendMax).state;
+  if (state == OutputQueue::State::broken) return Handshake::failed;
+  return state == OutputQueue::State::empty ? Handshake::done : Handshake::waits;
+}
+
+PeerStream::Handshake PeerStream::go_on_with_handshake() {
+  is_stirred_ = false;
+  if (next_tls_ != nullptr) {
+    if (const Handshake greeted = greet(); greeted != Handshake::done) return greeted;
+    encrypt(std::move(next_tls_));
+  }
+  return shake_hands();
+}
+
+void PeerStream::begin_talking() {
+  is_held_ = false;
+  became_ready();
+}
+
+std::string PeerStream::trouble() const {
+  if (tls() != nullptr && !tls()->trouble().empty()) return "TLS: " + tls()->trouble();
+  return error() == 0 ? "" : std::strerror(error());
 }
 
 void PeerStream::allow(size_t message_size_max) {
   // Cap'n Proto adds an envelope to each message. This leaves room for it.
   message_size_max_ = message_size_max + limits::kPeerStrangerSizeMax;
   received_max_ = SIZE_MAX;
+  is_stranger_ = false;
 }
 
 // --- Writing
 
 void PeerStream::flush(Instant now) {
+  if (is_held_) return;
   if (!written_.empty() && !has_urgent_ && receipts_wait_until_ == Instant::never()) {
     receipts_wait_until_ = now + kReceiptsWait;
   }
@@ -116,7 +163,7 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::read_on(capnp::Re
     KJ_IF_MAYBE (message, take_message(options)) {
       return kj::Maybe<capnp::MessageReaderAndFds>(capnp::MessageReaderAndFds{kj::mv(*message), nullptr});
     }
-    if (!readable()) {
+    if (is_held_ || !readable()) {
       auto more = kj::newPromiseAndFulfiller<void>();
       reader_ = kj::mv(more.fulfiller);
       return more.promise.then([this, options] { return read_on(options); });
@@ -136,7 +183,8 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::read_on(capnp::Re
 }
 
 void PeerStream::became_ready() {
-  if (!readable()) return;
+  is_stirred_ = true;
+  if (is_held_ || !readable()) return;
   KJ_IF_MAYBE (reader, reader_) {
     (*reader)->fulfill();
     reader_ = nullptr;
@@ -198,7 +246,9 @@ kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderO
   if (!is_alone) take(size);
   // A reader counts what it follows, so that a small message cannot name the same bytes again and again.
   options.traversalLimitInWords = 4 * size / sizeof(capnp::word) + kSegmentsMax;
-  return kj::Own<capnp::MessageReader>(kj::heap<KeptMessage>(std::move(message), memory_, options));
+  kj::Own<capnp::MessageReader> reader = kj::heap<KeptMessage>(std::move(message), memory_, options);
+  KJ_REQUIRE(!is_stranger_ || is_for_strangers(reader->getRoot<capnp::rpc::Message>()), "not for strangers");
+  return reader;
 }
 
 }  // namespace ottla

@@ -31,15 +31,23 @@ namespace ottla {
 class PeerStream final : public capnp::MessageStream, public StreamSocket {
  public:
   enum class Side : uint8_t { caller, callee };
-  // Nobody is known yet, so little is taken until allow().
-  PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side);
+  // Nobody is known yet, so little is taken until allow(). With `tls`, all that follows the greeting is encrypted.
+  PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls);
+
+  // A handshake is costly, so the owner says when it goes on. No message is read or sent before the owner has seen who is
+  // at the other end, and has called begin_talking().
+  [[nodiscard]] bool wants_handshake() const { return is_held_ && is_stirred_; }
+  Handshake go_on_with_handshake();
+  void begin_talking();
+  // Why the connection has ended, for people; empty if the other side has only closed it.
+  [[nodiscard]] std::string trouble() const;
 
   // Takes messages of up to `message_size_max` bytes from now on, however many come.
   void allow(size_t message_size_max);
   // Sends what was written, as far as the system takes it.
   void flush(Instant now);
   [[nodiscard]] bool wants_flush() const {
-    return !is_broken_ &&
+    return !is_broken_ && !is_held_ &&
            (has_urgent_ || can_send() || (!written_.empty() && receipts_wait_until_ == Instant::never()));
   }
   [[nodiscard]] Instant next_deadline() const { return receipts_wait_until_; }
@@ -71,10 +79,15 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   bool send_lent(kj::ArrayPtr<const kj::byte> segment);
   [[nodiscard]] BytesView unread() const { return input_.view().from(taken_); }
   void take(size_t size);
+  Handshake greet();
   void make_room();
   void became_ready() override;
 
-  size_t greeting_left_;  // bytes of the caller's greeting that are still to come
+  std::unique_ptr<TlsSession> next_tls_;  // until the greeting is through
+  bool is_held_;
+  bool is_stranger_;        // has called, and is not known yet
+  bool is_stirred_ = true;  // the socket has news for the handshake
+  size_t greeting_left_;    // bytes of the caller's greeting that are still to come
   size_t message_size_max_;
   size_t received_max_;  // in all, as long as the caller is unknown
   BytesBuffer input_;

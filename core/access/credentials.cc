@@ -16,6 +16,18 @@ std::optional<ScramCredential> find_credential(const MetadataImage& image, Scram
                          .iterations = record.iterations};
 }
 
+bool has_password(const MetadataImage& image, std::string_view user) {
+  return find_credential(image, ScramMechanism::sha512, user) || find_credential(image, ScramMechanism::sha256, user);
+}
+
+bool has_same_password(const MetadataImage& one, const MetadataImage& other, std::string_view user) {
+  const auto is_same = [&](ScramMechanism mechanism) {
+    const auto key = credential_key(static_cast<int8_t>(mechanism), user);
+    return one.carried(key) == other.carried(key);
+  };
+  return is_same(ScramMechanism::sha256) && is_same(ScramMechanism::sha512);
+}
+
 void for_each_credential(const MetadataImage& image,
                          const std::function<void(std::string_view user, ScramMechanism, int32_t iterations)>& visit) {
   wire::Arena arena;
@@ -28,13 +40,14 @@ void for_each_credential(const MetadataImage& image,
       kCredentialKeys);
 }
 
+// The password is long and random. More iterations would only make its check slower than that of unknown users.
 AdminCredentials make_admin_credentials(std::string_view password, Entropy& entropy) {
   const auto make = [&](ScramMechanism mechanism, Sha2 kind) {
     uint8_t random[kScramSaltSize];
     entropy.fill(random);
     const std::string salt(reinterpret_cast<const char*>(random), sizeof(random));
-    const Digest salted = stretch_password(kind, BytesView::of(password), BytesView::of(salt), kScramIterationsMax);
-    return make_credential(mechanism, salted.view().text(), salt, kScramIterationsMax);
+    const Digest salted = stretch_password(kind, BytesView::of(password), BytesView::of(salt), kScramIterationsMin);
+    return make_credential(mechanism, salted.view().text(), salt, kScramIterationsMin);
   };
   return {.sha256 = make(ScramMechanism::sha256, Sha2::sha256), .sha512 = make(ScramMechanism::sha512, Sha2::sha512)};
 }

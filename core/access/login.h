@@ -1,16 +1,19 @@
 // A login, whatever the mechanism. Either side takes what the other one has said, and says what comes next.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
 namespace ottla {
 
 struct LoginStep {
-  enum class Outcome : unsigned char { goes_on, done, refused };
+  enum class Outcome : unsigned char { goes_on, done, refused, works };
   Outcome outcome = Outcome::refused;
   std::string answer;  // for the other side
   std::string why;     // it was refused: for a log or for a client's user, never for an unknown client
+  // With `works`: takes milliseconds, and may run on any thread. The server takes its result as the next message.
+  std::function<std::string()> work{};
 
   static LoginStep refuse(std::string why) { return {Outcome::refused, {}, std::move(why)}; }
 };
@@ -29,6 +32,19 @@ class LoginClient {
   virtual std::string begin() = 0;
   // With `done`, the server has proved who it is, or need not.
   virtual LoginStep take(std::string_view said) = 0;
+};
+
+// Says one message, and has nothing to check in the answer.
+class OneMessageClient final : public LoginClient {
+ public:
+  explicit OneMessageClient(std::string message) : message_(std::move(message)) {}
+  std::string begin() override { return message_; }
+  LoginStep take(std::string_view said) override {
+    return said.empty() ? LoginStep{LoginStep::Outcome::done, {}, {}} : LoginStep::refuse(std::string(said));
+  }
+
+ private:
+  std::string message_;
 };
 
 }  // namespace ottla

@@ -11,7 +11,6 @@ namespace {
 
 constexpr std::string_view kRefused = "wrong user or password";
 
-Sha2 hash_of(ScramMechanism mechanism) { return mechanism == ScramMechanism::sha256 ? Sha2::sha256 : Sha2::sha512; }
 size_t size_of(Sha2 hash) { return hash == Sha2::sha256 ? 32 : 64; }
 
 std::string text_of(const Digest& digest) { return std::string(digest.view().text()); }
@@ -124,7 +123,8 @@ LoginStep ScramServer::begin(std::string_view said) {
   credential_ = find_(user_);
   const std::string salt = credential_ ? credential_->salt : sign(hash_, secret_, user_).substr(0, kScramSaltSize);
   const int32_t iterations = credential_ ? credential_->iterations : kScramIterationsMin;
-  nonce_ = std::string(*nonce) + nonce_;
+  client_nonce_ = *nonce;
+  nonce_ = client_nonce_ + nonce_;
   const std::string answer =
       "r=" + nonce_ + ",s=" + base64_encode(BytesView::of(salt)) + ",i=" + std::to_string(iterations);
   messages_ = std::string(bare) + "," + answer + ",";
@@ -142,7 +142,8 @@ LoginStep ScramServer::check(std::string_view said) {
   const auto proof = decode(said.substr(proof_at + 3));
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return LoginStep::refuse("a malformed last message");
-  if (*nonce != nonce_) return LoginStep::refuse("a message of another login");
+  // librdkafka before 2.6.1 puts its own part in front once more.
+  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return LoginStep::refuse("a message of another login");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(

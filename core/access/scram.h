@@ -23,6 +23,9 @@ namespace ottla {
 enum class ScramMechanism : int8_t { sha256 = 1, sha512 = 2 };
 
 std::string_view mechanism_name(ScramMechanism mechanism);  // "SCRAM-SHA-512"
+inline Sha2 hash_of(ScramMechanism mechanism) {
+  return mechanism == ScramMechanism::sha256 ? Sha2::sha256 : Sha2::sha512;
+}
 std::optional<ScramMechanism> find_scram_mechanism(std::string_view name);
 
 inline constexpr size_t kUserNameSizeMax = 256;
@@ -60,6 +63,7 @@ class ScramServer final : public LoginServer {
   Find find_;
   std::string secret_;
   std::string nonce_;  // the server's part, and then all of it
+  std::string client_nonce_;
   std::string user_;
   std::string header_;    // the client's first message begins with it
   std::string messages_;  // the first ones of both sides, which the proof covers

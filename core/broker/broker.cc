@@ -8,12 +8,20 @@
 #include "core/broker/metrics_page.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
 
 namespace ottla {
 namespace {
 
 // A turn goes round until nothing moves any more, but no more often than this. The next turn does the rest.
 constexpr int kRoundsMax = 64;
+
+// The controller waits until all brokers have a change of rights, or know that another one stops.
+bool is_awaited(const MetadataDelta& delta) {
+  const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
+  return delta.access_rules_changed() || delta.credentials_changed() ||
+         std::ranges::any_of(delta.after()->brokers(), stops);
+}
 
 }  // namespace
 
@@ -71,6 +79,7 @@ void Broker::completed(JobId id, JobResult result) {
   Parts& p = *parts_;
   p.woken = true;
   p.jobs.ended();
+  if (p.password_checks.completed(id, *result)) return;
   p.cold_reads.ended(id);
   p.parking->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
@@ -115,8 +124,8 @@ void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
 }
 
 void Broker::peer_message(BrokerId from, PeerMessage message) {
-  if (is_secure()) return;  // such a cluster has no links yet, so whoever speaks here is no node of it
   Parts& p = *parts_;
+  if (!p.options.has_secure_links && is_secure()) return;  // anybody could have said it
   p.woken = true;
   if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *said);
   if (const auto* said = std::get_if<CopyMessage>(&message.what)) return p.replicas->receive(from, *said);
@@ -204,6 +213,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     groups->take_settings();
     transactions->take_settings();
   }
+  services.fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
   const bool rules_changed = first || delta.access_rules_changed() || delta.features_changed();
   if (rules_changed && AccessRules::are_wanted(*services.image, *options.settings)) {
     services.rules = &rules.emplace(*services.image, *options.settings);
@@ -212,6 +222,11 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     note_boot();
   } else {
     lost_nodes.apply(delta, now);
+    if (is_awaited(delta)) registration->report(services.image->end());
+  }
+  if (delta.credentials_changed()) {
+    connections.log_out(
+        [&](std::string_view user) { return !has_same_password(*delta.before(), *delta.after(), user); });
   }
   replicas->apply(services.image, delta);
   groups->apply(services.image, delta);

@@ -31,17 +31,21 @@
 
 namespace ottla {
 
+class TokenCheck;
+
 struct BrokerListener {
   std::string name;
   std::string advertised_host;  // clients are told this address
   uint16_t advertised_port = 0;
-  bool is_controllers = false;            // Kafka's tools ask the controller here (--bootstrap-controller)
-  std::vector<std::string> mechanisms{};  // by which clients have to log in; none: they need not
+  bool is_controllers = false;                 // Kafka's tools ask the controller here (--bootstrap-controller)
+  std::vector<std::string> mechanisms{};       // by which clients have to log in; none: they need not
+  std::shared_ptr<const TokenCheck> tokens{};  // for OAUTHBEARER
 };
 
 struct ClientAddress {
   std::string text;  // "127.0.0.1", without the port
   uint16_t port = 0;
+  std::string certified_name{};  // in a certificate that the client has shown and the node trusts: "CN=billing"
 };
 
 // Whose the data directories of a node are.
@@ -67,6 +71,10 @@ struct BrokerOptions {
   // not known, and a process that was killed counts as a power cut.
   std::string boot_id;
   std::optional<AdminCredentials> admin;  // makes the cluster secure
+  // Decides the salts that are invented for unknown users. If nodes had different ones, a stranger who asks two could tell
+  // that a user is unknown. Empty: a random one.
+  std::string login_secret;
+  bool has_secure_links = false;  // the host lets only nodes of this cluster speak as peers
   // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
   size_t metadata_push_max = 256 * limits::kKiB;
   // Of records that are under way to a follower. Tests make it small, so that partitions have to wait for their turns.

@@ -20,6 +20,7 @@
 #include "core/broker/markers.h"
 #include "core/broker/metrics.h"
 #include "core/broker/parking_lot.h"
+#include "core/broker/password_checks.h"
 #include "core/broker/peers/controller_route.h"
 #include "core/broker/peers/in_sync_requests.h"
 #include "core/broker/peers/quorum_requests.h"
@@ -99,6 +100,7 @@ struct Broker::Parts final : RequestSink {
   ProducerIds producer_ids;
   RefusedBatches refused_batches;
   TopicRulesCache topics;
+  PasswordChecks password_checks{jobs};
   Connections connections;
   std::unique_ptr<ParkingLot> parking;
   std::unique_ptr<FetchSessions> fetch_sessions;

@@ -197,7 +197,8 @@ void Broker::Parts::fill_services() {
   services.lost_nodes = &lost_nodes;
   services.serves_closest_copy = serves_closest_copy(*options.settings);
   services.cluster_id = directories.cluster_id;
-  services.login_secret = Uuid::random(*options.entropy).text();
+  services.login_secret = options.login_secret.empty() ? Uuid::random(*options.entropy).text() : options.login_secret;
+  services.password_checks = &password_checks;
   services.refusals = &refusals;
   services.settings = options.settings;
   services.listeners = &options.listeners;

@@ -34,9 +34,11 @@ void BrokerHost::start() {
   BrokerOptions options;
   options.settings = settings_.get();
   options.disks = {other_disk_ != nullptr ? other_disk_ : &disk_};
-  options.listeners = {
-      {.name = "PLAINTEXT", .advertised_host = "here", .advertised_port = 9092},
-      {.name = "SASL_PLAINTEXT", .advertised_host = "here", .advertised_port = 9094, .mechanisms = {"SCRAM-SHA-512"}}};
+  options.listeners = {{.name = "PLAINTEXT", .advertised_host = "here", .advertised_port = 9092},
+                       {.name = "SASL_PLAINTEXT",
+                        .advertised_host = "here",
+                        .advertised_port = 9094,
+                        .mechanisms = {"SCRAM-SHA-512", "PLAIN"}}};
   options.sink = &log_;
   options.entropy = &entropy_;
   options.voters = voters_;
@@ -143,7 +145,7 @@ void BrokerHost::leap(Duration time) {
 
 ConnectionId BrokerHost::connect(ListenerId listener, const Principal& principal) {
   const ConnectionId id(next_connection_++);
-  broker_->client_opened(id, listener, {.text = "127.0.0.1", .port = 1}, principal);
+  broker_->client_opened(id, listener, {.text = client_address, .port = 1}, principal);
   clients_[id];
   return id;
 }

@@ -59,6 +59,7 @@ class BrokerHost {
 
   // --- Clients
   static constexpr ListenerId kLoginListener{1};  // asks clients to log in
+  std::string client_address = "127.0.0.1";       // of the next connections
   ConnectionId connect(ListenerId listener = ListenerId(0), const Principal& principal = Principal::anonymous());
   void disconnect(ConnectionId id);  // and forgets it
   [[nodiscard]] bool closed(ConnectionId id) const;

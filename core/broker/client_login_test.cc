@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/access/plain.h"
 #include "core/access/scram.h"
 #include "core/broker/broker_testing.h"
 #include "core/wire/messages/03_metadata.h"
@@ -45,7 +46,7 @@ class ClientLoginTest : public testing::Test {
     return change(request);
   }
   ErrorCode change(const Alter& request) {
-    const auto& told = host.ask<wire::AlterUserScramCredentialsResponse>(admin_, request, 0);
+    const auto& told = host.ask<wire::AlterUserScramCredentialsResponse>(admin, request, 0);
     EXPECT_EQ(told.results.size(), 1U);
     return static_cast<ErrorCode>(told.results[0].error_code);
   }
@@ -75,10 +76,23 @@ class ClientLoginTest : public testing::Test {
     return static_cast<ErrorCode>(last.error_code);
   }
 
-  BrokerHost host;
+  // Sends a password, and does not wait for the answer.
+  ConnectionId offer_password(std::string_view user, std::string_view password) {
+    const ConnectionId client = connect();
+    EXPECT_EQ(choose(client, "PLAIN"), ErrorCode::none);
+    const std::string message = plain_message(user, password);
+    wire::SaslAuthenticateRequest request;
+    request.auth_bytes = wire::Bytes(BytesView::of(message));
+    host.send(client, request, 2);
+    host.settle();
+    return client;
+  }
+  bool is_in(ConnectionId client) {
+    return host.has_answer(client) && host.receive<wire::SaslAuthenticateResponse>(client).error_code == 0;
+  }
 
- private:
-  ConnectionId admin_ = host.connect();
+  BrokerHost host;
+  ConnectionId admin = host.connect();
 };
 
 TEST_F(ClientLoginTest, lets_a_user_ask_after_the_login) {
@@ -120,10 +134,10 @@ TEST_F(ClientLoginTest, takes_nothing_but_a_login_from_a_stranger) {
 TEST_F(ClientLoginTest, names_the_mechanisms_to_who_wants_another_one) {
   const ConnectionId client = connect();
   wire::SaslHandshakeRequest request;
-  request.mechanism = "PLAIN";
+  request.mechanism = "GSSAPI";
   const auto& told = host.ask<wire::SaslHandshakeResponse>(client, request, 1);
   EXPECT_EQ(told.error_code, number(ErrorCode::unsupported_sasl_mechanism));
-  ASSERT_EQ(told.mechanisms.size(), 1U);
+  ASSERT_EQ(told.mechanisms.size(), 2U);
   EXPECT_EQ(told.mechanisms[0].view(), "SCRAM-SHA-512");
   EXPECT_TRUE(host.closed(client));
 }
@@ -175,6 +189,67 @@ TEST_F(ClientLoginTest, forgets_a_password_that_was_changed_or_removed) {
   EXPECT_EQ(remove("alice"), ErrorCode::none);
   EXPECT_EQ(log_in(connect(), "alice", "pen"), ErrorCode::sasl_authentication_failed);
   EXPECT_EQ(remove("alice"), ErrorCode::resource_not_found);
+}
+
+TEST_F(ClientLoginTest, ends_the_connections_of_a_user_whose_password_changes) {
+  EXPECT_EQ(set_password("bob", "ink"), ErrorCode::none);
+  const ConnectionId alice = offer_password("alice", "pencil");
+  const ConnectionId bob = offer_password("bob", "ink");
+  const ConnectionId half_way = connect();
+  EXPECT_EQ(choose(half_way), ErrorCode::none);
+  EXPECT_EQ(say(half_way, "n,,n=alice,r=abc").error_code, 0);
+  EXPECT_TRUE(is_in(alice) && is_in(bob));
+  EXPECT_EQ(remove("alice"), ErrorCode::none);
+  EXPECT_TRUE(host.closed(alice));
+  EXPECT_TRUE(host.closed(half_way));
+  EXPECT_FALSE(host.closed(bob));
+  admin = bob;
+  EXPECT_EQ(set_password("bob", "pen"), ErrorCode::none) << "he hears that it has worked";
+  EXPECT_TRUE(host.closed(bob));
+}
+
+TEST_F(ClientLoginTest, remembers_a_plain_password_until_it_changes) {
+  EXPECT_FALSE(is_in(offer_password("alice", "pencils")));
+  EXPECT_FALSE(is_in(offer_password("bob", "pencil")));
+  EXPECT_TRUE(is_in(offer_password("alice", "pencil")));
+  host.jobs_run = false;
+  EXPECT_TRUE(is_in(offer_password("alice", "pencil")));
+  EXPECT_FALSE(host.has_answer(offer_password("alice", "pencils")));
+  EXPECT_FALSE(host.has_answer(offer_password("bob", "pencil"))) << "an unknown user takes the same steps";
+  host.jobs_run = true;
+  EXPECT_EQ(set_password("alice", "pen"), ErrorCode::none);
+  EXPECT_FALSE(is_in(offer_password("alice", "pencil")));
+  EXPECT_TRUE(is_in(offer_password("alice", "pen")));
+}
+
+TEST_F(ClientLoginTest, checks_one_password_at_a_time_and_lets_addresses_take_turns) {
+  host.jobs_run = false;
+  std::vector<ConnectionId> crowd(10);
+  for (ConnectionId& one : crowd) one = offer_password("alice", "guess");
+  host.client_address = "10.0.0.2";
+  const ConnectionId alice = offer_password("alice", "pencil");
+  host.disconnect(crowd.front());  // while its check runs
+  for (int check = 0; check < 3; ++check) {
+    EXPECT_EQ(host.job_count(), 1U);
+    host.run_jobs();
+    host.settle();
+  }
+  EXPECT_TRUE(is_in(alice));
+  EXPECT_FALSE(host.has_answer(crowd[2]));
+}
+
+TEST_F(ClientLoginTest, takes_no_second_message_while_a_password_is_checked) {
+  for (const std::string_view password : {"pencils", "pencil"}) {
+    const ConnectionId client = connect();
+    EXPECT_EQ(choose(client, "PLAIN", 0), ErrorCode::none);
+    const std::string message = plain_message("alice", password);
+    const std::string frame = std::string(3, '\0') + static_cast<char>(message.size()) + message;
+    host.send_bytes(client, BytesView::of(frame));
+    host.send(client, wire::MetadataRequest(), 12);
+    host.settle();
+    EXPECT_EQ(host.closed(client), password != "pencil");
+    EXPECT_EQ(host.received(client).size() > 4, password == "pencil");
+  }
 }
 
 TEST_F(ClientLoginTest, keeps_passwords_over_a_restart) {

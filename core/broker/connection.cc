@@ -99,7 +99,7 @@ bool Connection::begin_next() {
   const BytesView rest = receive_.view().from(wire::kFramePrefixSize);
   const BytesView so_far = rest.first(std::min(rest.size(), **size));
   if (login_ != nullptr && login_->takes_bare_messages()) {
-    blocked_ = in_flight() > 0;
+    blocked_ = in_flight() > 0 || login_->waits();
     if (blocked_ || so_far.size() < **size) return false;
     take_bare_message(**size);
     return open_;
@@ -144,6 +144,7 @@ bool Connection::begin_next() {
   start.place = first_place_ + in_flight();
   slots_.push_back(all_.take_slot());
   ++all_.in_flight_;
+  last_api_key_ = key;
   alone_ = served->order == ApiOrder::alone;
   if (all_.metrics_ != nullptr) all_.metrics_->request(key, last_frame_size_);
   all_.requests_.begin(*served, all_.request_pool_.take(std::move(start)));
@@ -153,13 +154,22 @@ bool Connection::begin_next() {
 // The answer has its size in front, as the message has.
 void Connection::take_bare_message(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
-  const LoginStep step = login_->take(message.view().text());
-  if (step.outcome != LoginStep::Outcome::refused) {
-    const size_t begin = wire::begin_frame(out_);
-    out_.append(BytesView::of(step.answer));
-    wire::end_frame(out_, begin, 0);
-  }
-  if (step.outcome != LoginStep::Outcome::goes_on) end_login(step);
+  login_->take(message.view().text(), [this](const LoginStep& step) {
+    if (step.outcome != LoginStep::Outcome::refused) {
+      const size_t begin = wire::begin_frame(out_);
+      out_.append(BytesView::of(step.answer));
+      wire::end_frame(out_, begin, 0);
+    }
+    touch();
+    if (step.outcome != LoginStep::Outcome::goes_on) end_login(step);
+  });
+}
+
+// A user that changes its own password must hear that this has worked.
+void Connection::log_out() {
+  constexpr int16_t kAlterUserScramCredentials = 51;
+  is_logged_out_ = true;
+  if (in_flight() == 0 || last_api_key_ != kAlterUserScramCredentials) close("its user's password has changed");
 }
 
 size_t Connection::frame_size_max() const {
@@ -168,10 +178,12 @@ size_t Connection::frame_size_max() const {
 }
 
 void Connection::end_login(const LoginStep& step) {
-  const std::unique_ptr<ClientLogin> login = std::move(login_);
+  if (!open_) return;
+  const std::shared_ptr<ClientLogin> login = std::move(login_);
   all_.login_ended(*this, *login, step);
   if (step.outcome == LoginStep::Outcome::done) {
     principal_ = {"User", std::string(login->user())};
+    has_logged_in_ = true;
   } else {
     close("a refused login");
   }
@@ -179,7 +191,8 @@ void Connection::end_login(const LoginStep& step) {
 
 bool Connection::may_begin(const ServedApi& api) const {
   if (!all_.running_ || held_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
-  if (output_size() > limits::kOutputUnsentMax) return false;
+  if (output_size() > limits::kOutputUnsentMax || is_logged_out_) return false;
+  if (login_ != nullptr) return in_flight() == 0;
   return in_flight() == 0 || (!alone_ && api.order == ApiOrder::pipelined);
 }
 
@@ -207,6 +220,7 @@ void Connection::answer(Request& request, const Answer& answer) {
   for (const AnswerGap& gap : slot.gaps) slot.size += gap.size();
   waiting_size_ += slot.size;
   if (first) give_out_answered();
+  if (is_logged_out_) log_out();
   touch();
 }
 
@@ -328,6 +342,7 @@ void Connection::forget() {
   if (!processing_) receive_.clear();
   count_receive_buffer();
   if (login_ != nullptr) --all_.logging_in_;
+  login_.reset();  // it may hold a request, which holds this connection
   all_.unlink(*this);
 }
 

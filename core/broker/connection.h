@@ -71,6 +71,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void process();
   bool begin_next();
   void take_bare_message(size_t size);
+  void log_out();
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const ServedApi& api) const;
   bool check_header_so_far(BytesView frame);
@@ -91,7 +92,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::unique_ptr<ClientLogin> login_;  // while the client still has to log in
+  std::shared_ptr<ClientLogin> login_;  // while the client still has to log in
+  bool has_logged_in_ = false;
+  bool is_logged_out_ = false;  // it gets the answer that it waits for, and is closed then
+  int16_t last_api_key_ = -1;
   bool open_ = true;
   bool closing_ = false;  // closed by the broker; the host hears it with this turn's effects
   bool reading_ = true;   // as the host was told last

@@ -23,7 +23,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
   auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal));
   append_newest(*connection);
   if (has_to_log_in) {
-    connection->login_ = std::make_unique<ClientLogin>();
+    connection->login_ = std::make_shared<ClientLogin>(connection->host_);
     logins_.emplace_back(now_ + kLoginTimeMax, id);
     ++logging_in_;
   }
@@ -181,6 +181,14 @@ void Connections::close_all(std::string_view reason) {
   while (oldest_ != nullptr) {
     const std::shared_ptr<Connection> kept = oldest_->shared_from_this();
     kept->close(reason);
+  }
+}
+
+void Connections::log_out(const std::function<bool(std::string_view user)>& is_meant) {
+  for (Connection* next = oldest_; next != nullptr;) {
+    Connection& one = *std::exchange(next, next->newer_);
+    if (one.login_ != nullptr ? is_meant(one.login_->user()) : one.has_logged_in_ && is_meant(one.principal_.name))
+      one.log_out();
   }
 }
 

@@ -61,6 +61,8 @@ class Connections {
   // The turn's outputs, closes and changes of reading.
   void collect(Effects& effects);
   void close_all(std::string_view reason);
+  // Ends the connections of these users, also those that are still logging in.
+  void log_out(const std::function<bool(std::string_view user)>& is_meant);
 
   // A turn has something to do here.
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }

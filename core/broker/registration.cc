@@ -23,7 +23,7 @@ void Registration::watch_controller(bool leads) {
 // A new controller elects only brokers that it has heard, so it hears of this one at once.
 void Registration::turn(const MetadataImage& image, bool controller_leads, Replicas* replicas) {
   watch_controller(controller_leads);
-  if (!controller_leads) next_ = Instant();
+  if (!controller_leads || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
   if (waits_for_.has_value() || may_go_ || !trouble_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0) {
     waits_for_ = controller_.send({.what = broker_});
@@ -37,6 +37,7 @@ void Registration::turn(const MetadataImage& image, bool controller_leads, Repli
                                  .wants_shutdown = leaving_,
                                  .remains = replicas == nullptr ? std::vector<Remains>() : replicas->remains()}});
     said_so_ = leaving_;
+    reported_end_ = image.end();
   }
 }
 

@@ -38,6 +38,8 @@ class Registration {
   // Sends what is due. `image` is the newest. `controller_leads`: the controller can answer. `replicas` tell what is
   // left of partitions that nobody may lead; null: there are none.
   void turn(const MetadataImage& image, bool controller_leads, Replicas* replicas = nullptr);
+  // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
+  void report(Offset end) { awaited_end_ = end; }
   // False: the answer is for another sender.
   bool answered(const ControllerAnswer& answer);
 
@@ -79,6 +81,8 @@ class Registration {
   std::string trouble_;
   int64_t epoch_ = -1;
   Offset registered_end_;  // the image must have this before the first heartbeat
+  Offset awaited_end_{0};
+  Offset reported_end_{0};  // by the last heartbeat
   bool unfenced_ = false;
   bool leaving_ = false;
   bool said_so_ = false;  // the message that waits for an answer says that the broker wants to stop

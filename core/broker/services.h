@@ -25,6 +25,7 @@ class Jobs;
 class LostNodes;
 class Markers;
 class Metrics;
+class PasswordChecks;
 class ProducerIds;
 class RareLines;
 class RefusedBatches;
@@ -38,14 +39,16 @@ struct Services {
   BrokerId self = kNoBroker;
   int64_t broker_epoch = -1;  // -1: not registered yet
   std::string cluster_id;
-  std::string login_secret;            // of this process (ScramServer)
+  std::string login_secret;  // see BrokerOptions
+  PasswordChecks* password_checks = nullptr;
   const AccessRules* rules = nullptr;  // null: everybody may do everything
   RareLines* refusals = nullptr;       // in the log
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
   const LostNodes* lost_nodes = nullptr;
-  bool serves_closest_copy = false;   // consumers may read from followers (replica.selector.class)
-  int64_t internal_replicas_max = 1;  // of the topics of the coordinators: as many as the metadata quorum has voters
-  SettingValues* settings = nullptr;  // the node's
+  bool serves_closest_copy = false;    // consumers may read from followers (replica.selector.class)
+  int64_t internal_replicas_max = 1;   // of the topics of the coordinators: as many as the metadata quorum has voters
+  int64_t fetch_size_max = INT32_MAX;  // fetch.max.bytes, which every fetch needs
+  SettingValues* settings = nullptr;   // the node's
   const std::vector<BrokerListener>* listeners = nullptr;
   ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
   Instant now;     // of the last tick

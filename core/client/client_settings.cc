@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "core/access/bearer.h"
 #include "core/client/classic_assignment.h"
 #include "core/model/client_settings_handles.h"
 #include "core/model/settings/rules.h"
@@ -32,6 +33,8 @@ constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
     {"sasl.username", "sasl.jaas.config, which has the password, too"},
     {"sasl.password", "sasl.jaas.config, which has the user, too"},
     {"ssl.ca.location", "ssl.truststore.location"},
+    {"ssl.certificate.location", "ssl.keystore.location, whose file has the key, too"},
+    {"ssl.key.location", "ssl.keystore.location, whose file has the certificate, too"},
 };
 
 Duration milliseconds(const SettingValues& values, const settings::IntegerSetting& handle) {
@@ -127,9 +130,13 @@ Result<void, SettingError> ClientSettings::check() const {
       acks_of(producer_.get(settings::kAcks)) != -1) {
     return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});
   }
-  const auto jaas = producer_.find(settings::kSaslJaasConfig);
-  const bool is_complete = jaas && read_jaas(*jaas, "username") && read_jaas(*jaas, "password");
-  if (has_word(producer_.get(settings::kSecurityProtocol), "SASL") && !is_complete) {
+  if (!has_word(producer_.get(settings::kSecurityProtocol), "SASL")) return {};
+  const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
+  if (producer_.get(settings::kSaslMechanism) == kBearerMechanism) {
+    if (read_jaas(jaas, "token")) return {};
+    return Failure(SettingError{ErrorCode::bad_setting, "sasl.jaas.config must have the token: token=\"...\";"});
+  }
+  if (!read_jaas(jaas, "username") || !read_jaas(jaas, "password")) {
     return Failure(SettingError{ErrorCode::bad_setting,
                                 "sasl.jaas.config must say who logs in: org.apache.kafka.common.security.scram."
                                 "ScramLoginModule required username=\"alice\" password=\"...\";"});
@@ -141,15 +148,24 @@ void ClientSettings::secure(Client::Options& options) const {
   const std::string_view protocol = producer_.get(settings::kSecurityProtocol);
   if (has_word(protocol, "SASL")) {
     const std::string_view jaas = producer_.get(settings::kSaslJaasConfig);
-    options.network.connection.login = {.mechanism = *find_scram_mechanism(producer_.get(settings::kSaslMechanism)),
-                                        .user = *read_jaas(jaas, "username"),
-                                        .password = *read_jaas(jaas, "password")};
+    const std::string mechanism(producer_.get(settings::kSaslMechanism));
+    options.network.connection.login = {
+        .mechanism = mechanism,
+        .user = read_jaas(jaas, "username").value_or(""),
+        .password = *read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password")};
   }
   if (!has_word(protocol, "SSL")) return;
-  options.network.encryption = {
-      .trusted = std::string(producer_.find(settings::kSslTruststoreCertificates).value_or("")),
-      .trusted_file = std::string(producer_.find(settings::kSslTruststoreLocation).value_or("")),
-      .checks_name = !producer_.get(settings::kSslEndpointIdentificationAlgorithm).empty()};
+  const auto text = [&](const settings::TextSetting& handle) {
+    return std::string(producer_.find(handle).value_or(""));
+  };
+  ClientNetwork::Encryption& tls = options.network.encryption.emplace(ClientNetwork::Encryption());
+  tls.trusted = {text(settings::kClientTruststoreCertificates), text(settings::kClientTruststoreLocation),
+                 text(settings::kClientTruststorePassword)};
+  tls.own = {text(settings::kClientKeystoreCertificateChain), text(settings::kClientKeystoreLocation),
+             text(settings::kClientKeystorePassword)};
+  if (const std::string key = text(settings::kClientKeystoreKey); !key.empty()) tls.own.pem += "\n" + key;
+  if (const auto password = producer_.find(settings::kClientKeyPassword)) tls.key_password = *password;
+  tls.checks_name = !producer_.get(settings::kSslEndpointIdentificationAlgorithm).empty();
 }
 
 Client::Options ClientSettings::client() const {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/access/bearer.h"
+#include "core/access/plain.h"
 #include "core/base/endian.h"
 #include "core/wire/messages/17_sasl_handshake.h"
 #include "core/wire/messages/18_api_versions.h"
@@ -12,6 +14,13 @@ namespace ottla {
 namespace {
 
 constexpr auto kUnsupportedVersion = static_cast<int16_t>(ErrorCode::unsupported_version);
+
+std::unique_ptr<LoginClient> make_login(const ClientCredentials& who, Entropy& entropy) {
+  if (const auto scram = find_scram_mechanism(who.mechanism))
+    return std::make_unique<ScramClient>(*scram, who.user, who.password, entropy);
+  return std::make_unique<OneMessageClient>(who.mechanism == kPlainMechanism ? plain_message(who.user, who.password)
+                                                                             : bearer_message(who.password));
+}
 
 }  // namespace
 
@@ -104,7 +113,7 @@ void ClientConnection::take_versions(const ClientAnswer& answer, Instant now) {
     return;
   }
   wire::SaslHandshakeRequest request;
-  request.mechanism = mechanism_name(options_.login->mechanism);
+  request.mechanism = std::string_view(options_.login->mechanism);
   ask_own(request, now);
 }
 
@@ -131,11 +140,10 @@ void ClientConnection::take_mechanisms(const ClientAnswer& answer, Instant now) 
     std::string offered;
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
     return refuse(offered.empty() ? "its listener asks for no login"
-                                  : "its listener offers " + offered + ", and not " +
-                                        std::string(mechanism_name(options_.login->mechanism)));
+                                  : "its listener offers " + offered + ", and not " + options_.login->mechanism);
   }
   OTTLA_ASSERT(options_.entropy != nullptr);
-  login_.emplace(options_.login->mechanism, options_.login->user, options_.login->password, *options_.entropy);
+  login_ = make_login(*options_.login, *options_.entropy);
   say(login_->begin(), now);
 }
 

@@ -17,11 +17,13 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
-#include "core/access/scram.h"
+#include "core/access/login.h"
 #include "core/base/bytes.h"
+#include "core/base/entropy.h"
 #include "core/base/time.h"
 #include "core/model/errors.h"
 #include "core/model/limits.h"
@@ -51,9 +53,9 @@ struct ClientAnswer {
 
 // A client logs in with these.
 struct ClientCredentials {
-  ScramMechanism mechanism = ScramMechanism::sha512;
+  std::string mechanism;
   std::string user;
-  std::string password;
+  std::string password;  // or the token, with OAUTHBEARER
 };
 
 class ClientConnection {
@@ -140,7 +142,7 @@ class ClientConnection {
   std::deque<ClientAnswer> answers_;
   std::map<int16_t, wire::Versions> versions_;  // that the broker knows
   std::map<std::string, int16_t, std::less<>> features_;
-  std::optional<ScramClient> login_;
+  std::unique_ptr<LoginClient> login_;
   std::string refusal_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;

@@ -59,9 +59,15 @@ class ClientNetwork {
 
   // How the host encrypts connections. Here everything is plain text.
   struct Encryption {
-    // Certificates in PEM, or the name of a file that has them. Without either, those that the system trusts.
-    std::string trusted{};
-    std::string trusted_file{};
+    // Certificates, perhaps with a private key: in PEM, or in a file of PEM or PKCS12.
+    struct Store {
+      std::string pem{};
+      std::string file{};
+      std::string password{};
+    };
+    Store trusted{};  // empty: those that the system trusts
+    Store own{};      // for brokers that ask who the client is
+    std::optional<std::string> key_password{};
     bool checks_name = true;  // the certificate must be for the host that was called
   };
   struct Options {

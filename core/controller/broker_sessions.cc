@@ -71,13 +71,17 @@ bool BrokerSessions::is_heard(BrokerId broker, int64_t epoch) const {
          (found->second.end > clock_ || found->second.questions > 0);
 }
 
+bool BrokerSessions::have_read(const MetadataImage& image, Offset end, BrokerId but) const {
+  return std::ranges::all_of(image.brokers(), [&](const auto& each) {
+    const auto session = sessions_.find(each.first);  // none: the broker is just being fenced
+    return each.first == but || !is_active(image, each.first) ||
+           (session != sessions_.end() && session->second.metadata_end >= end);
+  });
+}
+
 bool BrokerSessions::is_relieved(const MetadataImage& image, BrokerId broker) const {
   const auto found = sessions_.find(broker);
-  if (found == sessions_.end()) return true;
-  return std::ranges::all_of(sessions_, [&](const auto& each) {
-    const auto& [id, session] = each;
-    return id == broker || !is_active(image, id) || session.metadata_end >= found->second.relieved_at;
-  });
+  return found == sessions_.end() || have_read(image, found->second.relieved_at, broker);
 }
 
 std::optional<BrokerId> BrokerSessions::silent() {

@@ -43,6 +43,8 @@ class BrokerSessions {
 
   // Whether this controller has heard the broker in that epoch, and not too long ago.
   [[nodiscard]] bool is_heard(BrokerId broker, int64_t epoch) const;
+  // Whether all that serve clients have read the log up to `end`. Nobody asks `but`.
+  [[nodiscard]] bool have_read(const MetadataImage& image, Offset end, BrokerId but) const;
   // Whether all others that serve clients know of the leaderships that they got from this broker.
   [[nodiscard]] bool is_relieved(const MetadataImage& image, BrokerId broker) const;
 

@@ -47,6 +47,7 @@ struct RegisterBroker {
   std::vector<FeatureRange> features;  // empty: all that this binary supports (core/metadata/features.h)
   // How the broker's last life ended, which decides for which partitions it still has everything.
   LifeEnd last_life = LifeEnd::power_lost;
+  bool is_invited = false;  // the controller's own node has checked its invitation; no link carries this
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;

@@ -111,6 +111,10 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
                       {PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_life});
     broker.epoch = operation.next_offset.value() + static_cast<int64_t>(operation.records.size());
   }
+  // A node that registers again after it was removed gets a number that its certificate does not have.
+  const bool is_newcomer =
+      before == nullptr && !operation.image.brokers().empty() && operation.image.feature(kSecure) != 0;
+  broker.admitted = request.is_invited || is_newcomer ? broker.epoch : before == nullptr ? 0 : before->admitted;
   add_broker(broker, operation.records);
   if (before == nullptr && !operation.image.brokers().empty()) share_settings(operation);
   response.what = BrokerRegistered{broker.id, broker.epoch};

@@ -13,7 +13,8 @@ namespace ottla {
 namespace {
 
 constexpr Duration kTendInterval = Duration::from_s(1);
-constexpr size_t kReadSize = limits::kMiB;  // of one read of the log
+constexpr Duration kSpreadMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
+constexpr size_t kReadSize = limits::kMiB;             // of one read of the log
 
 ControllerResponse refusal(ErrorCode code, std::string_view why) {
   ControllerResponse response;
@@ -29,6 +30,12 @@ Duration timeout_of(const ControllerRequest& request) {
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   return Duration::from_ms(forwarded == nullptr ? kBrokerRequestTimeoutMs
                                                 : std::max(forwarded->timeout_ms, kTimeoutMinMs));
+}
+
+// CreateAcls, DeleteAcls or AlterUserScramCredentials. One that is repeated writes nothing, and waits as the first did.
+bool changes_rights(const ControllerRequest& request) {
+  const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
+  return forwarded != nullptr && (forwarded->api_key == 30 || forwarded->api_key == 31 || forwarded->api_key == 51);
 }
 
 }  // namespace
@@ -58,11 +65,14 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
   waiting_.expire(now_, [&](const Waiting& late) {
     answer(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
   });
+  spreading_.expire(now_, [&](const Waiting& late) {
+    answer(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
+  });
 }
 
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
-  if (waiting_.size() >= limits::kControllerRequestsMax) {
+  if (waiting_.size() + spreading_.size() >= limits::kControllerRequestsMax) {
     answers_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
@@ -77,7 +87,11 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
     const bool asks = !decision.wrote && options_.check != nullptr;
     const uint64_t question = asks ? options_.check->ask_whether_leading() : 0;
     waiting_.push(decision.until, now_ + timeout_of(request),
-                  {{id, std::move(decision.response)}, decision.wrote, broker, question});
+                  {{id, std::move(decision.response)},
+                   decision.wrote,
+                   broker,
+                   question,
+                   changes_rights(request) ? rights_end_ : Offset(0)});
   }
   return id;
 }
@@ -215,6 +229,7 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
                appended->first_offset.value(), first.value());
   tell_unclean_elections(*delta);
   if (delta->access_rules_changed()) rules_.reset();
+  if (delta->access_rules_changed() || delta->credentials_changed()) rights_end_ = delta->end();
   appended_.push_back(std::move(delta));
   return appended->last_offset + 1;
 }
@@ -256,6 +271,11 @@ const MetadataDelta* ControllerRuntime::take_committed() {
   taken_ = std::move(to_publish_.front());
   to_publish_.pop_front();
   published_ = taken_->after();
+  // Nodes of one process all know the admin's first password. The first that leads writes it, and no other.
+  if (options_.admin) {
+    const auto known = find_credential(*published_, ScramMechanism::sha512, kAdmin);
+    if (known && known->salt == options_.admin->sha512.salt) options_.admin.reset();
+  }
   return taken_.get();
 }
 
@@ -266,8 +286,15 @@ std::span<const ControllerAnswer> ControllerRuntime::take_answers() {
     const auto may = [&](const Waiting& one) { return is_certain(one); };
     waiting_.release(published_->end(), may, [&](Waiting&& done) {
       sessions_.answered(done.broker);
-      given_.push_back(std::move(done.answer));
+      if (done.rights_end == Offset(0)) return given_.push_back(std::move(done.answer));
+      const Offset end = done.answer.response.applied_end;
+      spreading_.push(end, now_ + kSpreadMax, std::move(done));
     });
+    const auto is_everywhere = [&](const Waiting& one) {
+      return decides_ && sessions_.have_read(*published_, one.rights_end, kNoBroker);
+    };
+    spreading_.release(published_->end(), is_everywhere,
+                       [&](Waiting&& done) { given_.push_back(std::move(done.answer)); });
   }
   return given_;
 }
@@ -358,6 +385,7 @@ void ControllerRuntime::begin_leading() {
     options_.admin.reset();  // or a later leadership would bring the password back
   }
   decides_ = true;
+  rights_end_ = latest()->end();
   sessions_.begin(*latest());
   // The last controller may have ended, and its broker with it.
   for (const auto& [broker, incarnation] : ended_) end_session(broker, incarnation);
@@ -383,6 +411,7 @@ void ControllerRuntime::stop_leading() {
   sessions_.end();
   appended_.clear();
   const auto lose = [&](const Waiting& lost) { refuse(lost); };
+  spreading_.refuse_all(lose);
   waiting_.refuse_above(read_->end(), lose);
   waiting_.refuse([&](const Waiting& one) { return !is_certain(one); }, lose);
 }

@@ -12,6 +12,9 @@
 // answered request_timed_out, because the next leader may have its records and commit them. The others are answered
 // not_controller, and can be repeated without a second thought.
 //
+// A change of rules or passwords is answered later still, when all brokers that serve clients have it. Then a right that
+// was taken away is gone everywhere.
+//
 // The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
 // brokers that have fallen silent.
 //
@@ -64,7 +67,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return std::min({waiting_.next_deadline(), sessions_.next_deadline(), next_tending()});
+    return std::min({waiting_.next_deadline(), spreading_.next_deadline(), sessions_.next_deadline(), next_tending()});
   }
 
   // Decides at once and answers later. The answer is not_controller when this node does not lead.
@@ -102,6 +105,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     bool wrote = false;
     BrokerId broker = kNoBroker;  // that asks for itself
     uint64_t question = 0;        // to the other nodes, which the answer waits for
+    Offset rights_end{0};         // all brokers must have read the log up to here; 0: nobody waits for them
   };
 
   void committed(Offset end) override;
@@ -157,6 +161,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Offset committed_end_{0};               // 0: the log has not told yet what is committed
   std::optional<LeaderEpoch> leading_;
   Offset lead_start_{0};
+  Offset rights_end_{0};    // no rule and no password has changed since
   bool decides_ = false;    // see leads()
   bool complete_ = false;   // the first image was published, so changes are published too
   bool is_behind_ = false;  // the log could not be read when there was more
@@ -167,7 +172,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Instant balance_at_;
   Offset tended_end_{0};  // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
-  CommitQueue<Waiting> waiting_;  // for commits that their answers depend on
+  CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
+  CommitQueue<Waiting> spreading_;  // committed changes of rights, which wait until all brokers have them
   std::vector<ControllerAnswer> answers_;
   std::vector<ControllerAnswer> given_;
 

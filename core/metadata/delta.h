@@ -82,6 +82,7 @@ class MetadataDelta {
   [[nodiscard]] bool features_changed() const { return features_changed_; }
   [[nodiscard]] bool producer_ids_changed() const { return producer_ids_changed_; }
   [[nodiscard]] bool access_rules_changed() const { return access_rules_changed_; }
+  [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
 
  private:
   struct ChangingTopic {
@@ -139,6 +140,7 @@ class MetadataDelta {
   bool features_changed_ = false;
   bool producer_ids_changed_ = false;
   bool access_rules_changed_ = false;
+  bool credentials_changed_ = false;
 
   std::vector<TopicChange> topic_changes_;
   std::vector<BrokerId> changed_brokers_;

@@ -48,6 +48,7 @@ MetadataResult<> MetadataDelta::on(const wire::RegisterBrokerRecord& record) {
         {std::string(feature.name.view()), feature.min_supported_version, feature.max_supported_version});
   }
   broker->directories = sorted(record.log_dirs);
+  broker->admitted = record.ottla_admitted;
   broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
   broker->fenced = record.fenced;
   broker->shutting_down = record.in_controlled_shutdown;
@@ -138,6 +139,8 @@ void MetadataDelta::finish_configs() {
   if (!carried_.empty()) {
     access_rules_changed_ =
         std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kAccessRuleKeys); });
+    credentials_changed_ =
+        std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
     decltype(MetadataImage::carried_)::Editor carried(before_->carried_);
     for (const auto& [key, record] : carried_) {
       if (record == nullptr) {

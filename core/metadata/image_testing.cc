@@ -140,6 +140,7 @@ void change_broker(const MetadataImage& image, Prng& prng, RecordList& records) 
     if (prng.chance(1, 2)) broker.features.push_back({"metadata.version", 1, 30});
     if (prng.chance(1, 2)) broker.directories.push_back(random_id(prng));
     if (prng.chance(1, 4)) broker.cordoned = broker.directories;
+    if (!broker.cordoned.empty()) broker.admitted = broker.epoch;
     broker.fenced = prng.chance(1, 2);
     return add_broker(broker, records);
   }

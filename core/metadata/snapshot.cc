@@ -61,6 +61,7 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
   record.fenced = broker.fenced;
   record.in_controlled_shutdown = broker.shutting_down;
   record.log_dirs = broker.directories;
+  record.ottla_admitted = broker.admitted;
   if (!broker.cordoned.empty()) record.cordoned_log_dirs = broker.cordoned;
   records.add(record);
 }

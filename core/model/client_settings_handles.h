@@ -22,8 +22,14 @@ inline constexpr TextSetting kSaslMechanism{SettingScope::producer, "sasl.mechan
 inline constexpr TextSetting kSecurityProtocol{SettingScope::producer, "security.protocol"};
 inline constexpr TextSetting kSslEndpointIdentificationAlgorithm{SettingScope::producer,
                                                                  "ssl.endpoint.identification.algorithm"};
-inline constexpr TextSetting kSslTruststoreCertificates{SettingScope::producer, "ssl.truststore.certificates"};
-inline constexpr TextSetting kSslTruststoreLocation{SettingScope::producer, "ssl.truststore.location"};
+inline constexpr TextSetting kClientKeyPassword{SettingScope::producer, "ssl.key.password"};
+inline constexpr TextSetting kClientKeystoreCertificateChain{SettingScope::producer, "ssl.keystore.certificate.chain"};
+inline constexpr TextSetting kClientKeystoreKey{SettingScope::producer, "ssl.keystore.key"};
+inline constexpr TextSetting kClientKeystoreLocation{SettingScope::producer, "ssl.keystore.location"};
+inline constexpr TextSetting kClientKeystorePassword{SettingScope::producer, "ssl.keystore.password"};
+inline constexpr TextSetting kClientTruststoreCertificates{SettingScope::producer, "ssl.truststore.certificates"};
+inline constexpr TextSetting kClientTruststoreLocation{SettingScope::producer, "ssl.truststore.location"};
+inline constexpr TextSetting kClientTruststorePassword{SettingScope::producer, "ssl.truststore.password"};
 
 // --- Producers
 

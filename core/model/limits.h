@@ -71,6 +71,11 @@ inline constexpr size_t kPrincipalSizeMax = kStringSizeMax;
 inline constexpr size_t kScramSaltMax = 1024;
 inline constexpr size_t kAccessRulesMax = 100'000;
 inline constexpr size_t kLoginsMax = 1000;  // connections whose clients are not known yet; the oldest make room
+inline constexpr size_t kPasswordSizeMax = 4 * kKiB;
+inline constexpr size_t kKnownPasswordsMax = 10'000;  // users whose next login by PLAIN is quick
+inline constexpr size_t kTokenSizeMax = 32 * kKiB;
+inline constexpr size_t kInvitationsMax = 100;  // that are open at one time
+inline constexpr size_t kCertificateNamesMax = 100;
 
 // --- Record batches
 

@@ -99,6 +99,8 @@ inline constexpr IntegerSetting kProducerIdExpirationMs{SettingScope::node, "pro
 inline constexpr IntegerSetting kReplicaLagTimeMaxMs{SettingScope::node, "replica.lag.time.max.ms"};
 inline constexpr TextSetting kReplicaSelectorClass{SettingScope::node, "replica.selector.class"};
 inline constexpr ListSetting kSaslEnabledMechanisms{SettingScope::node, "sasl.enabled.mechanisms"};
+inline constexpr BooleanSetting kSecure{SettingScope::node, "ottla.secure"};
+inline constexpr TextSetting kSslClientAuth{SettingScope::node, "ssl.client.auth"};
 inline constexpr IntegerSetting kSocketRequestMaxBytes{SettingScope::node, "socket.request.max.bytes"};
 inline constexpr ListSetting kSslEnabledProtocols{SettingScope::node, "ssl.enabled.protocols"};
 inline constexpr TextSetting kSslKeyPassword{SettingScope::node, "ssl.key.password"};
@@ -106,6 +108,16 @@ inline constexpr TextSetting kSslKeystoreCertificateChain{SettingScope::node, "s
 inline constexpr TextSetting kSslKeystoreKey{SettingScope::node, "ssl.keystore.key"};
 inline constexpr TextSetting kSslKeystoreLocation{SettingScope::node, "ssl.keystore.location"};
 inline constexpr TextSetting kSslKeystoreType{SettingScope::node, "ssl.keystore.type"};
+inline constexpr TextSetting kSslKeystorePassword{SettingScope::node, "ssl.keystore.password"};
+inline constexpr TextSetting kSslTruststoreCertificates{SettingScope::node, "ssl.truststore.certificates"};
+inline constexpr TextSetting kSslTruststoreLocation{SettingScope::node, "ssl.truststore.location"};
+inline constexpr TextSetting kSslTruststorePassword{SettingScope::node, "ssl.truststore.password"};
+inline constexpr TextSetting kSslTruststoreType{SettingScope::node, "ssl.truststore.type"};
+inline constexpr ListSetting kTokenAudiences{SettingScope::node, "sasl.oauthbearer.expected.audience"};
+inline constexpr IntegerSetting kTokenClockSkewSeconds{SettingScope::node, "sasl.oauthbearer.clock.skew.seconds"};
+inline constexpr TextSetting kTokenIssuer{SettingScope::node, "sasl.oauthbearer.expected.issuer"};
+inline constexpr TextSetting kTokenKeysUrl{SettingScope::node, "sasl.oauthbearer.jwks.endpoint.url"};
+inline constexpr TextSetting kTokenSubjectClaim{SettingScope::node, "sasl.oauthbearer.sub.claim.name"};
 inline constexpr TextSetting kSuperUsers{SettingScope::node, "super.users"};
 
 // --- Groups

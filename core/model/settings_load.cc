@@ -30,17 +30,27 @@ void check_listener(const SettingValues& node, const ListenerText& listener, std
   const bool logs_in = protocol.starts_with("SASL_");
   const bool is_encrypted = protocol.ends_with("SSL");
   if (protocol != "PLAINTEXT" && contains(node.get(settings::kControllerListenerNames), listener.name)) {
-    errors.push_back({ErrorCode::unsupported_setting,
-                      "listeners: " + name + " is refused: its protocol is " + std::string(protocol) +
-                          ", and nodes know neither TLS nor logins yet; allowed: PLAINTEXT"});
+    errors.push_back({ErrorCode::unsupported_setting, "listeners: " + name + " is refused: its protocol is " +
+                                                          std::string(protocol) +
+                                                          "; allowed: PLAINTEXT. `ottla node --secure` encrypts the "
+                                                          "links between nodes, and needs no such listener"});
     return;
   }
   if (logs_in && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
     errors.push_back(bad("listeners: clients log in at " + name +
                          ", but sasl.enabled.mechanisms says by no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
   }
+  const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
+                             contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
+  if (logs_in && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
+    errors.push_back(bad("listeners: " + name +
+                         " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
+                         "on the way; expects SASL_SSL"));
+    return;
+  }
+  const bool knows_clients = logs_in || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
   // Each protocol has another danger where strangers can reach it.
-  const std::string danger = !logs_in        ? "who can reach it may read and write"
+  const std::string danger = !knows_clients  ? "who can reach it may read and write"
                              : !is_encrypted ? "on the way may read and change what is sent"
                                              : "";
   if (!danger.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
@@ -104,8 +114,7 @@ void check_listener_for_nodes(const SettingValues& node, std::vector<SettingErro
   errors.push_back({ErrorCode::unsupported_setting,
                     "listeners: other nodes would call this broker at " + std::string(name) + ", which is " +
                         std::string(protocol) +
-                        ", and nodes know neither TLS nor logins yet; inter.broker.listener.name must name a "
-                        "PLAINTEXT listener"});
+                        "; inter.broker.listener.name must name a PLAINTEXT listener, unless the cluster is secure"});
 }
 
 // Kafka refuses such listeners, too. The default names one of each kind, so the node opens what it needs of it.
@@ -125,7 +134,7 @@ void check_listener_roles(const SettingValues& node, std::vector<SettingError>& 
                            "listeners that controller.listener.names has"));
     }
   }
-  if (!has_role(node, "controller")) check_listener_for_nodes(node, errors);
+  if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_listener_for_nodes(node, errors);
 }
 
 // A controller must find itself among the voters, at an address where it listens. A broker alone never votes.

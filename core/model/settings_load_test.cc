@@ -33,16 +33,15 @@ TEST(SettingsLoad, accepts_or_explains_every_line) {
       "log.segment.bytes=2097152\n"
       "log.retention.hour=1\n"
       "num.io.threads=16\n"
-      "ssl.truststore.location=/etc/clients.pem\n"
+      "ssl.principal.mapping.rules=RULE:x\n"
       "log.retention.ms=soon\n");
   ASSERT_EQ(loaded.report.errors.size(), 3U);
   EXPECT_EQ(loaded.report.errors[0].text,
             "line 2: unknown node setting \"log.retention.hour\"; the nearest is log.retention.hours");
   EXPECT_EQ(loaded.report.errors[1].code, ErrorCode::unsupported_setting);
-  EXPECT_EQ(
-      loaded.report.errors[1].text,
-      "line 4: ssl.truststore.location: \"/etc/clients.pem\" is refused: this part of TLS is not built yet; the value "
-      "would promise a protection that there is not");
+  EXPECT_EQ(loaded.report.errors[1].text,
+            "line 4: ssl.principal.mapping.rules: \"RULE:x\" is refused: this part of TLS is not built yet; the value "
+            "would promise a protection that there is not");
   EXPECT_EQ(loaded.report.errors[2].code, ErrorCode::bad_setting);
   ASSERT_EQ(loaded.report.warnings.size(), 1U);
   EXPECT_EQ(loaded.report.warnings[0],
@@ -107,11 +106,10 @@ TEST(SettingsLoad, accepts_an_empty_file_and_a_common_kafka_file) {
 }
 
 TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_do_not_speak) {
-  EXPECT_EQ(
-      checked("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2\n"
-              "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
-      "listeners: CONTROLLER is refused: its protocol is SSL, and nodes know neither TLS nor logins yet; allowed: "
-      "PLAINTEXT\n");
+  EXPECT_EQ(checked("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2\n"
+                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
+            "listeners: CONTROLLER is refused: its protocol is SSL; allowed: PLAINTEXT. `ottla node --secure` encrypts "
+            "the links between nodes, and needs no such listener\n");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093\nlistener.security.protocol.map=inside:SASL_PLAINTEXT"), "");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093"),
             "listeners: INSIDE has no protocol; expects it in listener.security.protocol.map\n");
@@ -120,6 +118,12 @@ TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_d
 // Only a listener with both is safe there.
 TEST(SettingsLoad, wants_encryption_and_logins_where_strangers_can_connect) {
   EXPECT_EQ(checked("listeners=SASL_SSL://10.0.0.1:9093"), "");
+  EXPECT_EQ(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=required"), "");
+  EXPECT_NE(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=requested"), "");
+  EXPECT_NE(
+      checked("listeners=SASL_PLAINTEXT://10.0.0.1:9093\nottla.insecure.listeners=true\nsasl.enabled.mechanisms=PLAIN")
+          .find("would show secrets"),
+      std::string::npos);
   for (const auto& [protocol, danger] : {std::pair("SASL_PLAINTEXT", "on the way may read and change what is sent"),
                                          std::pair("SSL", "who can reach it may read and write")}) {
     EXPECT_EQ(checked("listeners=" + std::string(protocol) + "://10.0.0.1:9093"),

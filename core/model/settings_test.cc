@@ -233,16 +233,16 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
     return !checked && checked.error().code == ErrorCode::unsupported_setting;
   };
   for (const SettingScope scope : {SettingScope::producer, SettingScope::consumer, SettingScope::admin}) {
-    EXPECT_TRUE(refused(scope, "ssl.keystore.location", "/etc/key.jks"));  // of the client
-    EXPECT_TRUE(refused(scope, "sasl.mechanism", "OAUTHBEARER"));
+    EXPECT_TRUE(refused(scope, "sasl.oauthbearer.token.endpoint.url", "https://issuer.example"));
+    EXPECT_TRUE(refused(scope, "sasl.mechanism", "AWS_MSK_IAM"));
   }
-  EXPECT_TRUE(refused(SettingScope::node, "ssl.truststore.location", "/etc/clients.jks"));
+  EXPECT_TRUE(refused(SettingScope::node, "sasl.oauthbearer.allow.unverified.issuer", "true"));
   EXPECT_TRUE(refused(SettingScope::node, "sasl.jaas.config", "x required;"));
   EXPECT_TRUE(refused(SettingScope::node, "ssl.endpoint.identification.algorithm", ""));
   EXPECT_TRUE(refused(SettingScope::node, "authorizer.class.name", "com.example.Authorizer"));
-  EXPECT_TRUE(refused(SettingScope::node, "sasl.enabled.mechanisms", "PLAIN"));
+  EXPECT_TRUE(refused(SettingScope::node, "sasl.enabled.mechanisms", "PLAIN,GSSAPI"));
   EXPECT_TRUE(refused(SettingScope::node, "security.inter.broker.protocol", "SSL"));
-  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.client.auth", "required"));
+  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.principal.mapping.rules", "RULE:x"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.scram-sha-256.sasl.jaas.config", "x required;"));
   // Kafka's defaults promise nothing, so they are accepted.
   EXPECT_EQ(error_of(SettingScope::node, "ssl.client.auth", "none"), "");

@@ -22,7 +22,6 @@
 #include "core/broker/handlers.h"
 #include "core/broker/metrics.h"
 #include "core/model/limits.h"
-#include "core/model/settings_handles.h"
 
 namespace ottla {
 
@@ -35,9 +34,8 @@ FetchLimits FetchWork::whole_limits() const {
           .version = request_->version(),
           .from_follower = replica_id >= 0,
           .rack = services_->serves_closest_copy ? asked_->rack_id.view() : std::string_view(),
-          .size_left =
-              std::min({int64_t{std::max(asked_->max_bytes, 0)}, services_->settings->get(settings::kFetchMaxBytes),
-                        static_cast<int64_t>(limits::kFetchSizeMax)})};
+          .size_left = std::min({int64_t{std::max(asked_->max_bytes, 0)}, services_->fetch_size_max,
+                                 static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
 // Judges by the sums, so nothing has to be read again.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/access/bearer.h"
 #include "core/access/credentials.h"
 #include "core/broker/client_login.h"
 #include "core/broker/handlers.h"
@@ -13,6 +14,27 @@ namespace ottla {
 namespace {
 
 constexpr wire::Version kHeadersSince = 1;
+
+// The settings allow no mechanism but these.
+std::unique_ptr<LoginServer> make_login(Services& services, const BrokerListener& listener,
+                                        std::string_view mechanism) {
+  const auto find = [&services](ScramMechanism kind, std::string_view user) {
+    return find_credential(*services.image, kind, user);
+  };
+  if (mechanism == kPlainMechanism)
+    return std::make_unique<PlainServer>(find, services.login_secret, services.password_checks->known);
+  if (mechanism == kBearerMechanism) {
+    const auto is_ours = [&services](std::string_view user) {
+      // As "CN=billing", and not as base64, which may end with "=".
+      const bool is_of_certificate = user.find_first_not_of('=', user.find('=')) != user.npos;
+      return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
+             has_password(*services.image, user);
+    };
+    return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_ours);
+  }
+  const ScramMechanism kind = *find_scram_mechanism(mechanism);
+  return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.login_secret, *services.entropy);
+}
 
 }  // namespace
 
@@ -28,17 +50,13 @@ void handle_sasl_handshake(Services& services, RequestPtr request, const wire::S
   std::transform(served.begin(), served.end(), mechanisms.begin(),
                  [](const std::string& name) { return std::string_view(name); });
   response.mechanisms = mechanisms;
-  const auto mechanism = find_scram_mechanism(asked.mechanism.view());
-  if (!mechanism || std::ranges::find(served, asked.mechanism.view()) == served.end()) {
+  if (std::ranges::find(served, asked.mechanism.view()) == served.end()) {
     response.error_code = static_cast<int16_t>(ErrorCode::unsupported_sasl_mechanism);
     request->answer(response);
     return request->end_login(LoginStep::refuse("this listener does not offer the mechanism"));
   }
-  const auto find = [image = services.image, mechanism = *mechanism](std::string_view user) {
-    return find_credential(*image, mechanism, user);
-  };
   login->begin(std::string(asked.mechanism.view()),
-               std::make_unique<ScramServer>(*mechanism, find, services.login_secret, *services.entropy),
+               make_login(services, services.listener_of(*request), asked.mechanism.view()), *services.password_checks,
                request->version() < kHeadersSince);
   request->answer(response);
 }

@@ -4,11 +4,31 @@
 
 #include <string>
 
+#include "core/access/bearer.h"
 #include "core/broker/client_login.h"
 #include "core/broker/handlers.h"
 #include "core/broker/request.h"
 
 namespace ottla {
+namespace {
+
+void tell_login_step(Request& request, const std::string& mechanism, const LoginStep& step) {
+  wire::SaslAuthenticateResponse response;
+  const std::string refused =
+      "The login with " + mechanism + " failed: " +
+      (mechanism == kBearerMechanism ? "the token is refused; the node's log says why." : "wrong user or password.");
+  if (step.outcome == LoginStep::Outcome::refused) {
+    response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);
+    response.error_message = std::string_view(refused);
+  } else {
+    response.error_message = wire::null;
+    response.auth_bytes = wire::Bytes(BytesView::of(step.answer));
+  }
+  request.answer(response);
+  if (step.outcome != LoginStep::Outcome::goes_on) request.end_login(step);
+}
+
+}  // namespace
 
 void handle_sasl_authenticate(Services&, RequestPtr request, const wire::SaslAuthenticateRequest& asked) {
   wire::SaslAuthenticateResponse response;
@@ -19,17 +39,9 @@ void handle_sasl_authenticate(Services&, RequestPtr request, const wire::SaslAut
                                               : "SaslHandshake has to name the mechanism first.";
     return request->answer(response);
   }
-  const LoginStep step = login->take(asked.auth_bytes.view().text());
-  const std::string refused = "The login with " + login->mechanism() + " failed: wrong user or password.";
-  if (step.outcome == LoginStep::Outcome::refused) {
-    response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);
-    response.error_message = std::string_view(refused);
-  } else {
-    response.error_message = wire::null;
-    response.auth_bytes = wire::Bytes(BytesView::of(step.answer));
-  }
-  request->answer(response);
-  if (step.outcome != LoginStep::Outcome::goes_on) request->end_login(step);
+  login->take(asked.auth_bytes.view().text(),
+              [mechanism = login->mechanism(), kept = std::make_shared<RequestPtr>(std::move(request))](
+                  const LoginStep& step) { tell_login_step(**kept, mechanism, step); });
 }
 
 }  // namespace ottla

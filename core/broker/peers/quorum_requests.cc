@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/wire/codec.h"
+#include "core/wire/messages/64_unregister_broker.h"
 
 namespace ottla {
 namespace {
@@ -63,6 +65,15 @@ ErrorCode code_of(VoterChange change) {
   return ErrorCode::none;
 }
 
+// A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for good.
+bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
+  wire::UnregisterBrokerRequest asked;
+  if (request.api_key != asked.kApi.key || request.api_version != 0 || image.feature(kSecure) == 0) return false;
+  wire::Arena arena;
+  if (!wire::decode(request.body, request.api_version, arena, asked).ok()) return false;
+  return std::ranges::any_of(quorum.voters(), [&](const Voter& voter) { return voter.id.value() == asked.broker_id; });
+}
+
 }  // namespace
 
 Instant QuorumRequests::next_deadline() const {
@@ -78,6 +89,13 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
     broker->id = free_id(broker->incarnation);
   }
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
+  if (forwarded != nullptr && locks_out_voter(*forwarded, *options_.controller->image(), *options_.quorum)) {
+    answers_.push_back({ControllerRequestId(kFirstRequest + last_request_++),
+                        refusal(ErrorCode::invalid_request,
+                                "This node votes, and a secure cluster would not hear it any more. Take its vote "
+                                "first: ottla quorum remove.")});
+    return answers_.back().id;
+  }
   const auto is_ours = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
   if (forwarded == nullptr || !is_ours(forwarded->api_key)) return options_.controller->send(std::move(request));
   const ControllerRequestId id(kFirstRequest + last_request_++);

@@ -7,7 +7,7 @@ node("ottla.default.durability", string, "replicated",
     .on_node("persisted",
              "records on a node survive a power failure; those of an embedded cluster usually end with it"),
 node("ottla.insecure.listeners", boolean, "false",
-     "Allows PLAINTEXT listeners on addresses other than loopback. Everyone who can reach them can read and write."),
+     "Allows listeners without TLS or logins on addresses other than loopback. Everyone who can reach them can read and write."),
 node("ottla.join", list, "",
      "Nodes of a running cluster, each as host:port. This node joins that cluster, and never founds one.")
     .follows(setting_rules::kEndpoints),
@@ -21,6 +21,9 @@ node("ottla.log.level", string, "info", "Lowest level of log lines that the prog
 node("ottla.metrics.listener", string, nullptr,
      "Address for metrics over HTTP, as host:port. The page /metrics has the format of Prometheus and needs no login.")
     .follows(setting_rules::kLoopbackEndpoint),
+node("ottla.secure", boolean, "false",
+     "Makes the cluster secure, for good: TLS, logins and access rules. The first start makes certificates, and the file "
+     "ottla.secure/admin.properties in the data directory, with which the admin logs in."),
 
 topic("ottla.durability", string, "replicated",
       "When a record counts as written. replicated: it is in the memory of all in-sync replicas; persisted: it is "

@@ -1,4 +1,4 @@
-// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, logins by SCRAM, and
+// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, logins and
 // access rules. Values that seem to give other protection are refused; values that only tune it are `not_yet`.
 
 node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what access rules (ACLs) allow.")
@@ -14,7 +14,7 @@ clients("security.protocol", string, "PLAINTEXT", "The client's security protoco
     .one_of_any_case("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL").built(),
 
 node("ssl.client.auth", string, "none", "Whether clients must show a certificate.").one_of("required requested none")
-    .per_broker().any_listener().refused(kNoTls),
+    .any_listener(),
 node("ssl.principal.mapping.rules", string, "DEFAULT", "How a certificate's name becomes a principal.").per_broker()
     .any_listener().refused(kNoTls),
 node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with another name.").any_listener()
@@ -30,32 +30,19 @@ clients("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to us
     .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").not_yet(kNoTlsToTune),
 everywhere("ssl.cipher.suites", list, "", "Ciphers to use.").per_broker().any_listener()
     .not_yet(kNoTlsToTune),
-node("ssl.keystore.type", string, "JKS", "Format of the key store; TLS listeners need PEM.").any_listener(),
-clients("ssl.keystore.type", string, "JKS", "Format of the key store.").not_yet(kNoTlsToTune),
-node("ssl.keystore.location", string, nullptr, "File with the private key and the certificates, in PEM.").any_listener(),
-clients("ssl.keystore.location", string, nullptr, "File of the key store.").refused(kNoTls),
-everywhere("ssl.keystore.password", password, nullptr, "Password of the key store.").per_broker().any_listener()
-    .refused(kNoTls),
-node("ssl.key.password", password, nullptr, "Password of the private key.").any_listener(),
-clients("ssl.key.password", password, nullptr, "Password of the private key.").refused(kNoTls),
-node("ssl.keystore.key", password, nullptr, "The private key itself, as PEM.").any_listener(),
-clients("ssl.keystore.key", password, nullptr, "The private key itself, as PEM.").refused(kNoTls),
-node("ssl.keystore.certificate.chain", password, nullptr, "The certificate chain itself, as PEM.").any_listener(),
-clients("ssl.keystore.certificate.chain", password, nullptr, "The certificate chain itself, as PEM.").refused(kNoTls),
-node("ssl.truststore.type", string, "JKS", "Format of the trust store.").per_broker().any_listener()
-    .not_yet(kNoTlsToTune),
-clients("ssl.truststore.type", string, "JKS", "Format of the trust store.")
-    .ours("PEM", "Java's own format is not read").only("PEM", "`keytool -exportcert -rfc` makes PEM of a JKS file")
-    .no_effect("a trust store is always PEM"),
-node("ssl.truststore.location", string, nullptr, "File of the trust store.").per_broker().any_listener()
-    .refused(kNoTls),
-clients("ssl.truststore.location", string, nullptr,
-        "File with the certificates that the client trusts, in PEM; not set: those that the system trusts.").built(),
-everywhere("ssl.truststore.password", password, nullptr, "Password of the trust store.").per_broker().any_listener()
-    .refused(kNoTls),
-node("ssl.truststore.certificates", password, nullptr, "The trusted certificates themselves, as PEM.")
-    .per_broker().any_listener().refused(kNoTls),
-clients("ssl.truststore.certificates", password, nullptr, "The trusted certificates themselves, as PEM.").built(),
+node("ssl.keystore.type", string, "JKS", "Format of the key store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
+clients("ssl.keystore.type", string, "JKS", "Format of the key store.").no_effect("the file shows whether it is PEM or PKCS12"),
+everywhere("ssl.keystore.location", string, nullptr, "File with the private key and the certificates.").any_listener(),
+everywhere("ssl.keystore.password", password, nullptr, "Password of the key store.").any_listener(),
+everywhere("ssl.key.password", password, nullptr, "Password of the private key.").any_listener(),
+everywhere("ssl.keystore.key", password, nullptr, "The private key itself, as PEM.").any_listener(),
+everywhere("ssl.keystore.certificate.chain", password, nullptr, "The certificate chain itself, as PEM.").any_listener(),
+node("ssl.truststore.type", string, "JKS", "Format of the trust store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
+clients("ssl.truststore.type", string, "JKS", "Format of the trust store.").no_effect("the file shows whether it is PEM or PKCS12"),
+everywhere("ssl.truststore.location", string, nullptr,
+           "File with the certificates that vouch for the other side. Without it, a client trusts what the system trusts.").any_listener(),
+everywhere("ssl.truststore.password", password, nullptr, "Password of the trust store.").any_listener(),
+everywhere("ssl.truststore.certificates", password, nullptr, "The trusted certificates themselves, as PEM.").any_listener(),
 everywhere("ssl.keymanager.algorithm", string, "SunX509", "Java's way to choose a key.").per_broker().any_listener()
     .not_yet(kNoTlsToTune),
 everywhere("ssl.trustmanager.algorithm", string, "PKIX", "Java's way to check a chain.").per_broker().any_listener()
@@ -70,11 +57,11 @@ everywhere("ssl.engine.factory.class", class_name, nullptr, "A class that makes 
     .any_listener().refused(kNoJava),
 
 clients("sasl.mechanism", string, "GSSAPI", "The client's login mechanism.")
-    .ours("SCRAM-SHA-512", "Kerberos is not built").only("SCRAM-SHA-512 SCRAM-SHA-256", "other mechanisms are not built yet")
+    .ours("SCRAM-SHA-512", "Kerberos is not built").only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built")
     .built(),
 node("sasl.enabled.mechanisms", list, "GSSAPI", "Login mechanisms that clients of SASL listeners can use.")
     .any_listener().ours("SCRAM-SHA-512,SCRAM-SHA-256", "Kerberos is not built")
-    .only("SCRAM-SHA-512 SCRAM-SHA-256", "other mechanisms are not built yet"),
+    .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built"),
 node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "Login mechanism between nodes.").per_broker()
     .refused(kNoSasl),
 node("sasl.mechanism.controller.protocol", string, "GSSAPI", "Login mechanism from nodes to the controller.")
@@ -86,7 +73,8 @@ node("sasl.server.max.receive.size", int32, "524288", "Largest message of a logi
 node("sasl.jaas.config", password, nullptr, "The identity and the secret for logins.").per_broker().any_listener()
     .refused(kNoSasl),
 clients("sasl.jaas.config", password, nullptr,
-        "The user and the password: `...ScramLoginModule required username=\"alice\" password=\"...\";`.").built(),
+        "The user and the password: `...ScramLoginModule required username=\"alice\" password=\"...\";`. With OAUTHBEARER, "
+        "`token=\"...\";`.").built(),
 node("sasl.server.callback.handler.class", class_name, nullptr, "A class that checks logins.").any_listener()
     .refused(kNoJava),
 everywhere("sasl.client.callback.handler.class", class_name, nullptr, "A class that answers for the client in a login.")
@@ -166,11 +154,13 @@ everywhere("sasl.oauthbearer.assertion.template.file", string, nullptr, "File of
     .any_listener().refused(kNoSasl),
 everywhere("sasl.oauthbearer.scope.claim.name", string, "scope", "The claim that holds the scope.").any_listener()
     .not_yet(kNoSaslToTune),
-everywhere("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.").any_listener()
+node("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.").any_listener(),
+clients("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.")
     .not_yet(kNoSaslToTune),
 everywhere("sasl.oauthbearer.token.endpoint.url", string, nullptr, "Address of the token issuer.").any_listener()
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "Address of the issuer's keys.").any_listener()
+node("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "The issuer's keys, as file:/etc/keys.json.").any_listener(),
+clients("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "Address of the issuer's keys.")
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000", "How often the issuer's keys are fetched.")
     .any_listener().not_yet(kNoSaslToTune),
@@ -178,16 +168,20 @@ everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
            "First pause after the issuer's keys could not be fetched.").any_listener().not_yet(kNoSaslToTune),
 everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
            "Longest pause after the issuer's keys could not be fetched.").any_listener().not_yet(kNoSaslToTune),
-everywhere("sasl.oauthbearer.clock.skew.seconds", int32, "30",
-           "How far clocks may differ when a token's times are checked.").at_least(0).any_listener()
+node("sasl.oauthbearer.clock.skew.seconds", int32, "30",
+           "How far clocks may differ when a token's times are checked.").at_least(0).any_listener(),
+clients("sasl.oauthbearer.clock.skew.seconds", int32, "30",
+           "How far clocks may differ when a token's times are checked.").at_least(0)
     .not_yet(kNoSaslToTune),
 everywhere("sasl.oauthbearer.allow.unverified.audience", boolean, "false", "Accepts tokens for other audiences.")
     .any_listener().refused(kNoSasl),
-everywhere("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.").any_listener()
+node("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.").any_listener(),
+clients("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.")
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.allow.unverified.issuer", boolean, "false", "Accepts tokens of any issuer.").any_listener()
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.").any_listener()
+node("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.").any_listener(),
+clients("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.")
     .refused(kNoSasl),
 clients("sasl.oauthbearer.header.urlencode", boolean, "false",
         "Encodes the client's id and secret as the standard says.").not_yet(kNoSaslToTune),

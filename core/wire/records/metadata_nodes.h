@@ -43,6 +43,7 @@ struct RegisterBrokerRecord {
   bool in_controlled_shutdown = false;
   Array<Uuid> log_dirs;                     // empty: unknown
   Nullable<Array<Uuid>> cordoned_log_dirs;  // these get no new replicas; null: unknown
+  int64_t ottla_admitted = 0;               // the epoch in which it came by invitation
 
   static constexpr auto fields() {
     using M = RegisterBrokerRecord;
@@ -56,7 +57,8 @@ struct RegisterBrokerRecord {
                         field<&M::fenced>(),
                         field<&M::in_controlled_shutdown>(since(1)),
                         field<&M::log_dirs>(since(3)).tagged(0),
-                        field<&M::cordoned_log_dirs>(since(4)).nullable().tagged(1));
+                        field<&M::cordoned_log_dirs>(since(4)).nullable().tagged(1),
+                        field<&M::ottla_admitted>().tagged(kFirstOwnTag));
   }
 };
 

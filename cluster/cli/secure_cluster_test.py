@@ -1,0 +1,225 @@
+"""A secure cluster of several nodes: invitations, links, and nodes that are removed."""
+
+import concurrent.futures
+import contextlib
+import glob
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+from node_program import OTTLA, eventually, ottla
+from secure_program import SecureNode
+
+
+class Cluster:
+    def __init__(self, folder):
+        self.folder = folder
+        self.nodes = []
+        self.founder = self.new()
+
+    def new(self):
+        folder = self.folder / f"machine-{len(self.nodes) + 1}"
+        folder.mkdir()
+        self.nodes.append(SecureNode(folder))
+        return self.nodes[-1]
+
+    def invite(self, by=None):
+        """The words that follow `ottla node`."""
+        done = ottla("invite", "--data", (by or self.founder).data, "--file", self.folder / "token")
+        assert done.returncode == 0, done.stderr
+        return done.stdout.split()[2:]
+
+    def grow(self, *words, by=None):
+        return self.new().start(*self.invite(by), *words)
+
+    def admin(self, *words, at=None, input=None, before=()):
+        command = [*before, OTTLA, *words, "--config", self.founder.login, "--bootstrap", f"127.0.0.1:{(at or self.founder).port}"]
+        return subprocess.run(command, input=input, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
+
+    def log_of_start(self, node, wanted, *words):
+        """Starts a node that will not get in, and returns whether it says `wanted`."""
+        command = [OTTLA, "node", "--set", f"log.dirs={node.data}", "--set", f"listeners={node.listeners}", *words]
+        with open(node.folder / "log", "w") as log:
+            node.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log)
+        found = eventually(lambda: wanted in (node.folder / "log").read_text())
+        node.process.kill()
+        assert node.process.communicate()[0] == b"", "it has become ready"
+        return found
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    it = Cluster(tmp_path)
+    yield it
+    for node in it.nodes:
+        if node.process is not None and node.process.poll() is None:
+            node.stop(signal.SIGKILL)
+
+
+def has_authorities(node):
+    return all((node.login.parent / name).exists() for name in ("authority.pem", "nodes-authority.pem"))
+
+
+class Tap:
+    """Passes connections on to a port, and keeps all bytes."""
+
+    def __init__(self, port):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.streams = []
+        threading.Thread(target=self.accept, args=(port,), daemon=True).start()
+
+    def accept(self, port):
+        while True:
+            one, _ = self.listener.accept()
+            with contextlib.suppress(OSError):
+                other = socket.create_connection(("127.0.0.1", port))
+                for pair in ((one, other), (other, one)):
+                    threading.Thread(target=self.carry, args=pair, daemon=True).start()
+
+    def carry(self, source, target):
+        self.streams.append(stream := bytearray())
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                stream += data
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+
+
+def test_three_nodes_go_on_without_their_founder(cluster):
+    first = cluster.founder.start("--secure")
+    second = cluster.grow()
+    third = cluster.grow(by=second)
+    assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
+    assert not has_authorities(second), "it does not vote yet"
+    assert eventually(lambda: has_authorities(second) and has_authorities(third))
+    assert all(path.stat().st_mode & 0o077 == 0 for path in [third.login.parent, *third.login.parent.iterdir()])
+    third.create("orders", first.login)
+    cluster.admin("produce", "orders", input="tea\n")
+    first.stop(signal.SIGKILL)
+    assert "not the only voter" in ottla("user", "reset", "admin", "--data", first.data).stderr
+    assert eventually(lambda: cluster.admin("consume", "orders", at=third) == "tea\n")
+    # The founder's machine is lost, and another one takes its place.
+    heir = cluster.grow("--set", "node.id=1", by=third)
+    assert eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=heir))
+    # All stop. The next one to start has no metadata yet, and knows all the same that the founder is no member.
+    for node in (heir, second, third):
+        node.stop(signal.SIGKILL)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(second.start)
+        try:
+            assert cluster.log_of_start(first, "node 1 was removed")
+        finally:
+            third.start()
+        waiting.result()
+    assert eventually(lambda: cluster.admin("consume", "orders", at=second) == "tea\n")
+
+
+def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
+    cluster.founder.start("--secure")
+    second = cluster.grow()
+    impostor = cluster.new().start("--secure")
+    _, address, _, file = cluster.invite()
+    token = (cluster.folder / "token").read_text()
+    newcomer = cluster.new()
+
+    def refused(text, at=address):
+        (cluster.folder / "other").write_text(text)
+        return newcomer.refused("--join", at, "--token-file", cluster.folder / "other")
+
+    assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{impostor.port}")
+    assert "not that of the node that is wanted" in refused(token, f"127.0.0.1:{second.port}")
+    assert "the invitation was used already" in refused(token.strip() + "x")
+    assert "not complete" in refused(token[:40])
+    newcomer.start("--join", address, before=["env", f"OTTLA_TOKEN={token}"])
+    assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
+    newcomer.stop()
+    (cluster.folder / "token").unlink()
+    assert newcomer.start("--join", address, "--token-file", file).ready[1] == "3", "the same command brings it back"
+
+
+def test_strangers_get_no_link(cluster):
+    cluster.founder.start("--secure")
+    join = ("--join", f"127.0.0.1:{cluster.founder.port}")
+    plain = cluster.new()
+    plain.listeners = f"PLAINTEXT://127.0.0.1:{plain.port}"
+    assert cluster.log_of_start(plain, "wants an invitation", *join)
+    # This one has the very name of a node, but from the authority for clients.
+    second = cluster.grow()
+    second.stop()
+    own = second.login.parent / "node.pem"
+    authority = cluster.founder.login.parent / "authority.pem"
+    request = subprocess.check_output(["openssl", "x509", "-x509toreq", "-in", own, "-key", own], text=True)
+    forged = subprocess.run(["openssl", "x509", "-req", "-CA", authority, "-set_serial", "7"], input=request, capture_output=True, text=True, check=True)
+    own.write_text(forged.stdout + own.read_text().split("-----END CERTIFICATE-----\n")[1])
+    assert cluster.log_of_start(second, "waits")
+    shutil.copy(cluster.founder.login.parent / "address", second.login.parent)
+    assert "TLS: " in ottla("invite", "--data", second.data).stderr
+
+
+def test_a_removed_node_stays_out_also_when_another_gets_its_id(cluster):
+    cluster.founder.start("--secure")
+    second = cluster.grow()
+    its_invitation = cluster.invite(by=second)
+    second.process.send_signal(signal.SIGSTOP)  # so its links stay open
+    assert eventually(lambda: "forgotten node 2" in cluster.admin("cluster", "remove", "2"))
+    second.process.send_signal(signal.SIGCONT)
+    assert second.process.wait(30) == 1
+    assert "ottla: node 2 was removed" in (second.folder / "log").read_text()
+    assert "the invitation was used already" in cluster.new().refused(*its_invitation)
+    second.stop(signal.SIGKILL)
+    heir = cluster.grow("--set", "node.id=2")
+    heir.stop()
+    assert cluster.log_of_start(second, "node 2 was removed")
+    shutil.copy(cluster.founder.login.parent / "address", second.login.parent)
+    assert "only a node of the cluster" in ottla("invite", "--data", second.data).stderr
+    heir.start()
+
+
+def test_a_recording_of_all_connections_shows_no_secret(cluster):
+    first, second = cluster.founder, cluster.new()
+    taps = [Tap(first.port), Tap(second.port)]
+    first.start("--secure", "--set", f"advertised.listeners=SASL_SSL://{taps[0].address}")
+    second.start(*cluster.invite(), "--set", f"advertised.listeners=SASL_SSL://{taps[1].address}")
+    first.create("salaries")
+    records = ("the secret sum " * 20_000 + "\n") * 10
+    cluster.admin("produce", "salaries", input=records)
+    for node in (first, second):
+        assert (node.data / "salaries-0/00000000000000000000.log").read_bytes().count(b"the secret sum") == 200_000
+    streams = [stream for tap in taps for stream in tap.streams]
+    assert sum(map(len, streams)) > 2 * len(records), "the copies have come this way, too"
+    password = first.login.read_text().split('password="')[1].split('"')[0]
+    for secret in ("secret sum", "salaries", password, (cluster.folder / "token").read_text().strip().split("-")[-1], "PRIVATE KEY"):
+        assert not any(secret.encode() in stream for stream in streams), secret
+
+
+def test_everything_connects_two_years_later(cluster):
+    [library] = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    later = ["env", f"LD_PRELOAD={library}", "FAKETIME=+2y", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    first = cluster.founder.start("--secure")
+    second = cluster.grow()
+    first.create("orders")
+    assert "certificate has expired" in cluster.admin("topic", "list", before=later)
+    second.stop(), first.stop()
+    # The first has the authority. The second has to ask for its certificate, and takes it while it runs.
+    for node in (first, second):
+        node.start(before=later)
+        assert eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
+
+
+def test_a_flood_from_one_address_drops_no_caller_of_another(cluster):
+    address = ("127.0.0.1", cluster.founder.start("--secure").port)
+    with contextlib.ExitStack() as stack:
+        slow, *flood = (stack.enter_context(socket.create_connection(address, 20, (host, 0))) for host in ["127.0.0.2"] + ["127.0.0.3"] * 100)
+        for caller in (slow, *flood):
+            caller.sendall(b"\x89OTTLA\r\n")
+        with contextlib.suppress(ConnectionResetError):
+            assert flood[0].recv(1) == b""
+        context = ssl.create_default_context(cafile=cluster.founder.login.parent / "nodes-trust.pem")
+        context.check_hostname = False
+        assert stack.enter_context(context.wrap_socket(slow)).version() == "TLSv1.3"

@@ -1,0 +1,30 @@
+// The public key of somebody who signs tokens: RSA or the curve P-256, both with SHA-256 (RS256 and ES256 in RFC 7518).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+
+struct evp_pkey_st;
+
+namespace ottla {
+
+class SigningKey {
+ public:
+  // The numbers are bytes, the highest first.
+  static Result<SigningKey, std::string> rsa(std::string_view modulus, std::string_view exponent);
+  static Result<SigningKey, std::string> p256(std::string_view x, std::string_view y);
+
+  [[nodiscard]] std::string_view algorithm() const { return is_rsa_ ? "RS256" : "ES256"; }
+  [[nodiscard]] bool has_signed(std::string_view text, std::string_view signature) const;
+
+ private:
+  static Result<SigningKey, std::string> read(std::string_view kind, const std::string& key, bool is_rsa);
+
+  std::shared_ptr<evp_pkey_st> key_;
+  bool is_rsa_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,29 @@
+// The keys of one listener, as the settings name them: its own certificate, those that vouch for clients, and the keys that
+// sign tokens.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "cluster/net/tls.h"
+#include "cluster/node/endpoints.h"
+#include "cluster/node/signed_tokens.h"
+
+namespace ottla {
+
+struct ListenerKeys {
+  using Files = std::map<std::string, std::string>;  // path -> content
+
+  // Errors name the setting that is wrong or missing.
+  static Result<ListenerKeys, std::string> read(const SettingValues& node, const Endpoint& endpoint);
+  // Uses what `files` has now. What cannot be used leaves the old keys in place.
+  Result<void, std::string> renew(const SettingValues& node);
+
+  std::string listener;
+  Files files;                           // all that the keys came from
+  std::shared_ptr<TlsServer> tls;        // null: plain text
+  std::shared_ptr<SignedTokens> tokens;  // null: it offers no OAUTHBEARER
+};
+
+}  // namespace ottla

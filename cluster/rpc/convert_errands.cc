@@ -1,0 +1,57 @@
+#include <kj/debug.h>
+
+#include "cluster/rpc/convert.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+void write(const Errand& errand, peer::Errand::Builder to) {
+  const auto& [what, secret, id, incarnation, address, node_key, server_key, names] = errand;
+  to.setWhat(static_cast<peer::Errand::What>(what));
+  to.setSecret(secret);
+  write(PeerNode{.cluster = {}, .id = id, .incarnation = incarnation, .features = {}, .address = address},
+        to.initNode());
+  to.setNodeKey(node_key);
+  to.setServerKey(server_key);
+  auto list = to.initNames(static_cast<unsigned>(names.size()));
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, names[i]);
+}
+
+Errand read(peer::Errand::Reader from) {
+  const auto node = read(from.getNode());
+  KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::Errand::What::FETCH_AUTHORITIES);
+  KJ_REQUIRE(from.getNames().size() <= limits::kCertificateNamesMax);
+  Errand errand{.what = static_cast<Errand::What>(from.getWhat()),
+                .secret = from.getSecret().cStr(),
+                .id = node->id,
+                .incarnation = node->incarnation,
+                .address = node->address,
+                .node_key = from.getNodeKey().cStr(),
+                .server_key = from.getServerKey().cStr()};
+  for (const auto name : from.getNames()) errand.names.emplace_back(name.cStr());
+  return errand;
+}
+
+void write(const ErrandAnswer& answer, peer::ErrandAnswer::Builder to) {
+  const auto& [refusal, controller, node_certificate, server_certificate, nodes_authority, clients_authority,
+               login_secret] = answer;
+  to.setRefusal(refusal);
+  to.setController(controller);
+  to.setNodeCertificate(node_certificate);
+  to.setServerCertificate(server_certificate);
+  to.setNodesAuthority(nodes_authority);
+  to.setClientsAuthority(clients_authority);
+  to.setLoginSecret(login_secret);
+}
+
+ErrandAnswer read(peer::ErrandAnswer::Reader from) {
+  return {.refusal = from.getRefusal().cStr(),
+          .controller = from.getController().cStr(),
+          .node_certificate = from.getNodeCertificate().cStr(),
+          .server_certificate = from.getServerCertificate().cStr(),
+          .nodes_authority = from.getNodesAuthority().cStr(),
+          .clients_authority = from.getClientsAuthority().cStr(),
+          .login_secret = from.getLoginSecret().cStr()};
+}
+
+}  // namespace ottla

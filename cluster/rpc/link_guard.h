@@ -1,0 +1,71 @@
+// What the links of a secure cluster need: TLS in which both ends show a node's certificate, and somebody who says which
+// certificates count. peer.capnp has the protocol, and cluster/node/doorkeeper.h the guard of a running node.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/net/tls.h"
+#include "core/broker/peers/peer_message.h"
+
+namespace ottla {
+
+// What the certificate of a node says.
+struct NodePass {
+  std::string cluster;
+  BrokerId id = kNoBroker;
+  int64_t admitted = 0;  // as in BrokerImage
+
+  friend bool operator==(const NodePass&, const NodePass&) = default;
+};
+
+// Something about certificates that is asked of a node, without a link. Keys are public ones, in PEM.
+struct Errand {
+  enum class What : uint8_t { invite, join, renew, fetch_authorities };
+  What what = What::invite;
+  std::string secret{};  // of an invitation; to invite, its hash
+  // To join:
+  BrokerId id = kNoBroker;  // kNoBroker: any free one
+  Incarnation incarnation{};
+  std::string address{};
+  std::string node_key{};
+  // To join or to renew:
+  std::string server_key{};
+  std::vector<std::string> names{};
+};
+
+struct ErrandAnswer {
+  std::string refusal{};     // a sentence for people; empty: it is done
+  std::string controller{};  // to an invite, also a refused one: its "host:port"
+  std::string node_certificate{};
+  std::string server_certificate{};
+  // Their certificates. Only fetch_authorities gets their private keys, too.
+  std::string nodes_authority{};
+  std::string clients_authority{};
+  std::string login_secret{};
+};
+
+class LinkGuard {
+ public:
+  virtual std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) = 0;
+  // The node that a trusted certificate names, if it belongs to the cluster now.
+  [[nodiscard]] virtual std::optional<NodePass> find_member(const std::string& subject) const = 0;
+
+  // Only a guard whose node takes calls needs the rest.
+  // A member says that this node is none.
+  virtual void disowned(const std::string& /*why*/) {}
+  virtual ErrandAnswer serve(const NodePass& /*asker*/, const Errand&) { return {.refusal = "nobody serves here"}; }
+  // A stranger joins in two steps. This strikes its invitation off, and returns how the controller is to register it.
+  virtual Result<RegisterBroker, std::string> redeem(const Errand&) {
+    return Failure(std::string("nobody serves here"));
+  }
+  virtual ErrandAnswer admit(const Errand&, const ControllerResponse&) { return {.refusal = "nobody serves here"}; }
+
+ protected:
+  ~LinkGuard() = default;
+};
+
+}  // namespace ottla

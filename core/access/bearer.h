@@ -1,0 +1,47 @@
+// OAUTHBEARER (RFC 7628): the client shows a token that an issuer has signed, and is the user that the token names.
+//
+//   client  n,,\1auth=Bearer TOKEN\1\1
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "core/access/login.h"
+#include "core/base/result.h"
+#include "core/base/time.h"
+
+namespace ottla {
+
+inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER";
+
+std::string bearer_message(std::string_view token);
+
+// Signatures need a library, so the host checks tokens (cluster/node/signed_tokens.h).
+class TokenCheck {
+ public:
+  virtual ~TokenCheck() = default;
+  // The user that the token names, or why it does not count.
+  [[nodiscard]] virtual Result<std::string, std::string> subject_of(std::string_view token, Timestamp now) const = 0;
+};
+
+class BearerServer final : public LoginServer {
+ public:
+  // An issuer must not speak for users that have a password here: it could make anybody the admin.
+  using IsOurs = std::function<bool(std::string_view user)>;
+  // The check outlives this object.
+  BearerServer(const TokenCheck& check, Timestamp now, IsOurs is_ours)
+      : check_(check), now_(now), is_ours_(std::move(is_ours)) {}
+
+  LoginStep take(std::string_view said) override;
+  [[nodiscard]] const std::string& user() const override { return user_; }
+
+ private:
+  const TokenCheck& check_;
+  Timestamp now_;
+  IsOurs is_ours_;
+  std::string user_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,48 @@
+// PLAIN (RFC 4616): the client sends its password, so this is safe under TLS only. The server checks the password against
+// the user's SCRAM credential, which is slow on purpose. So that is work for another thread, and a right password is
+// remembered.
+//
+//   client  \0alice\0PASSWORD
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/access/scram.h"
+
+namespace ottla {
+
+inline constexpr std::string_view kPlainMechanism = "PLAIN";
+
+std::string plain_message(std::string_view user, std::string_view password);
+
+// For each user, a keyed hash of the credential and of the password that fits it. It fits no other credential.
+using KnownPasswords = std::map<std::string, Digest, std::less<>>;
+
+class PlainServer final : public LoginServer {
+ public:
+  using Find = std::function<std::optional<ScramCredential>(ScramMechanism, std::string_view user)>;
+  // `secret` is the key of the hashes in `known`, which outlives this object.
+  PlainServer(Find find, std::string_view secret, KnownPasswords& known)
+      : find_(std::move(find)), secret_(secret), known_(known) {}
+
+  LoginStep take(std::string_view said) override;
+  [[nodiscard]] const std::string& user() const override { return user_; }
+
+ private:
+  LoginStep begin(std::string_view said);
+  LoginStep check(std::string_view stored_key);
+
+  Find find_;
+  std::string secret_;
+  KnownPasswords& known_;
+  std::string user_;
+  std::optional<ScramCredential> credential_;
+  Digest hash_;  // for known_
+  bool works_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,39 @@
+// Checks passwords beside the loop. A check takes milliseconds, and strangers decide how many there are. So only one runs
+// at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "core/access/plain.h"
+#include "core/io/job.h"
+
+namespace ottla {
+
+class ClientLogin;
+
+class PasswordChecks {
+ public:
+  explicit PasswordChecks(Jobs& jobs) : jobs_(jobs) {}
+
+  // Does the login's work when its turn comes, unless the login is gone by then.
+  void add(const std::string& address, std::weak_ptr<ClientLogin> login);
+  // False: the job is somebody else's.
+  bool completed(JobId id, const Job& job);
+
+  KnownPasswords known;
+
+ private:
+  void begin_next();
+
+  Jobs& jobs_;
+  std::map<std::string, std::deque<std::weak_ptr<ClientLogin>>> waiting_;  // by address
+  std::deque<std::string> turns_;                                          // of these addresses
+  std::optional<JobId> job_;
+  std::weak_ptr<ClientLogin> checked_;  // by that job
+};
+
+}  // namespace ottla

@@ -1,0 +1,78 @@
+// Access rules that change while nodes have accidents.
+#include <gtest/gtest.h>
+
+#include "core/access/rules.h"
+#include "core/sim/world/world.h"
+#include "core/wire/messages/30_create_acls.h"
+
+namespace ottla::sim {
+namespace {
+
+// Whether the client hears that the rule is there.
+bool deny_reading(World& world, SimClient& client, const std::string& topic) {
+  const auto heard = std::make_shared<std::optional<bool>>();
+  client.client().admin().call<wire::CreateAclsRequest, wire::CreateAclsResponse>(
+      Duration::from_s(5),
+      [topic](wire::CreateAclsRequest& request, wire::Arena& arena, wire::Version) {
+        const auto rules = arena.array<wire::CreateAclsRequest::Creation>(1);
+        rules[0].resource_type = static_cast<int8_t>(ResourceType::topic);
+        rules[0].resource_name = arena.copy(topic);
+        rules[0].principal = "User:alice";
+        rules[0].host = "*";
+        rules[0].operation = static_cast<int8_t>(AclOperation::read);
+        rules[0].permission_type = static_cast<int8_t>(AclPermission::deny);
+        request.creations = rules;
+      },
+      [heard](ErrorCode error, const wire::CreateAclsResponse& told) {
+        *heard = error == ErrorCode::none && told.results[0].error_code == 0;
+      });
+  client.changed();
+  return world.run_until([&] { return heard->has_value(); }, Duration::from_s(60)) && **heard;
+}
+
+// A node may lack the rule only if it is fenced, as the newest image has it.
+void expect_everywhere(World& world, const std::string& topic) {
+  ImagePtr newest = MetadataImage::empty();
+  for (size_t node = 0; node < 3; ++node) {
+    if (world.machine(node).ready() && world.machine(node).broker().image()->end() > newest->end())
+      newest = world.machine(node).broker().image();
+  }
+  for (const auto& [id, broker] : newest->brokers()) {
+    SimMachine& machine = world.machine(static_cast<size_t>(id.value()) - 1);
+    if (broker->fenced || !machine.ready()) continue;
+    const auto is_it = [&](const AccessRule& rule) { return rule.resource.name == topic; };
+    EXPECT_TRUE(std::ranges::any_of(read_rules(*machine.broker().image()), is_it))
+        << "node " << id.value() << " lacks " << topic;
+  }
+}
+
+TEST(ChangedRights, are_on_every_live_node_when_the_client_hears_of_them) {
+  int answered_count = 0;
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    SCOPED_TRACE(seed);
+    WorldOptions options{.machine_count = 3};
+    options.machine.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    options.machine.settings["super.users"] = "User:ANONYMOUS";
+    World world(seed, options);
+    for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(world.machine(node).start());
+    const auto all_ready = [&] {
+      return world.machine(0).ready() && world.machine(1).ready() && world.machine(2).ready();
+    };
+    ASSERT_TRUE(world.run_until(all_ready, Duration::from_s(10)));
+    SimClient& client = world.add_client();
+    ASSERT_TRUE(deny_reading(world, client, "calm"));
+    expect_everywhere(world, "calm");
+
+    const auto victim = static_cast<int32_t>(seed % 3);
+    if (seed % 4 == 0) world.machine(static_cast<size_t>(victim)).kill();
+    for (const int32_t step : {1, 2})
+      world.links().cut(BrokerId((victim + step) % 3 + 1), BrokerId(victim + 1));  // it hears nothing
+    if (!deny_reading(world, client, "storm")) continue;
+    ++answered_count;
+    expect_everywhere(world, "storm");
+  }
+  EXPECT_GE(answered_count, 10);
+}
+
+}  // namespace
+}  // namespace ottla::sim
