@@ -80,7 +80,7 @@ def test_ranges(kafka, topic):
     assert sorted(values(everything)) == list(range(20)), "it can be read again"
     assert values(numbers.read(partition=1)) == list(range(1, 20, 2))
     assert values(numbers.read(partition=0, start=2, end=4)) == [4, 6]
-    assert values(numbers.read(partition=0, start=-5, end=1)) == [0]
+    assert values(numbers.read(partition=0, start=0, end=1)) == [0]
     assert values(numbers.read(last=3)) == [18, 19, 20]
     assert values(numbers.read(last=100, partition=2)) == []
     moment = datetime.datetime.fromtimestamp(1_000.015, datetime.timezone.utc)

@@ -1,6 +1,7 @@
 """The consumer that its caller steers, from Python, with and without asyncio."""
 
 import asyncio
+import contextlib
 import datetime
 import re
 import textwrap
@@ -40,6 +41,20 @@ def poll_until(consumer, count, seen=None):
     while len(values) < count and time.monotonic() < end:
         values += [record.value for record in consumer.poll(timeout=0.1)]
     return values
+
+
+@pytest.mark.parametrize("how, committed", [("commits", 3), ("breaks", 0), ("raises", 0)])
+def test_the_last_records_are_done_only_if_the_caller_says_so(kafka, numbers, name, how, committed):
+    with contextlib.suppress(KeyError), kafka.consumer(name) as consumer:
+        consumer.assign([(name, 0)])
+        for _ in consumer.poll(SECONDS, size=3):
+            if how == "breaks":
+                break
+            if how == "raises":
+                raise KeyError
+        if how == "commits":
+            consumer.commit()
+    assert kafka.group(name).offsets().get((name, 0), 0) == committed
 
 
 def test_partitions_are_assigned_by_hand(kafka, numbers):

@@ -204,3 +204,26 @@ def test_a_leader_that_dies_a_hundred_times_takes_no_record_and_leaves_nothing_b
         assert [record.value for record in topic.read()] == list(range(10_000))
         assert in_use()[0] <= descriptors + 10  # clients connect when they need to; a leak would take hundreds
         assert in_use()[1] <= memory + 16 * 1024 * 1024
+
+
+def test_the_only_node_comes_back_at_its_port():
+    with ottla.Cluster() as cluster:
+        cluster.topic("orders").send(b"tea").result()
+        cluster.nodes[0].kill()
+        cluster.nodes[0].restart()
+        assert [record.value for record in cluster.topic("orders").read()] == [b"tea"]
+
+
+def test_a_close_says_why_it_waits_and_can_give_up(caplog):
+    with ottla.Cluster() as cluster:
+        hasty, patient = (ottla.connect(cluster.bootstrap_servers, delivery_timeout_ms=4000, request_timeout_ms=1000) for _ in range(2))
+        for kafka in (hasty, patient):
+            kafka.topic("orders").send(b"tea").result()
+        cluster.nodes[0].kill()
+        hasty.topic("orders").send(b"milk")
+        with pytest.raises(ottla.TimedOutError):
+            hasty.close(timeout=0.1)
+        patient.topic("orders").send(b"milk")
+        with pytest.raises(ottla.DeliveryError):
+            patient.close()
+        assert "closing waits for records" in caplog.text

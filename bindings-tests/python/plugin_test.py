@@ -40,6 +40,19 @@ def run(pytester, temporary):
     return run
 
 
+def test_a_group_takes_no_offsets_into_the_next_test(run):
+    run("""
+    def test_first(ottla_cluster, ottla_topic):
+        ottla_cluster.topic(ottla_topic).send(b"tea")
+        with ottla_cluster.topic(ottla_topic).consume("billing", follow=False) as records:
+            assert len(list(records)) == 1
+
+    def test_second(ottla_cluster, ottla_topic):
+        with pytest.raises(TimeoutError, match="it has committed nothing"):
+            ottla_cluster.group("billing").wait_until_caught_up(timeout=0.1)
+    """)
+
+
 def test_each_test_gets_its_own_topic(run):
     run("""
     topics = set()

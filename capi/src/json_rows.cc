@@ -371,12 +371,15 @@ Result<std::unique_ptr<JsonRows>, ClientError> JsonRows::open(ArrowArrayStream& 
   const bool is_table = std::string_view(schema.format) == "+s";
   schema.release(&schema);
   if (!table.ok()) return Failure(std::move(table).error());
-  if (!is_table) return Failure(ClientError{ErrorCode::invalid_argument, "this is no table: it has no columns"});
+  if (!is_table)
+    return Failure(ClientError{ErrorCode::invalid_argument,
+                               "this is no table: it has no columns; send a single column as a list of its values"});
   rows->table_ = std::move(*table);
   if (!key.empty()) {
     rows->key_ = rows->table_->find(key);
     if (rows->key_ == nullptr) return Failure(refuse(key, "is not there"));
-    if (!rows->key_->is_text()) return Failure(refuse(key, "is no text, so it cannot be the key; name one that is"));
+    if (!rows->key_->is_text())
+      return Failure(refuse(key, "is no text, so it cannot be the key; cast it to text, or name one that is"));
   }
   if (!timestamp.empty()) {
     rows->moment_ = rows->table_->find(timestamp);

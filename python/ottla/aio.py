@@ -15,6 +15,7 @@ import asyncio
 import collections
 import contextlib
 import functools
+import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from typing import Any, Generic, Literal, Optional, TypeVar, Union, overload
 
@@ -22,7 +23,7 @@ import ottla
 from ottla.checks import check_key, check_name, check_values, check_whole
 from ottla.codecs import CodecPair, CodecSpec
 from ottla.connection import client_settings
-from ottla.delivery import Stored
+from ottla.delivery import QUIET_SECONDS, Stored, tell_of_slow_close
 from ottla.errors import DeliveryError, Error
 from ottla.looping import LoopConnection, LoopConsumer, LoopConsumption, LoopProducer, overdue
 from ottla.opening import Closing, Each, Opened
@@ -447,22 +448,31 @@ class Connection(Closing[LoopConnection]):
         """Waits until all records that were sent are stored. Raises an error if some are not and nobody has looked at them."""
         await self._plain._flush(timeout)
 
-    async def close(self) -> None:
-        """Waits for the records that are under way, and ends the connection."""
+    async def close(self, timeout: Optional[float] = None) -> None:
+        """Waits for the records that are under way, and ends the connection, as `ottla.Connection.close` does."""
         if self._found is None or self._found._closed:
             return
+        telling = self._found.loop.call_later(QUIET_SECONDS, tell_of_slow_close)
         try:
-            await self.flush()
+            await self.flush(timeout)
         finally:
+            telling.cancel()
             self._found._end()
 
     def __repr__(self) -> str:
         return "<ottla.aio.Connection, not open yet>" if self._found is None else repr(self._found).replace("ottla.", "ottla.aio.", 1)
 
 
-def connect(bootstrap_servers: Union[str, list[str]], *, timeout: float = 10, settings: Optional[Mapping[str, SettingValue]] = None, **keywords: SettingValue) -> Connection:
+def connect(
+    bootstrap_servers: Union[str, list[str], None] = None,
+    *,
+    config: Union[str, os.PathLike[str], None] = None,
+    timeout: float = 10,
+    settings: Optional[Mapping[str, SettingValue]] = None,
+    **keywords: SettingValue,
+) -> Connection:
     """Connects to a cluster when it is awaited or entered. The arguments are those of `ottla.connect`."""
-    pairs = client_settings(bootstrap_servers, settings, keywords)
+    pairs = client_settings(bootstrap_servers, config, settings, keywords)
 
     async def open() -> LoopConnection:
         connection = LoopConnection(pairs)

@@ -34,6 +34,8 @@ def header_list(headers: Any) -> list[tuple[str, Optional[bytes]]]:
 def check_values(values: Any) -> None:
     if isinstance(values, (str, bytes, Mapping)):
         raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
+    if type(values).__name__ == "LazyFrame":
+        raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")
 
 
 def check_key(key: Any) -> None:

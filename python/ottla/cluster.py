@@ -110,6 +110,7 @@ class Cluster(Topics, Shown):
 
     nodes      how many nodes the cluster has, from 1 to 9. All of them run in this process, and clients see as many brokers. A
                `path` has a folder for each
+    secure     True: clients need TLS and a login, and access rules hold, as with `ottla node --secure`. `config` has the admin's login
     path       the directory for the data (the setting log.dirs); it is created if only its last part is missing
     settings   settings by Kafka's names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path, or a list
                of these. None means the default. core/model/SETTINGS.md in the sources lists all settings
@@ -133,13 +134,14 @@ class Cluster(Topics, Shown):
         settings: Mapping[str, SettingValue] | None = None,
         log: LogCallback | None = None,
         nodes: int = 1,
+        secure: bool = False,
         **keywords: SettingValue,
     ) -> None:
         if log is not None and not callable(log):
             raise TypeError(f"log must be a callable that takes a level and a line, not {type(log).__name__}")
         if not isinstance(nodes, int):
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
-        pairs = list(pairs_of(path, settings, keywords))
+        pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
         self._folders: set[str] = {os.path.realpath(one) for name, value in pairs if name in ("log.dirs", "log.dir") for one in value.split(",")}
         self._log = log
         self._owner = os.getpid()
@@ -165,6 +167,12 @@ class Cluster(Topics, Shown):
     def data_directory(self) -> pathlib.Path:
         """The directory that holds the data; the first one if there are several."""
         return pathlib.Path(self._native.data_directory())
+
+    @property
+    def config(self) -> pathlib.Path | None:
+        """The file with which the admin of a secure cluster logs in, for `ottla.connect` and Java's clients; None if it is not secure."""
+        file = self.data_directory / "ottla.secure/admin.properties"
+        return file if file.exists() else None
 
     @property
     def closed(self) -> bool:
@@ -208,7 +216,7 @@ class Cluster(Topics, Shown):
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
-            self._connection = connect(self.bootstrap_servers)
+            self._connection = connect(self.bootstrap_servers, config=self.config)
         return self._connection
 
     def close(self) -> None:

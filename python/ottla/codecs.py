@@ -45,7 +45,8 @@ def _plain(value: Any) -> Any:
 
 def _codecs(what: str) -> dict[str, Codec]:
     def refuse(expected: str, value: Any) -> TypeError:
-        return TypeError(f'{what}: expects {expected}, not {value!r:.50}; topic(..., {what}="json") takes other values')
+        other = type(value).__name__ if type(value) in (str, bytes) else "json"
+        return TypeError(f'{what}: expects {expected}, not {value!r:.50}; topic(..., {what}="{other}") takes other values')
 
     def bytes_of(value: Any) -> bytes:
         if isinstance(value, (bytes, bytearray, memoryview)):

@@ -18,13 +18,14 @@ from ottla.codecs import CodecPair, CodecSpec
 from ottla.codes import ErrorCode
 from ottla.consumer import Consumer
 from ottla.consuming import tell_of_late
-from ottla.delivery import Outbox
+from ottla.delivery import QUIET_SECONDS, Outbox, tell_of_slow_close
 from ottla.display import Page, Shown
 from ottla.errors import ClosedError, Error, NotConnectedError, TopicExistsError, UnknownTopicError, error_with
 from ottla.group import Group
+from ottla.guesses import Guessed, guessed
 from ottla.pages import cluster_page
 from ottla.record import Record
-from ottla.settings import SettingValue, pairs_of, text_of
+from ottla.settings import SettingValue, pairs_of, read_properties, text_of
 from ottla.topic import Topic
 from ottla.transactions import TransactionalProducer
 from ottla.waiting import blocking, finish
@@ -35,7 +36,7 @@ V = TypeVar("V")
 _open: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
-class Topics:
+class Topics(Guessed):
     """What one can do with a cluster. `Connection` and `Cluster` offer it alike."""
 
     def _connect(self) -> Connection:
@@ -74,6 +75,7 @@ class Topics:
         return Topic(self._connect(), name, key, value)
 
     @blocking
+    @guessed
     async def create_topic(
         self, name: str, partitions: Optional[int] = None, *, replication_factor: Optional[int] = None, settings: Optional[Mapping[str, SettingValue]] = None,
         exist_ok: bool = False,
@@ -134,6 +136,7 @@ class Topics:
         """Returns a consumer group, to ask how far it has read."""
         return Group(self._connect(), name)
 
+    @guessed
     def consumer(self, group: Optional[str] = None, *, key: CodecSpec = "str", value: CodecSpec = "bytes", by_hand: bool = False) -> Consumer[Any, Any]:
         """Returns a consumer that you steer: `subscribe()` or `assign()` says what it reads. `Topic.consume` is simpler.
 
@@ -223,12 +226,17 @@ class Connection(Topics, Shown):
         if self._made_outbox is not None and self._process == os.getpid() and not self._closed:
             self._made_outbox.flush(timeout)
 
-    def close(self) -> None:
-        """Waits for the records that are under way, and ends the connection."""
+    def close(self, timeout: Optional[float] = None) -> None:
+        """Waits for the records that are under way, and ends the connection.
+
+        Without a `timeout` it waits until they are stored or have failed, which takes up to delivery.timeout.ms.
+        """
         if self._closed:
             return
         try:
-            self.flush()
+            if timeout is None and self._live_outbox is not None and not self._live_outbox.empties_within(QUIET_SECONDS):
+                tell_of_slow_close()
+            self.flush(timeout)
         finally:
             self._end()
 
@@ -345,24 +353,33 @@ def _meanings() -> dict[int, str]:
     return {code: meaning for code, _, meaning, *_ in _native.codes()}
 
 
-def client_settings(servers: Any, settings: Optional[Mapping[str, SettingValue]], keywords: Mapping[str, SettingValue]) -> list[tuple[str, str]]:
-    text = text_of("bootstrap_servers", servers)
+def client_settings(servers: Any, config: Any, settings: Optional[Mapping[str, SettingValue]], keywords: Mapping[str, SettingValue]) -> list[tuple[str, str]]:
+    of_file = {} if config is None else read_properties(config)
+    text = of_file.get("bootstrap.servers") if servers is None else text_of("bootstrap_servers", servers)
     if not text:
         raise ValueError('bootstrap_servers: expects the address of a broker, as in "broker:9092"')
-    return [("bootstrap.servers", text), *pairs_of(None, settings, keywords)]
+    return [*of_file.items(), ("bootstrap.servers", text), *pairs_of(None, settings, keywords)]
 
 
-def connect(bootstrap_servers: Union[str, list[str]], *, timeout: float = 10, settings: Optional[Mapping[str, SettingValue]] = None, **keywords: SettingValue) -> Connection:
+def connect(
+    bootstrap_servers: Union[str, list[str], None] = None,
+    *,
+    config: Union[str, os.PathLike[str], None] = None,
+    timeout: float = 10,
+    settings: Optional[Mapping[str, SettingValue]] = None,
+    **keywords: SettingValue,
+) -> Connection:
     """Connects to a cluster.
 
         with ottla.connect("broker:9092") as kafka:
             kafka.topic("orders", value="json").send({"id": 1}, key="eu")
 
+    config      a file of settings, such as `ottla user add` writes: where the cluster is, and who logs in. The other arguments overrule it
     timeout     how many seconds to try; a NotConnectedError then names the step that failed. 0 connects in the background
     settings    settings of producers and consumers by Kafka's names: {"linger.ms": 0}
     keywords    more settings, with underscores in place of dots: compression_type="zstd"
     """
-    connection = Connection(client_settings(bootstrap_servers, settings, keywords))
+    connection = Connection(client_settings(bootstrap_servers, config, settings, keywords))
     if timeout:
         try:
             connection._client.connect(milliseconds(timeout))

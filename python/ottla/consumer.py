@@ -14,6 +14,7 @@ from ottla.checks import check_name, check_whole
 from ottla.codecs import CodecSpec
 from ottla.codes import ErrorCode
 from ottla.errors import Error, error_with
+from ottla.guesses import guessed
 from ottla.membership import Member
 from ottla.reading import EARLIEST, LATEST, Place, timestamp_of
 from ottla.record import Record
@@ -54,10 +55,11 @@ class Consumer(Member, Generic[K, V]):
             while running:
                 for record in consumer.poll():
                     handle(record)
+            consumer.commit()
 
     A partition is a pair: ("orders", 0). What `poll()` has returned counts as done when `poll()` is called again. That is committed in the
-    background, before a partition is given away, and at the end. With `by_hand=True` only `commit()` commits. Flush before that what your
-    handlers have sent.
+    background, before a partition is given away, and at the end. The records of the last `poll()` come again unless `commit()` follows,
+    because the loop may have been left early. With `by_hand=True` only `commit()` commits. Flush before that what your handlers have sent.
 
     It belongs to the thread that reads.
     """
@@ -80,6 +82,7 @@ class Consumer(Member, Generic[K, V]):
 
     # --- What it reads
 
+    @guessed
     def subscribe(
         self, topics: Union[str, Iterable[str], re.Pattern[str]], *, on_assigned: Optional[Listener] = None, on_revoked: Optional[Listener] = None,
         on_lost: Optional[Listener] = None,
@@ -100,6 +103,8 @@ class Consumer(Member, Generic[K, V]):
             names = [topics] if isinstance(topics, str) else list(topics)
             for name in names:
                 check_name("topic", name)
+                if name.startswith("^"):
+                    raise ValueError(f"topics: expects names; an expression is written re.compile({name[1:]!r})")
             self._native.subscribe(names)
         self._listeners = {_ASSIGNED: on_assigned, _REVOKED: on_revoked, _LOST: on_lost or on_revoked}
 
@@ -117,7 +122,7 @@ class Consumer(Member, Generic[K, V]):
         return set(self._assigned)
 
     @blocking
-    async def poll(self, size: int = 500, timeout: float = 1) -> list[Record[K, V]]:
+    async def poll(self, timeout: float = 1, *, size: int = 500) -> list[Record[K, V]]:
         """Returns the next records, up to `size`. Waits for the first one up to `timeout` seconds."""
         self._check()
         check_whole("size", size, 1)
@@ -191,6 +196,8 @@ class Consumer(Member, Generic[K, V]):
         if offsets is None:
             self._finish()
             questions: list[tuple[Any, ...]] = [(self._answers.commit,)]
+        elif not isinstance(offsets, Mapping):
+            raise TypeError("offsets: expects nothing, or where the group goes on: {(record.topic, record.partition): record.offset + 1}")
         else:
             questions = [(self._answers.commit_offset, *_checked(partition), offset) for partition, offset in offsets.items()]
         for question in questions:
@@ -248,7 +255,7 @@ class Consumer(Member, Generic[K, V]):
             await self._call(listener, partitions)
 
     async def _leave(self) -> None:
-        self._finish()
+        self._in_hand = []  # nobody has said that they are done
         self._closed = False  # the listener may commit
         try:
             await self._tell(_REVOKED, set(self._assigned))

@@ -13,6 +13,7 @@ from ottla import _native
 from ottla.checks import milliseconds
 from ottla.codes import ErrorCode
 from ottla.errors import DeliveryError, Error, TimedOutError, error_with
+from ottla.guesses import Guessed
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
@@ -20,6 +21,11 @@ if TYPE_CHECKING:
     from ottla.connection import Connection
 
 _log = logging.getLogger("ottla")
+QUIET_SECONDS = 3  # how long a close waits before it says why
+
+
+def tell_of_slow_close() -> None:
+    _log.warning("closing waits for records that are not stored yet, for up to delivery.timeout.ms; close(timeout=...) gives up sooner")
 
 
 class Stored(NamedTuple):
@@ -30,7 +36,7 @@ class Stored(NamedTuple):
     offset: int
 
 
-class Delivery(_native.Delivery):
+class Delivery(_native.Delivery, Guessed):
     """A record on its way. It is sent in the background, also if nobody waits for it."""
 
     __slots__ = ()
@@ -117,6 +123,10 @@ class Outbox:
 
     def is_busy(self) -> bool:
         return not self._native.wait(None, 0)
+
+    def empties_within(self, seconds: float) -> bool:
+        self._native.flush()
+        return self._native.wait(None, milliseconds(seconds))
 
     def wait(self, delivery: Optional[Delivery], timeout: Optional[float], why: str) -> None:
         """Sends everything at once, and waits for a delivery, or for all."""

@@ -78,7 +78,8 @@ class Group(Shown):
 
     @blocking
     async def wait_until_caught_up(self, topic: Optional[str] = None, timeout: float = 10) -> None:
-        """Waits until the group has committed everything that is in the topic now; without a topic, in those that it reads."""
+        """Waits until the group has committed everything that is in the topic now; without a topic, in those of which it has
+        committed something. It has to wait for the members' commits, and most clients make one every five seconds."""
         await self._connection._flush()
         end = time.monotonic() + timeout
         while True:

@@ -69,12 +69,14 @@ def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
 
 @pytest.fixture
-def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> str:
-    """The name of a new topic for this test."""
+def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Iterator[str]:
+    """The name of a new topic for this test. It is deleted afterwards, so no group takes its offsets into the next test."""
     mark = request.node.get_closest_marker("ottla_topic")
     if mark is not None and mark.args:
         raise pytest.UsageError("the mark ottla_topic takes keyword arguments only: partitions=3")
     said = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
     name = f"{said}-{secrets.token_hex(4)}"
     ottla_cluster.create_topic(name, **(mark.kwargs if mark else {}))
-    return name
+    yield name
+    if not ottla_cluster.closed and all(node.state == "runs" for node in ottla_cluster.nodes):
+        ottla_cluster.delete_topic(name, missing_ok=True)

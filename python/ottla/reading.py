@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Generic, Optional, TypeVar, Union
 
 from ottla import _native
+from ottla.guesses import Guessed
 from ottla.record import Record
 from ottla.waiting import finish
 
@@ -26,6 +27,7 @@ _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks
 
 def timestamp_of(place: Place, what: str) -> int:
     """Turns a moment into milliseconds since 1970: a datetime, a timedelta or "-1h" from now, or "2026-01-31T12:00:00+00:00"."""
+    number = "milliseconds" if what == "timestamp" else "an offset"
     if isinstance(place, str):
         ago = re.fullmatch(r"-(\d+)([smhdw])", place)
         if ago:
@@ -34,16 +36,15 @@ def timestamp_of(place: Place, what: str) -> int:
             try:
                 place = datetime.datetime.fromisoformat(place)
             except ValueError:
-                number = "milliseconds" if what == "timestamp" else "an offset"
                 raise ValueError(f'{what}: expects {number}, a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00", not {place!r}') from None
     if isinstance(place, datetime.timedelta):
         place = datetime.datetime.now(datetime.timezone.utc) - abs(place)
     if isinstance(place, datetime.datetime):
         return int(place.timestamp() * 1000)
-    raise TypeError(f"{what}: expects an offset, a datetime, a timedelta or a text, not {type(place).__name__}")
+    raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(place).__name__}")
 
 
-class Range(Generic[K, V]):
+class Range(Generic[K, V], Guessed):
     """Records of a topic from a start to an end, which were fixed when the range was made. Each loop reads the same records.
 
     With `follow` there is no end, and the loop waits for new records.

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import pathlib
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Union
 
@@ -52,3 +54,23 @@ def pairs_of(path: str | os.PathLike[str] | None, settings: Mapping[str, Setting
             raise TypeError("log.dir is given twice, because path sets it too")
         said.add(name)
         yield name, text_of(name, value)
+
+
+def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
+    """The settings in a file of Kafka's clients: name=value on each line. A backslash at its end lets a line go on."""
+
+    def unescaped(escape: re.Match[str]) -> str:
+        return chr(int(escape[1][1:], 16)) if len(escape[1]) > 1 else {"n": "\n", "t": "\t", "r": "\r"}.get(escape[1], escape[1])
+
+    found = {}
+    lines = enumerate(map(str.strip, pathlib.Path(file).read_text(encoding="utf-8").splitlines()), 1)
+    for number, line in lines:
+        if not line or line[0] in "#!":
+            continue
+        while (len(line) - len(line.rstrip("\\"))) % 2:
+            line = line[:-1] + next(lines, (0, ""))[1]
+        name, equals, value = line.partition("=")
+        if not equals:
+            raise ValueError(f"config: {file}: line {number}: expects name=value")
+        found[name.strip()] = re.sub(r"\\(u[0-9a-fA-F]{4}|.)", unescaped, value.strip())
+    return found

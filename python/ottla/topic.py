@@ -12,6 +12,7 @@ from ottla.consuming import Consumption
 from ottla.delivery import Delivery
 from ottla.display import Page, Shown
 from ottla.errors import DeliveryError, Error, UnknownTopicError
+from ottla.guesses import guessed
 from ottla.pages import topic_page
 from ottla.reading import EARLIEST, LATEST, Place, Range, list_offsets, timestamp_of
 from ottla.waiting import blocking, finish
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 K = TypeVar("K")
 V = TypeVar("V")
 
+_MOMENTS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
 Headers = Union[Mapping[str, Optional[bytes]], Iterable[tuple[str, Optional[bytes]]]]
 
 
@@ -85,6 +87,7 @@ class Topic(Generic[K, V], Shown):
         outbox = self.connection._live_outbox or self.connection._outbox
         return outbox.send(outbox, self._writing, value, key, headers, partition, timestamp)
 
+    @guessed
     def send_many(self, values: Iterable[Optional[V]], *, key: Union[str, Callable[[Any], Optional[K]], None] = None, timestamp: Optional[str] = None) -> int:
         """Sends all values, and returns their number when all are stored. A data frame, or anything else that speaks Arrow, is one value
         for each row: an object with its columns. Moments become ISO 8601.
@@ -135,6 +138,7 @@ class Topic(Generic[K, V], Shown):
 
         return await self.connection._insist(ask)
 
+    @guessed
     def consume(self, group: str, *, follow: bool = True, by_hand: bool = False) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records that the group gives to this member. A new group begins at the start.
 
@@ -169,6 +173,10 @@ class Topic(Generic[K, V], Shown):
         if place in ("earliest", "latest"):  # as Kafka's users say
             return first if place == "earliest" else stable
         if isinstance(place, int):
+            if place < 0:
+                raise ValueError(f'{what}: expects an offset from 0 on, not {place}; there are "earliest", "latest" and last=10')
+            if place in _MOMENTS and place > max(stable.values()):
+                raise ValueError(f"{what}: a number is an offset, and {place} looks like a moment; give that as a datetime")
             return {partition: min(max(place, first[partition]), stable[partition]) for partition in leaders}
         found = await list_offsets(self.connection, self.name, leaders, timestamp_of(place, what))
         return {partition: stable[partition] if offset < 0 else min(offset, stable[partition]) for partition, offset in found.items()}

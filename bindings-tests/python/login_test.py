@@ -1,0 +1,61 @@
+"""A cluster in the process with TLS, logins and access rules."""
+
+import asyncio
+import subprocess
+import sys
+
+import ottla
+import pytest
+
+
+def add_user(cluster, file, *rights):
+    subprocess.run([sys.executable, "-m", "ottla", "user", "add", file.stem, *rights, "--file", file, "--config", cluster.config], check=True)
+    return file
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_user_does_what_the_admin_allows(nodes, tmp_path):
+    with ottla.Cluster(secure=True, nodes=nodes) as cluster:
+        cluster.topic("orders").send(b"tea").result()
+        billing = add_user(cluster, tmp_path / "billing.properties", "--read", "orders")
+        with ottla.connect(config=billing, sasl_mechanism="PLAIN") as kafka:
+            assert [record.value for record in kafka.topic("orders").read()] == [b"tea"]
+            with pytest.raises(ottla.Error, match="AUTHORIZATION_FAILED"):
+                kafka.topic("orders").send(b"milk").result(20)
+        with pytest.raises(ottla.NotConnectedError, match="wrong user or password"):
+            ottla.connect(config=billing, sasl_jaas_config='username="billing" password="guess";')
+        with pytest.raises(ottla.NotConnectedError):
+            ottla.connect(cluster.bootstrap_servers, timeout=0.3)
+
+
+def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
+    with ottla.Cluster(secure=True, nodes=3) as cluster:
+        admin = add_user(cluster, tmp_path / "admin.properties")
+        for node in cluster.nodes:
+            node.kill()
+            node.restart()
+        with ottla.connect(cluster.bootstrap_servers, config=admin) as kafka:
+            assert "Take its vote first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
+
+
+def test_a_folder_stays_secure(tmp_path):
+    async def read(cluster):
+        async with ottla.aio.connect(cluster.bootstrap_servers, config=cluster.config) as kafka:
+            return [record.value async for record in kafka.topic("orders").read()]
+
+    with ottla.Cluster(tmp_path) as cluster:
+        assert cluster.config is None
+        cluster.topic("orders").send(b"tea")
+    for secure in (True, False):
+        with ottla.Cluster(tmp_path, secure=secure) as cluster:
+            assert cluster.config is not None
+            assert asyncio.run(read(cluster)) == [b"tea"]
+
+
+def test_a_file_of_settings_is_read_as_java_reads_it(tmp_path):
+    file = tmp_path / "client.properties"
+    file.write_text("# a comment \\\n\nclient.id = a\\\n   b=\\u0063\\\\\nacks=1\n")
+    assert ottla.settings.read_properties(file) == {"client.id": "ab=c\\", "acks": "1"}
+    file.write_text("acks=1\nsecret\n")
+    with pytest.raises(ValueError, match="line 2: expects name=value"):
+        ottla.connect(config=file)
