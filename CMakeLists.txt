@@ -124,6 +124,14 @@ ottla_planted_bugs(core/replica simulator IN core/replica ONLY believes_earlier_
                    forgets_its_request ignores_restarts believes_every_memory moves_below_min tells_one_end joins_below_epoch
                    joins_before_sync ignores_synced_logs believes_disks_at_once eligible_outlive_min
                    moves_to_too_few moves_in_old_epoch old_streams_believed)
+ottla_planted_bugs(core/access unit IN core/access ONLY nonce_not_compared acts_for_another)
+ottla_planted_bugs(core/broker unit IN core/access AT core/broker core/controller ONLY producer_id_is_enough anybody_ends
+                   follower_believed deny_goes_along secrets_described login_before_replay)
+ottla_planted_bugs(cluster/node unit IN core/access AT cluster/node ONLY unsigned_token_taken)
+
+if(TARGET login_fuzz)  # it brings a stretch_password() that costs nothing
+  target_link_options(login_fuzz PRIVATE LINKER:--wrap=_ZN5ottla16stretch_passwordENS_4Sha2ENS_9BytesViewES1_i)
+endif()
 
 if(OTTLA_LIBRARY)
   include(.cmake/library.cmake)

@@ -240,16 +240,17 @@ function(ottla_room_tests folder target)
   endforeach()
 endfunction()
 
-# ottla_planted_bugs(examiner budget IN room... [ONLY bug...])
+# ottla_planted_bugs(examiner budget IN room... [AT room...] [ONLY bug...])
 #
 # Makes a test program for each bug in the rooms' planted_bugs.h (core/base/planted.h): the examiner's planted_bug_test.cc, built with
 # the bug. It compiles the sources that mention the bug again. They come before the libraries, which provide everything else.
+# AT names other rooms whose sources plant these bugs.
 # Builds with sanitizers have none of them: these programs run the same code as the tests.
 function(ottla_planted_bugs examiner budget)
   if(NOT OTTLA_TESTS OR OTTLA_SANITIZE)
     return()
   endif()
-  cmake_parse_arguments(planted "" "" "IN;ONLY" ${ARGN})
+  cmake_parse_arguments(planted "" "" "IN;AT;ONLY" ${ARGN})
   ottla_target_name(target "${examiner}")
   set(libraries "${target}")
   if(TARGET ${target}_testing)
@@ -257,6 +258,10 @@ function(ottla_planted_bugs examiner budget)
   endif()
   foreach(room IN LISTS planted_IN)
     ottla_sources(sources "${room}" "_(test|testing|bench|fuzz)\\.cc$" EXCLUDE)
+    foreach(other IN LISTS planted_AT)
+      ottla_sources(more "${other}" "_(test|testing|bench|fuzz)\\.cc$" EXCLUDE)
+      list(APPEND sources ${more})
+    endforeach()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${room}/planted_bugs.h")
     file(STRINGS "${PROJECT_SOURCE_DIR}/${room}/planted_bugs.h" rows REGEX "^  [a-z_]+,  *//")
     get_filename_component(macro "${room}" NAME)

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "core/access/planted_bugs.h"
 #include "core/base/base64.h"
 
 namespace ottla {
@@ -116,11 +117,12 @@ LoginStep ScramServer::begin(std::string_view said) {
   if (!user || user->empty() || user->size() > kUserNameSizeMax || !nonce || nonce->empty())
     return LoginStep::refuse("a malformed first message");
   user_ = *user;
-  if (!acts_for.empty() && acts_for != "a=" + std::string(*name))
+  if (!acts_for.empty() && acts_for != "a=" + std::string(*name) && !is_planted(AccessBug::acts_for_another))
     return LoginStep::refuse("wants to act for another user");
   if (rest.find("tokenauth=true") != rest.npos) return LoginStep::refuse("delegation tokens are not supported");
 
   credential_ = find_(user_);
+  if (is_planted(AccessBug::acts_for_another) && acts_for.starts_with("a=")) user_ = acts_for.substr(2);
   const std::string salt = credential_ ? credential_->salt : sign(hash_, secret_, user_).substr(0, kScramSaltSize);
   const int32_t iterations = credential_ ? credential_->iterations : kScramIterationsMin;
   client_nonce_ = *nonce;
@@ -143,7 +145,8 @@ LoginStep ScramServer::check(std::string_view said) {
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return LoginStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
-  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return LoginStep::refuse("a message of another login");
+  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_ && !is_planted(AccessBug::nonce_not_compared))
+    return LoginStep::refuse("a message of another login");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/access/planted_bugs.h"
 #include "core/base/assert.h"
 #include "core/base/endian.h"
 #include "core/broker/connections.h"
@@ -190,6 +191,7 @@ void Connection::end_login(const LoginStep& step) {
 }
 
 bool Connection::may_begin(const ServedApi& api) const {
+  if (is_planted(AccessBug::login_before_replay) && login_ != nullptr) return in_flight() == 0;
   if (!all_.running_ || held_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
   if (output_size() > limits::kOutputUnsentMax || is_logged_out_) return false;
   if (login_ != nullptr) return in_flight() == 0;

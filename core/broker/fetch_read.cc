@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/access/planted_bugs.h"
 #include "core/broker/cold_reads.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/planted_bugs.h"
@@ -123,7 +124,8 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   read.answer.aborted_transactions = wire::null;
   const bool by_id = limits.version >= kTopicIdsSince;
   const TopicImage* topic = by_id ? services.image->find_topic(item.topic_id) : services.image->find_topic(item.name);
-  if (!limits.rights.topic(AclOperation::read, topic, item.name)) {
+  const bool is_believed = is_planted(AccessBug::follower_believed) && limits.from_follower;
+  if (!is_believed && !limits.rights.topic(AclOperation::read, topic, item.name)) {
     refuse(read, ErrorCode::topic_authorization_failed, limits);
     return read;
   }
@@ -138,7 +140,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     return read;
   }
   // Our brokers do not replicate by Fetch, so a client that claims to be a follower is none of them.
-  if (limits.from_follower) {
+  if (limits.from_follower && !is_believed) {
     refuse(read, ErrorCode::not_leader_or_follower, limits);
     return read;
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/access/planted_bugs.h"
 #include "core/access/rules.h"
 #include "core/controller/operations.h"
 #include "core/model/limits.h"
@@ -91,7 +92,9 @@ wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAcl
     const AccessRuleFilter filter = read_filter(request.filters[i]);
     std::vector<const AccessRule*> matching;
     for (const AccessRule& rule : there) {
-      if (filter.matches(rule)) matching.push_back(&rule);
+      const bool goes_along = is_planted(AccessBug::deny_goes_along) && rule.permission == AclPermission::deny &&
+                              filter.resource.matches(rule.resource);
+      if (filter.matches(rule) || goes_along) matching.push_back(&rule);
     }
     const auto told = operation.arena.array<Response::MatchingAcl>(matching.size());
     for (size_t k = 0; k < told.size(); ++k) {

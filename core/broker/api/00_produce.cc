@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/access/planted_bugs.h"
 #include "core/broker/api/produce_work.h"
 #include "core/broker/handlers.h"
 #include "core/broker/metrics.h"
@@ -102,7 +103,10 @@ bool ProduceWork::finish() {
 void ProduceWork::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
   const TopicImage* topic = find_topic(part.topic);
-  if (!Rights(*services_, *request_).topic(AclOperation::write, topic, asked_->topic_data[part.topic].name.view()))
+  const bool is_believed =
+      is_planted(AccessBug::producer_id_is_enough) && BatchView::only(part.asked->records->view())->has_producer();
+  if (!is_believed &&
+      !Rights(*services_, *request_).topic(AclOperation::write, topic, asked_->topic_data[part.topic].name.view()))
     return fail(part, ErrorCode::topic_authorization_failed);
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.asked->index));
   part.log = access.number;

@@ -1,6 +1,7 @@
 // EndTxn, versions 0 to 5: commits or aborts a transaction. The answer comes when that is decided for good. From
 // version 5 on (transactions v2) it has the producer id and epoch for the next transaction.
 #include "core/wire/messages/26_end_txn.h"
+#include "core/access/planted_bugs.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/handlers.h"
 
@@ -24,7 +25,7 @@ void say(Request& request, const Asked&, const TransactionAnswer& told) {
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   const std::string_view id = asked.transactional_id.view();
-  if (!Rights(services, *request).transactional_id(AclOperation::write, id))
+  if (!Rights(services, *request).transactional_id(AclOperation::write, id) && !is_planted(AccessBug::anybody_ends))
     return say(*request, asked, {ErrorCode::transactional_id_authorization_failed});
   const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
   if (access.coordinator == nullptr) return;

@@ -10,6 +10,7 @@
 #include <span>
 #include <vector>
 
+#include "core/access/planted_bugs.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/handlers.h"
 #include "core/broker/rights.h"
@@ -146,6 +147,8 @@ class Describer {
       const SettingDescription description = values.describe(setting);
       Response::Config& config = configs[count++];
       tell(setting, description.value, description.origin, config);
+      if (is_planted(AccessBug::secrets_described) && setting.is_sensitive())
+        config.value = copy(values.said_by(description.origin)[description.name]);
       config.read_only = description.read_only;
       if (!asked_.include_synonyms) continue;
       const std::vector<SettingSynonym> found = values.synonyms(setting);
