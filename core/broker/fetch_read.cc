@@ -125,7 +125,9 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   const bool by_id = limits.version >= kTopicIdsSince;
   const TopicImage* topic = by_id ? services.image->find_topic(item.topic_id) : services.image->find_topic(item.name);
   const bool is_believed = is_planted(AccessBug::follower_believed) && limits.from_follower;
-  if (!is_believed && !limits.rights.topic(AclOperation::read, topic, item.name)) {
+  const bool may = limits.from_follower ? limits.rights.cluster(AclOperation::cluster_action)
+                                        : limits.rights.topic(AclOperation::read, topic, item.name);
+  if (!may && !is_believed) {
     refuse(read, ErrorCode::topic_authorization_failed, limits);
     return read;
   }

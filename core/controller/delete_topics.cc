@@ -50,16 +50,18 @@ class Deletion {
     const TopicImage* topic = nullptr;
     if (named.name) {
       if (names_[named.name->view()] > 1) return invalid("The request names the topic more than once.");
-      if (!may_delete(named.name->view())) return forbidden();
+      if (!may_know(named.name->view())) return forbidden();
       topic = operation_.image.find_topic(named.name->view());
       if (topic == nullptr) return {ErrorCode::unknown_topic_or_partition, "No topic has this name."};
+      if (!may_delete(topic->name)) return forbidden();
       if (ids_.contains(topic->id)) return invalid("The request names the topic by its id too.");
     } else {
       if (ids_[named.id] > 1) return invalid("The request names the topic id more than once.");
       topic = operation_.image.find_topic(named.id);
       if (topic == nullptr) return {ErrorCode::unknown_topic_id, "No topic has this id."};
-      if (!may_delete(topic->name)) return forbidden();
+      if (!may_know(topic->name) && !may_delete(topic->name)) return forbidden();
       answer.name = operation_.text(topic->name);
+      if (!may_delete(topic->name)) return forbidden();
     }
     answer.topic_id = topic->id;
     wire::RemoveTopicRecord record;
@@ -69,6 +71,10 @@ class Deletion {
   }
 
  private:
+  [[nodiscard]] bool may_know(std::string_view topic) const {
+    return operation_.may(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
+           operation_.may(AclOperation::describe, ResourceType::topic, topic);
+  }
   [[nodiscard]] bool may_delete(std::string_view topic) const {
     return operation_.may(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::remove, ResourceType::topic, topic);

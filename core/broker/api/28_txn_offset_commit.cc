@@ -5,6 +5,7 @@
 // transaction. Up to version 4 the producer has added it (AddOffsetsToTxn), from version 5 on the broker adds it
 // (KIP-890).
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -55,6 +56,12 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     return refuse(*request, asked, ErrorCode::transactional_id_authorization_failed);
   if (!rights.group(AclOperation::read, asked.group_id.view()))
     return refuse(*request, asked, ErrorCode::group_authorization_failed);
+  // A request that may store nothing must not begin a transaction.
+  const auto may_read = [&](const Asked::Topic& topic) {
+    return rights.topic(AclOperation::read, services.image->find_topic(topic.topic_id), topic.name.view());
+  };
+  if (!asked.topics.empty() && std::ranges::none_of(asked.topics, may_read))
+    return refuse(*request, asked, ErrorCode::topic_authorization_failed);
   if (producer.producer < ProducerId(0)) return refuse(*request, asked, ErrorCode::invalid_producer_id_mapping);
   if (producer.epoch < ProducerEpoch(0)) return refuse(*request, asked, ErrorCode::invalid_producer_epoch);
   const GroupCoordinators::Access access = services.groups->find(asked.group_id.view());
