@@ -55,9 +55,12 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr re
   const std::string id(asked.group_id.view());  // an answer may go out at once, and the request with it
   LiveGroup* group = find_live(id);
   if (group == nullptr) {
-    const ErrorCode error = id.empty() ? ErrorCode::invalid_group_id : ErrorCode::unknown_member_id;
     wire::LeaveGroupResponse response;
-    response.error_code = static_cast<int16_t>(error);
+    if (id.empty()) {
+      response.error_code = static_cast<int16_t>(ErrorCode::invalid_group_id);
+    } else {
+      response = leave_each(asked, *reply, [](const auto&) { return ErrorCode::unknown_member_id; });
+    }
     return answer_with(response, journal_, std::move(reply));
   }
   bool any_left = false;

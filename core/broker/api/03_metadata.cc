@@ -149,8 +149,9 @@ class MetadataAnswer {
     if (topic != nullptr && may) return tell(*topic, told);
     told.name = name;
     told.is_internal = is_internal_topic(name);
-    told.error_code = static_cast<int16_t>(may ? why_missing(name) : ErrorCode::topic_authorization_failed);
-    tell_operations(name, told);
+    const ErrorCode error = may ? why_missing(name) : ErrorCode::topic_authorization_failed;
+    told.error_code = static_cast<int16_t>(error);
+    if (error != ErrorCode::topic_authorization_failed) tell_operations(name, told);
   }
 
   ErrorCode why_missing(std::string_view name) const {

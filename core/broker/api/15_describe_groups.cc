@@ -37,7 +37,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     } else {
       groups[i].error_code = static_cast<int16_t>(access.error);
     }
-    if (asked.include_authorized_operations)
+    if (asked.include_authorized_operations && groups[i].error_code == 0)
       groups[i].authorized_operations = rights.operations(ResourceType::group, names[i].view());
   }
   Response response;

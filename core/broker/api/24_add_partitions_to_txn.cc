@@ -126,9 +126,6 @@ ErrorCode check(const Rights& rights, const Services& services, const TopicParti
 
 void act(Services& services, const Rights& rights, const Asked::Transaction& asked, bool of_broker,
          const std::shared_ptr<Whole>& whole, size_t place) {
-  // Brokers ask for many transactions at once, and for those of others.
-  if (of_broker && !rights.cluster(AclOperation::cluster_action))
-    return whole->tell_all(place, ErrorCode::cluster_authorization_failed);
   if (!of_broker && !rights.transactional_id(AclOperation::write, asked.transactional_id.view()))
     return whole->tell_all(place, ErrorCode::transactional_id_authorization_failed);
   const TransactionCoordinators::Access access = services.transactions->find(asked.transactional_id.view());
@@ -163,13 +160,19 @@ void act(Services& services, const Rights& rights, const Asked::Transaction& ask
 }
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
+  const bool of_broker = request->version() >= kOfBrokersSince;
+  const Rights rights(services, *request);
+  // Brokers ask for many transactions at once, and for those of others.
+  if (of_broker && !rights.cluster(AclOperation::cluster_action)) {
+    wire::AddPartitionsToTxnResponse refusal;
+    refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
+    return request->answer(refusal);
+  }
   const auto transactions = transactions_of(*request, asked);
   const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Asked::Transaction& one) {
     return services.transactions->find(one.transactional_id.view()).loading;
   });
   if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
-  const bool of_broker = request->version() >= kOfBrokersSince;
-  const Rights rights(services, *request);
   const auto whole = std::make_shared<Whole>(std::move(request), transactions);
   for (size_t i = 0; i < transactions.size(); ++i) act(services, rights, transactions[i], of_broker, whole, i);
 }

@@ -19,6 +19,9 @@ void handle_describe_user_scram_credentials(Services& services, RequestPtr reque
   if (!Rights(services, *request).cluster(AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
+    const auto results = request->arena().array<Response::User>(asked.users.or_empty().size());
+    for (auto& result : results) result.error_code = refusal.error_code;
+    refusal.results = results;
     return request->answer(refusal);
   }
   wire::Arena& arena = request->arena();

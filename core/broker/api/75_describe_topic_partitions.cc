@@ -57,7 +57,8 @@ class Page {
     Response::Topic& told = topics_.emplace_back();
     told.name = name;
     told.is_internal = is_internal_topic(name);
-    told.topic_authorized_operations = rights_.operations(ResourceType::topic, name);
+    if (rights_.sees(ResourceType::topic, name))
+      told.topic_authorized_operations = rights_.operations(ResourceType::topic, name);
     return told;
   }
   bool end_at(std::string_view name, size_t partition) {
