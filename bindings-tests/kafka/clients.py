@@ -78,6 +78,10 @@ class Refused(Exception):
         self.code = code
 
 
+class Ended(AssertionError):
+    """A driver has ended, with these last words. One that connects at its start ends when its login is refused."""
+
+
 @dataclasses.dataclass(frozen=True)
 class Record:
     """A record to produce, or one that was read. The offset does not count when they are compared. None is null."""
@@ -101,8 +105,8 @@ def bytes_of(text):
 class Driver:
     """A running driver, which takes one command at a time."""
 
-    def __init__(self, client, address):
-        self.client, self.address = client, address
+    def __init__(self, client, address, login=None):
+        self.client, self.address, self.login = client, address, login
         self.process, self.missing = None, None
 
     def start(self):
@@ -113,10 +117,12 @@ class Driver:
         except fetched.Missing as missing:
             self.missing = f"{self.client.name}: {missing}"
             return
+        environment |= self.login.environment() if self.login else {}
         self.process = subprocess.Popen([*command, self.address], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment)
         self.answers, self.complaints = queue.Queue(), collections.deque(maxlen=50)
         threading.Thread(target=self.read, args=(self.process, self.answers), daemon=True).start()
-        threading.Thread(target=self.listen, args=(self.process, self.complaints), daemon=True).start()
+        self.listener = threading.Thread(target=self.listen, args=(self.process, self.complaints), daemon=True)
+        self.listener.start()
 
     @staticmethod
     def read(process, answers):
@@ -132,7 +138,8 @@ class Driver:
     def close(self):
         if self.process is None:
             return
-        self.process.stdin.close()
+        with contextlib.suppress(BrokenPipeError):
+            self.process.stdin.close()
         try:
             self.process.wait(10)
         except subprocess.TimeoutExpired:
@@ -141,15 +148,18 @@ class Driver:
 
     def ask(self, do, **words):
         """The answer to a command. Raises Refused."""
-        self.process.stdin.write(json.dumps({"do": do} | words) + "\n")
-        self.process.stdin.flush()
+        with contextlib.suppress(BrokenPipeError):  # the end of its output is reported below
+            self.process.stdin.write(json.dumps({"do": do} | words) + "\n")
+            self.process.stdin.flush()
         try:
             line = self.answers.get(timeout=ANSWER_SECONDS)
         except queue.Empty:
             self.process.kill()  # a late answer would be taken for the next command's
             self.process.wait()
             raise AssertionError(f"{self.client.name} does not answer {do}\n" + "".join(self.complaints)) from None
-        assert line is not None, f"{self.client.name} ended\n" + "".join(self.complaints)
+        if line is None:
+            self.listener.join(10)
+            raise Ended(f"{self.client.name} ended\n" + "".join(self.complaints))
         answer = json.loads(line)
         if "error" in answer:
             raise Refused(answer["error"]["code"], answer["error"]["message"])
@@ -176,9 +186,9 @@ class Driver:
 
 
 @contextlib.contextmanager
-def started(address):
+def started(address, login=None):
     """Name -> a driver connected to the node. All start at the same time, since a JVM is slow to start."""
-    drivers = {name: Driver(client, address) for name, client in CLIENTS.items()}
+    drivers = {name: Driver(client, address, login) for name, client in CLIENTS.items()}
     try:
         with concurrent.futures.ThreadPoolExecutor(len(drivers)) as pool:
             list(pool.map(Driver.start, drivers.values()))

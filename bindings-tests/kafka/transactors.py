@@ -11,8 +11,8 @@ TRANSACTORS = {
 }
 
 
-def transactor(name, address):
-    driver = Driver(TRANSACTORS[name], address)
+def transactor(name, address, login=None):
+    driver = Driver(TRANSACTORS[name], address, login)
     driver.start()
     if driver.missing:
         pytest.skip(driver.missing)

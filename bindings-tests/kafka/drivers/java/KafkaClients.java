@@ -5,6 +5,7 @@
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static group:consumer group:pattern
+// offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -53,7 +54,7 @@ public class KafkaClients {
     final Map<String, GroupMember> members = new HashMap<>();
 
     KafkaClients(String address) {
-        servers = Map.of("bootstrap.servers", address, "reconnect.backoff.max.ms", 200);
+        servers = Servers.at(address);
         admin = Admin.create(new HashMap<>(servers));
         Map<String, Object> reading = new HashMap<>(servers);
         reading.putAll(Map.of("auto.offset.reset", "none", "enable.auto.commit", false, "fetch.max.wait.ms", 50));

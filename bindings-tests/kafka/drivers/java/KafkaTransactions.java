@@ -32,7 +32,7 @@ public class KafkaTransactions {
     final Map<String, KafkaProducer<String, String>> producers = new HashMap<>();
 
     KafkaTransactions(String address) {
-        servers = Map.of("bootstrap.servers", address, "reconnect.backoff.max.ms", 200);
+        servers = Servers.at(address);
     }
 
     static ObjectNode error(Throwable problem) {

@@ -1,8 +1,13 @@
 // The loop that every Node driver runs: a line of JSON in, a line of JSON out.
 
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 
 export const address = process.argv[2]
+
+// How the driver logs in, if it does (../README.md, "Logins").
+const { LOGIN_MECHANISM: mechanism, LOGIN_USER: username, LOGIN_SECRET: password, LOGIN_TRUST: trust } = process.env
+export const login = mechanism && { tls: { ca: readFileSync(trust) }, sasl: { mechanism, username, password }, token: password }
 
 export const bytesOf = text => (text === null ? null : Buffer.from(text, 'base64'))
 

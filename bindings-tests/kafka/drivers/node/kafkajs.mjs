@@ -4,13 +4,15 @@
 // offers: cluster create topics describe peek widen configs alter delete trim auto
 // offers: partitioner refusals none gzip acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
 // offers: fetch times group:range
+// offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
 import kafkajs from 'kafkajs'
-import { Refused, address, bytesOf, failure, membersOf, placesOf, serve, textOf } from './driver.mjs'
+import { Refused, address, bytesOf, failure, login, membersOf, placesOf, serve, textOf } from './driver.mjs'
 
 const { CompressionTypes, ConfigResourceTypes, Kafka, Partitioners, logLevel } = kafkajs
 const TOPIC_ALREADY_EXISTS = 36
-const settings = { brokers: [address], logLevel: logLevel.NOTHING, enforceRequestTimeout: true, requestTimeout: 10_000 }
+const secure = login && { ssl: login.tls, sasl: { ...login.sasl, oauthBearerProvider: async () => ({ value: login.token }) } }
+const settings = { ...secure, brokers: [address], logLevel: logLevel.NOTHING, enforceRequestTimeout: true, requestTimeout: 10_000 }
 const admin = new Kafka({ ...settings, retry: { retries: 2, initialRetryTime: 50 } }).admin()
 const producing = new Kafka({ ...settings, retry: { retries: 100, initialRetryTime: 50, maxRetryTime: 300 } })
 const reading = new Kafka({ ...settings, retry: { retries: 20, initialRetryTime: 50, maxRetryTime: 300 } })

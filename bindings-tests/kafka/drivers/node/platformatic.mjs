@@ -5,13 +5,15 @@
 // offers: partitioner refusals none gzip snappy lz4 acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:consumer
+// offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
 import { Admin, ConfigResourceTypes, Consumer, IncrementalAlterConfigOperationTypes, Producer } from '@platformatic/kafka'
-import { address, bytesOf, failure, membersOf, placesOf, serve, textOf } from './driver.mjs'
+import { address, bytesOf, failure, login, membersOf, placesOf, serve, textOf } from './driver.mjs'
 
 const EARLIEST = -2n
 const LATEST = -1n
-const settings = { clientId: 'driver', bootstrapBrokers: [address], retryDelay: 100 }
+const secure = login && { tls: login.tls, sasl: { ...login.sasl, token: login.token } }
+const settings = { ...secure, clientId: 'driver', bootstrapBrokers: [address], retryDelay: 100 }
 const admin = new Admin({ ...settings, retries: 2 })
 const consumer = new Consumer({ ...settings, groupId: 'unused', retries: 2 })
 const producers = new Map()

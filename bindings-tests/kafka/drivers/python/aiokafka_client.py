@@ -5,6 +5,7 @@ offers: cluster create topics describe widen configs alter delete trim auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:static
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import asyncio
@@ -12,14 +13,22 @@ import sys
 import time
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
+from aiokafka.abc import AbstractTokenProvider
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 
 import driver
+import login
 from members import Members
 
-SERVERS = {"bootstrap_servers": sys.argv[1]}
+
+class Tokens(AbstractTokenProvider):
+    async def token(self):
+        return login.SECRET
+
+
+SERVERS = {"bootstrap_servers": sys.argv[1]} | login.for_pure_python(Tokens())
 made = {}  # what is started once
 
 

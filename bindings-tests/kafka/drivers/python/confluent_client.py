@@ -5,6 +5,7 @@ offers: cluster create topics describe peek widen configs alter delete trim auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:cooperative group:static group:consumer group:pattern
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import functools
@@ -15,9 +16,10 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicCollection,
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 
 import driver
+import login
 from members import Members
 
-SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0}
+SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0} | login.for_librdkafka()
 SECONDS = 30
 admin = AdminClient(SERVERS)
 

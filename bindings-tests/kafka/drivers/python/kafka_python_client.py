@@ -5,6 +5,7 @@ offers: cluster create topics describe peek widen configs alter delete trim auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:cooperative group:static
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import functools
@@ -16,11 +17,19 @@ from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, ConfigResourceType, NewPartitions, NewTopic
 from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
 from kafka.coordinator.assignors.range import RangePartitionAssignor
+from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import driver
+import login
 from members import Members
 
-SERVERS = {"bootstrap_servers": sys.argv[1]}
+
+class Tokens(AbstractTokenProvider):
+    def token(self):
+        return login.SECRET
+
+
+SERVERS = {"bootstrap_servers": sys.argv[1]} | login.for_pure_python(Tokens())
 SECONDS = 30
 admin = KafkaAdminClient(**SERVERS)
 

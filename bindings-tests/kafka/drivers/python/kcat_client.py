@@ -1,10 +1,12 @@
 """kcat from the distribution's package, with an old librdkafka. Each command starts the program anew.
 
 It does not tell the offsets of produced records, and it prints headers and errors for people. Those have separate tests.
+This build cannot be given a signed token.
 
 client: kcat
 needs: kcat
 offers: auto partitioner none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent null-values fetch times
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN
 """
 
 import itertools
@@ -13,14 +15,16 @@ import subprocess
 import sys
 
 import driver
+import login
 
 BETWEEN_RECORDS, AFTER_KEY = b"\x1e\xfe\x1e", b"\x1f\xfe\x1f"  # the tests' records do not contain them
 SECONDS = 50
+LOGIN = [f"-X{name}={value}" for name, value in login.for_librdkafka().items()]
 HEAD = re.compile(rb"(\d+) (\d+) (-?\d+) (-?\d+) ([^ \n]*)\n")
 
 
 def kcat(*arguments, stdin=None, seconds=SECONDS):
-    return subprocess.run(["kcat", "-b", sys.argv[1], *map(str, arguments)], input=stdin, capture_output=True, timeout=seconds)
+    return subprocess.run(["kcat", "-b", sys.argv[1], *LOGIN, *map(str, arguments)], input=stdin, capture_output=True, timeout=seconds)
 
 
 def escaped(delimiter):

@@ -5,6 +5,7 @@
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static
+// offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 package main
 
 import (
@@ -29,6 +30,7 @@ var (
 )
 
 func made(options ...kgo.Opt) *kgo.Client {
+	options = append(options, login()...)
 	client, err := kgo.NewClient(append(options, servers, kgo.MetadataMinAge(50*time.Millisecond))...)
 	if err != nil {
 		panic(err)

@@ -5,6 +5,7 @@
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:static
+// offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 package main
 
 import (
@@ -32,6 +33,7 @@ func settings() *sarama.Config {
 	config.Version = sarama.MaxVersion
 	config.Consumer.MaxWaitTime = 50 * time.Millisecond // a fetch that waits holds up the next one on its connection
 	config.Metadata.Retry.Max = 10
+	addLogin(config)
 	return config
 }
 

@@ -4,6 +4,9 @@
 //! offers: create topics delete trim
 //! offers: refusals none gzip snappy lz4 zstd timestamps header-map null-values offsets
 //! offers: fetch times ranges
+//! offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
+
+mod login;
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{BufRead, Write};
@@ -200,7 +203,7 @@ fn main() {
             base: 2.0,
             deadline: Some(Duration::from_secs(40)),
         };
-        let client = ClientBuilder::new(vec![address])
+        let client = login::add_to(ClientBuilder::new(vec![address]))
             .backoff_config(backoff)
             .build()
             .await
