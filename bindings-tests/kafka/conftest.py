@@ -10,6 +10,7 @@ import fetched
 from clients import CLIENTS, REFEREE, STAND_IN, Driver, started
 from matrix import Matrix
 from node import Node, Nodes
+from secured import SECURE, SecuredNode
 
 MATRIX = Matrix(CLIENTS)
 # How many nodes the cluster has. The clients' matrix passes with three, too, and so do the tests in which nodes are killed.
@@ -18,6 +19,8 @@ NODES = int(os.environ.get("OTTLA_NODES", "1"))
 
 class Embedded:
     """Makes a cluster of the Python package look like a node to the tests."""
+
+    login = None
 
     def __init__(self, cluster):
         addresses = cluster.bootstrap_servers.split(",")
@@ -41,12 +44,12 @@ def ottla_cluster():
 
 @pytest.fixture(scope="session")
 def node(request, tmp_path_factory):
-    """What clients speak to: the Python package's cluster, or `ottla node` if the package is not installed."""
-    if request.config.pluginmanager.hasplugin("ottla"):
+    """What clients speak to: the Python package's cluster, or `ottla node` if the package is not installed or the node is secure."""
+    if request.config.pluginmanager.hasplugin("ottla") and not SECURE:
         cluster = request.getfixturevalue("ottla_cluster")
         yield Embedded(cluster)
     else:
-        with contextlib.closing(Node(tmp_path_factory.mktemp("node") / "data")) as node:
+        with contextlib.closing((SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("node") / "data")) as node:
             yield node
 
 
@@ -74,7 +77,7 @@ def confluent():
 @pytest.fixture(scope="session")
 def drivers(node):
     """Name -> driver."""
-    with started(node.address) as drivers:
+    with started(node.address, node.login) as drivers:
         yield drivers
 
 
@@ -130,6 +133,8 @@ def topic(request):
 
 
 def pytest_configure(config):
+    if SECURE and NODES != 1:
+        raise pytest.UsageError("OTTLA_SECURE=1 runs one node; expects no OTTLA_NODES")
     config.addinivalue_line("markers", "needs(*words): what a client must offer for the test to be run with it")
     config.addinivalue_line("markers", "each(name, *values): run with each value that the client offers")
 
@@ -137,6 +142,14 @@ def pytest_configure(config):
 def pytest_generate_tests(metafunc):
     if "client" in metafunc.fixturenames:
         MATRIX.parametrize(metafunc)
+
+
+def pytest_collection_modifyitems(config, items):
+    """Only drivers know how to log in, so a secure run leaves the other tests out."""
+    if SECURE:
+        others = [item for item in items if "client" not in item.fixturenames and item.path.name != "transaction_test.py"]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if item not in others]
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -27,6 +27,8 @@ def lasting_port():
 
 class Node:
     id = ID
+    protocol = "PLAINTEXT"
+    login = None  # what a driver needs to get in (secured.py)
 
     def __init__(self, data, settings=None, enter=()):
         """`enter`: what its command begins with, if it runs on a machine of its own (machines.py)."""
@@ -36,7 +38,7 @@ class Node:
         self.start()
 
     def start(self):
-        settings = {"node.id": ID, "log.dirs": self.data, "listeners": f"PLAINTEXT://{self.address}", "ottla.metrics.listener": "127.0.0.1:0", "group.initial.rebalance.delay.ms": 0, **self.settings}
+        settings = {"node.id": ID, "log.dirs": self.data, "listeners": f"{self.protocol}://{self.address}", "ottla.metrics.listener": "127.0.0.1:0", "group.initial.rebalance.delay.ms": 0, **self.settings}
         command = [*self.enter, PROGRAM, "node"]
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]
@@ -45,7 +47,7 @@ class Node:
         self.reader = threading.Thread(target=self.read, args=(said, ready), daemon=True)
         self.reader.start()
         assert ready.wait(READY_SECONDS), "the node does not say where it listens"
-        found = re.search(r"listens at PLAINTEXT://([\d.]+:\d+)", "".join(said))
+        found = re.search(rf"listens at {self.protocol}://([\d.]+:\d+)", "".join(said))
         assert found, "".join(said)
         self.address = found[1]
 

@@ -11,6 +11,7 @@ import pytest
 from clients import REFEREE, Record, Refused, started
 from matrix import needs
 from node import Node
+from secured import SECURE, SecuredNode
 
 AT_ONCE = 20  # records per command
 SETTLED = 3  # fully acknowledged commands between two restarts
@@ -57,14 +58,14 @@ class Life:
 @pytest.fixture(scope="module")
 def mortal(tmp_path_factory):
     """A node in its own process, so that it can be killed."""
-    with contextlib.closing(Node(tmp_path_factory.mktemp("mortal") / "data")) as node:
+    with contextlib.closing((SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("mortal") / "data")) as node:
         yield node
 
 
 @pytest.fixture(scope="module")
 def lives(mortal):
     """Runs all clients at once, so that they share the restarts, and then reads all topics."""
-    with started(mortal.address) as drivers:
+    with started(mortal.address, mortal.login) as drivers:
         if drivers[REFEREE].missing:
             pytest.skip(drivers[REFEREE].missing)
         lives = {name: Life(driver, "idempotent" in driver.client.offers) for name, driver in drivers.items() if not driver.missing and "none" in driver.client.offers}

@@ -10,7 +10,7 @@ from transactors import TRANSACTORS, transactor
 
 @pytest.fixture(scope="module", params=TRANSACTORS)
 def clerk(request, node):
-    with contextlib.closing(transactor(request.param, node.address)) as driver:
+    with contextlib.closing(transactor(request.param, node.address, node.login)) as driver:
         yield driver
 
 
