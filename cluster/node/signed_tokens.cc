@@ -72,14 +72,16 @@ Result<std::string, std::string> SignedTokens::subject_of(std::string_view token
   const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
   if (is_planted(AccessBug::unsigned_token_taken) && text_in(header, "alg") == "none")
     return text_in(parse_json(from_base64url(signed_part.substr(token.find('.') + 1))), options_.subject_claim);
-  // The key decides how the signature is checked. The token only says which key.
-  const auto key = std::ranges::find_if(keys_, [&](const Key& one) {
+  // The key decides how the signature is checked. The token only says which key; one that names none may be of any.
+  const auto is_meant = [&](const Key& one) {
     return one.key.algorithm() == text_in(header, "alg") &&
            (!header.contains("kid") || one.id == text_in(header, "kid"));
-  });
-  if (key == keys_.end() || header.contains("crit")) return refuse("is not signed by a known key, with RS256 or ES256");
-  if (!key->key.has_signed(signed_part, from_base64url(token.substr(signed_part.size() + 1))))
-    return refuse("has a wrong signature");
+  };
+  if (std::ranges::none_of(keys_, is_meant) || header.contains("crit"))
+    return refuse("is not signed by a known key, with RS256 or ES256");
+  const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
+  const auto has_signed = [&](const Key& one) { return is_meant(one) && one.key.has_signed(signed_part, signature); };
+  if (std::ranges::none_of(keys_, has_signed)) return refuse("has a wrong signature");
 
   const Json claims = parse_json(from_base64url(signed_part.substr(token.find('.') + 1)));
   if (text_in(claims, "iss") != options_.issuer) return refuse("is of another issuer than " + options_.issuer);
