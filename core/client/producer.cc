@@ -179,11 +179,15 @@ void Producer::stamp(Lane& lane, Batch& batch) const {
   batch.sequence = lane.next_sequence;
   lane.next_sequence = sequence_after(lane.next_sequence, static_cast<int32_t>(batch.tokens.size()));
   uint8_t* bytes = batch.bytes.data();
+  const BytesView head = batch.bytes.view().first(format::kHeaderSize).from(format::kAttributes);
+  const uint32_t head_before = crc32c(head);
   store_be(bytes + format::kProducerId, lane.identity.id.value());
   store_be(bytes + format::kProducerEpoch, lane.identity.epoch.value());
   store_be(bytes + format::kBaseSequence, batch.sequence.value());
   if (transactions_ != nullptr) bytes[format::kAttributes + 1] |= BatchAttributes::kTransactional;
-  store_be(bytes + format::kCrc, crc32c(batch.bytes.view().from(format::kAttributes)));
+  // The checksum is linear, so the change of the head is added to it without reading the records again.
+  const uint32_t change = crc32c_combine(head_before ^ crc32c(head), 0, batch.bytes.size() - format::kHeaderSize);
+  store_be(bytes + format::kCrc, load_be<uint32_t>(bytes + format::kCrc) ^ change);
 }
 
 Producer::Batch* Producer::next_to_send(Lane& lane) {
