@@ -60,14 +60,17 @@ def write_through(confluent, nodes, folder, accidents):
             leader = topic.await_in_sync()
             time.sleep(0.3)  # so that there is something to lose
             accident(leader)
+            ended = time.monotonic()
             topic.await_in_sync()
+            in_sync = time.monotonic()
             deadline = time.monotonic() + PATIENCE
             for writer in writers:
                 stored = writer.stored
                 while writer.stored == stored:
                     assert not writer.failures[:5]
-                    assert time.monotonic() < deadline, "nothing is acknowledged any more"
+                    assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
                     time.sleep(0.01)
+            print(f"{accident.__name__}: in sync after {in_sync - ended:.1f} s, all write after {time.monotonic() - ended:.1f} s")
         for writer in (java, *writers):
             writer.stop()
         print(f"{len(accidents)} accidents:", ", ".join(writer.check() for writer in (*writers, java)))

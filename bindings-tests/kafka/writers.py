@@ -15,6 +15,8 @@ PATIENCE = 120
 IMPATIENT = {
     "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
     "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
+    # When all nodes are gone, librdkafka 2.16 would drop its brokers, and then wait for ever for the dropped one of a group.
+    "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
 

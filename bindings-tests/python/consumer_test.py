@@ -224,7 +224,7 @@ def test_the_same_with_asyncio(servers, kafka, numbers):
                 assert [record.value for record in await consumer.poll(size=1, timeout=SECONDS)] == [5]
             async with mine.consumer(numbers.name) as consumer:
                 consumer.assign([even, odd])
-                assert (await consumer.committed(even), await consumer.committed(odd)) == (10, 3)
+                assert (await consumer.committed(even), await consumer.committed(odd)) == (10, 2), "neither a poll() nor a commit() has followed the last record"
 
     asyncio.run(asyncio.wait_for(run(), SECONDS))
     assert heard == [{even, odd}]

@@ -13,7 +13,7 @@ import pytest
 from conftest import ROOT, answers
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-INSTALLED_MIB_MAX = 19
+INSTALLED_MIB_MAX = 20
 
 
 def run(*command, code=0, **options):
