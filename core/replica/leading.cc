@@ -105,8 +105,11 @@ CopyAnswer::Partition Leading::open(BrokerId follower, int64_t broker_epoch, con
   // It may have lost its tail since it spoke last.
   if (!is_planted(ReplicaBug::old_streams_believed)) known(*one).ends = {};
   const bool is_empty = asked.log_start == asked.log_end;
+  // An empty log has no epoch to compare. If its start comes from a deletion that a power cut has taken from this log,
+  // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
+  const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
   answer.there = log.epoch_end(asked.last_epoch);
-  if (begins_anew(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > log.log_end()) ||
+  if (begins_anew(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
       (!is_empty && !one->has_all && asked.log_end < log.forgotten_end() &&
        !is_planted(ReplicaBug::tombstones_missed))) {
     answer.verdict = Verdict::begins_anew;

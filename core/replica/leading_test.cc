@@ -48,12 +48,12 @@ class LeadingTest : public testing::Test {
             .persisted = persisted_,
             .now = now_};
   }
-  Verdict open(int32_t follower, uint64_t stream, int64_t log_end) {
+  Verdict open(int32_t follower, uint64_t stream, int64_t log_end, int64_t log_start = 0) {
     const CopyRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                        .leader_epoch = kEpoch,
-                                       .log_start = {},
+                                       .log_start = Offset(log_start),
                                        .log_end = Offset(log_end),
-                                       .last_epoch = log_end == 0 ? kNoLeaderEpoch : kEpoch};
+                                       .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
     return leading_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
   Offset hear(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
@@ -98,6 +98,14 @@ TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
   EXPECT_EQ(hear(2, 1, 4), Offset(0));
   EXPECT_EQ(hear(3, 1, 4), Offset(0));
   EXPECT_EQ(hear(2, 2, 2), Offset(2));
+}
+
+// An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
+TEST_F(LeadingTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
+  take_image({1, 2}, 11);
+  EXPECT_EQ(open(3, 1, 3, 3), Verdict::begins_anew);
+  EXPECT_EQ(open(3, 2, 0, 0), Verdict::goes_on);
+  EXPECT_EQ(open(2, 1, 3, 3), Verdict::goes_on) << "it may be elected, so its end must not fall";
 }
 
 TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {

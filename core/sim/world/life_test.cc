@@ -66,6 +66,13 @@ TEST(Life, breaks_no_promise_in_any_seed) {
   for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
 }
 
+// All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
+TEST(Life, fills_an_empty_copy_after_a_deletion_was_lost) {
+  constexpr uint64_t kSeed = 8660;
+  const KindOfLife& kind = kind_of(kSeed);
+  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .copies = kind.copies}).broken, "");
+}
+
 TEST(Life, is_a_function_of_its_seed) {
   for (const KindOfLife& kind : kinds_of_lives()) {
     SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
