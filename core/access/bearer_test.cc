@@ -25,7 +25,7 @@ TEST(Bearer, is_the_user_that_the_token_names) {
 TEST(Bearer, needs_a_good_token_of_a_user_without_a_password) {
   EXPECT_EQ(bearer_of(bearer_message("of-mallory")), "is forged");
   EXPECT_EQ(bearer_of(bearer_message("of-")), "the token names no user");
-  EXPECT_EQ(bearer_of(bearer_message("of-alice")), "the token names a user that logs in by password");
+  EXPECT_EQ(bearer_of(bearer_message("of-alice")), "the token names a user that logs in by password or certificate");
   EXPECT_EQ(bearer_of(bearer_message(std::string(limits::kTokenSizeMax + 1, 't'))), "the token is too large");
 }
 

@@ -259,7 +259,7 @@ TEST(Settings, errors_never_contain_a_password) {
     ++errors;
     EXPECT_EQ(checked.error().text.find("hunter2"), std::string::npos) << checked.error().text;
   }
-  EXPECT_GT(errors, 5);
+  EXPECT_EQ(errors, 4) << "the secrets that are refused: a node's login, two for token requests, one for delegation";
 }
 
 TEST(Settings, errors_quote_values_for_a_log_line) {

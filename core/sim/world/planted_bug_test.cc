@@ -44,8 +44,9 @@ constexpr Expected kExpected[] = {
     {"answers_overtake", 10, "had not asked"},
     {"session_forgets_news", 30, "does not get the last records"},
     {"log_start_not_written", 1000, "was deleted"},
-    // A lookup that follows a transaction's commit does not see that commit yet.
-    {"commit_answered_at_once", 50, "offset regressed|not what was committed|while a transaction may change it",
+    // A lookup that follows a transaction's commit does not see that commit yet. Or a power cut takes an answered commit.
+    {"commit_answered_at_once", 50,
+     "offset regressed|not what was committed|while a transaction may change it|come again that were committed",
      live_in_groups},
     {"zombie_commit_accepted", 20, "a zombie's commit was accepted", live_in_groups},
     {"require_stable_ignored", 20, "while a transaction may change it", live_in_groups},
@@ -56,7 +57,8 @@ constexpr Expected kExpected[] = {
     // The producer's new process also begins anew with its sequence numbers.
     {"epoch_not_raised", 10, "came too late|OUT_OF_ORDER_SEQUENCE_NUMBER|was acknowledged where", live_in_transactions},
     // A producer that may time out takes the fencing for a timeout, and its transaction for aborted.
-    {"next_end_fenced", 20, "made no mistake, and its EndTxn|was aborted, but record", live_in_transactions},
+    {"next_end_fenced", 20, "made no mistake, and its EndTxn|was aborted, but record|any more: PRODUCER_FENCED",
+     live_in_transactions},
     {"new_id_unknown", 50, "made no mistake, and its", live_in_transactions},
     {"late_batch_let_in", 10, "came too late with|had been replaced before it came", live_in_transactions},
     {"offsets_torn_off", 10, "its offsets are not|it had committed", live_in_transactions},
