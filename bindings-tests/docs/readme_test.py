@@ -219,7 +219,7 @@ def test_no_placeholder_is_left(page):
 @pytest.mark.parametrize("page", PAGES)
 def test_links_lead_to_files_that_exist(page):
     for target in re.findall(r"\]\((?!http)([^)#]+)", (ROOT / page).read_text(encoding="utf-8")):
-        assert (ROOT / target).exists(), f"{page} links to {target}, which is not there"
+        assert ((ROOT / page).parent / target).exists(), f"{page} links to {target}, which is not there"
 
 
 def test_architecture_names_only_files_that_exist():

@@ -10,10 +10,10 @@ from node_program import OTTLA
 @pytest.mark.parametrize(
     "words, said",
     [
-        ([], "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, user, acl, demo, log, wire, completion; --help says more"),
+        ([], "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, invite, user, acl, demo, log, wire, completion; --help says more"),
         (["sim", "--seed", "7"], "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim"),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
-        (["nodes", "--config", "x"], 'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, group, config, transaction, user, acl, demo, log, wire, completion'),
+        (["nodes", "--config", "x"], 'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, group, config, transaction, invite, user, acl, demo, log, wire, completion'),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
 )

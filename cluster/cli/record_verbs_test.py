@@ -95,8 +95,8 @@ def test_following_ends_with_a_signal(ottla, node):
 
 
 def test_head_ends_it_quietly(ottla, node):
-    ottla("produce", "long", lines=[str(number) for number in range(50_000)])
-    done = subprocess.run(f"{OTTLA} consume long --bootstrap 127.0.0.1:{node.port} | head -n 2", shell=True, capture_output=True, text=True, timeout=60)
+    ottla("produce", "endless", lines=[str(number) for number in range(50_000)])
+    done = subprocess.run(f"{OTTLA} consume endless --bootstrap 127.0.0.1:{node.port} | head -n 2", shell=True, capture_output=True, text=True, timeout=60)
     assert (done.stdout, done.stderr) == ("0\n1\n", "")
 
 
