@@ -5,6 +5,8 @@
 
 #include "core/os/posix_clock.h"
 
+#include "core/model/limits.h"
+
 namespace ottla {
 
 Host::Host(Loop& loop, Brain& brain, JobThreads& threads, const SettingValues* settings, LogSink& sink)
@@ -118,11 +120,18 @@ void Host::shake_hands() {
 }
 
 void Host::drop_late_handshakes(Instant now) {
-  while (!handshakes_.empty() && (handshakes_.front().first <= now || handshake_count_ > kHandshakesMax)) {
-    ClientSocket* connection = find(handshakes_.front().second);
-    handshakes_.pop_front();
-    if (connection != nullptr && connection->shakes_hands) drop(*connection);
+  const auto is_over = [&](const auto& handshake) {
+    const ClientSocket* connection = find(handshake.second);
+    return connection == nullptr || !connection->shakes_hands;
+  };
+  for (; !handshakes_.empty() && handshakes_.front().first <= now; handshakes_.pop_front()) {
+    if (!is_over(handshakes_.front())) drop(*find(handshakes_.front().second));
   }
+  if (handshake_count_ <= limits::kLoginsMax) return;
+  // The older half keep their places. Otherwise clients that try again would push each other out, and none would finish.
+  std::erase_if(handshakes_, is_over);
+  for (size_t i = limits::kLoginsMax / 2; handshake_count_ > limits::kLoginsMax; ++i)
+    drop(*find(handshakes_.at(i).second));
 }
 
 // Drops a connection that the brain does not know yet.

@@ -80,10 +80,9 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   static constexpr int kAcceptMax = 64;
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
   // A handshake costs as much as a hundred small requests. So a crowd of new clients gets only a part of each turn, after
-  // those that are known. Those that do not finish in time are dropped, the oldest first if there are too many.
+  // those that are known. Those that do not finish in time are dropped.
   static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);
   static constexpr Duration kHandshakeMax = Duration::from_s(10);
-  static constexpr size_t kHandshakesMax = 1000;
 
   using Connections = std::unordered_map<uint64_t, std::unique_ptr<ClientSocket>>;
 

@@ -1,6 +1,9 @@
 #include "cluster/net/tls.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <deque>
+#include "core/model/limits.h"
 
 #include <fstream>
 #include <sstream>
@@ -127,6 +130,21 @@ TEST(Tls, tells_the_brain_nothing_of_clients_that_do_not_finish_their_handshake)
     EXPECT_EQ(it.counts().connections, 2U);
     return 0;
   });
+}
+
+TEST(Tls, makes_room_in_the_middle_of_a_crowd) {
+  rlimit limit{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
+  limit.rlim_cur = limit.rlim_max;
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
+  EchoHost host(nullptr, 1, guard());
+  std::deque<TestClient> crowd;
+  while (crowd.size() < limits::kLoginsMax) crowd.emplace_back(host.port());
+  SecretClient good(host.port(), {.trusted = localhost_pem()});
+  good.send("x");
+  EXPECT_EQ(good.receive(1), "x");
+  EXPECT_TRUE(crowd[crowd.size() / 2].ended());
+  EXPECT_EQ(host.on_loop([](Host& it, EchoBrain&) { return it.counts().connections; }), limits::kLoginsMax);
 }
 
 TEST(Tls, says_what_is_wrong_with_a_certificate_or_a_key) {

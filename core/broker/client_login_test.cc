@@ -174,12 +174,14 @@ TEST_F(ClientLoginTest, gives_up_clients_that_do_not_log_in) {
   host.pass(Duration::from_s(2));
   EXPECT_TRUE(host.closed(slow));
   EXPECT_FALSE(host.closed(known));
-  const ConnectionId first = connect();
-  for (size_t i = 1; i < limits::kLoginsMax; ++i) connect();
+  std::vector<ConnectionId> crowd(limits::kLoginsMax);
+  for (ConnectionId& one : crowd) one = connect();
   host.settle();
-  EXPECT_FALSE(host.closed(first));
+  EXPECT_FALSE(host.closed(crowd[crowd.size() / 2]));
   EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::none) << "a crowd of strangers keeps nobody out";
-  EXPECT_TRUE(host.closed(first));
+  EXPECT_TRUE(host.closed(crowd[crowd.size() / 2]));
+  for (size_t i = 0; i < 2 * crowd.size(); ++i) connect();
+  EXPECT_EQ(log_in(crowd.front(), "alice", "pencil"), ErrorCode::none) << "those that came first have time to finish";
 }
 
 TEST_F(ClientLoginTest, forgets_a_password_that_was_changed_or_removed) {

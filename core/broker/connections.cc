@@ -44,13 +44,21 @@ void Connections::login_ended(const Connection& connection, const ClientLogin& l
 }
 
 void Connections::close_late_logins() {
-  while (!logins_.empty() && (logins_.front().first <= now_ || logging_in_ > limits::kLoginsMax)) {
-    const auto* found = connections_.find(logins_.front().second);
-    logins_.pop_front();
-    if (found == nullptr || (*found)->login_ == nullptr) continue;
-    const std::shared_ptr<Connection> kept = *found;
+  const auto is_over = [&](const auto& login) {
+    const auto* found = connections_.find(login.second);
+    return found == nullptr || !(*found)->open() || (*found)->login_ == nullptr;
+  };
+  const auto give_up = [&](ConnectionId id) {
+    const std::shared_ptr<Connection> kept = *connections_.find(id);
     kept->close("it did not log in");
+  };
+  for (; !logins_.empty() && logins_.front().first <= now_; logins_.pop_front()) {
+    if (!is_over(logins_.front())) give_up(logins_.front().second);
   }
+  if (logging_in_ <= limits::kLoginsMax) return;
+  // The older half keep their places, so a crowd gets in part by part. The oldest of the others makes room.
+  std::erase_if(logins_, is_over);
+  if (logins_.size() > limits::kLoginsMax) give_up(logins_[limits::kLoginsMax / 2].second);
 }
 
 std::span<uint8_t> Connections::receive_buffer(ConnectionId id) {
