@@ -106,7 +106,9 @@ void PeerConnection::trust(peer::Ear::Client ear, size_t message_size_max) {
 
 PeerConnection::Saying PeerConnection::begin_to_say(uint64_t number) {
   constexpr capnp::MessageSize kUsual{.wordCount = 64, .capCount = 0};
-  auto saying = KJ_ASSERT_NONNULL(ear_).hearRequest(kUsual);
+  peer::Ear::Client* const ear = ear_.map([](peer::Ear::Client& it) { return &it; }).orDefault(nullptr);
+  KJ_ASSERT(ear != nullptr);
+  auto saying = ear->hearRequest(kUsual);
   saying.setNumber(number);
   return saying;
 }
