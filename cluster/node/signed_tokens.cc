@@ -21,7 +21,7 @@ std::string from_base64url(std::string_view given) {
   return bytes ? std::string(bytes->view().text()) : "";
 }
 
-// What is no JSON has no members.
+// Text that is not JSON has no members.
 Json parse_json(const std::string& text) { return Json::parse(text, nullptr, false); }
 
 std::string text_in(const Json& object, const std::string& name) {
