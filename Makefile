@@ -1,6 +1,6 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
-.PHONY: build wheel wheels demo notebooks test walls asan tsan bench fuzz sim histories soak format lint clean help
+.PHONY: build wheel wheels demo notebooks test walls asan tsan bench fuzz sim histories soak gaps format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -13,6 +13,7 @@ SECONDS ?= 180
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
 SEED ?= 1000000
+ROUNDS ?= 20
 
 build: ## build the release preset; the program is build/release/bin/ottla
 	@.ci/setup build
@@ -84,6 +85,11 @@ soak: ## churn clients, topics and restarts of a node for SECONDS (180), and che
 	@.ci/setup build test
 	@.ci/build release
 	@OTTLA_SOAK_SECONDS=$(SECONDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s cluster/cli/node_soak.py
+
+gaps: ## measure how long writes wait when nodes die, stand still or restart, ROUNDS (20) times each
+	@.ci/setup build test clients
+	@.ci/build release cluster_cli
+	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/gaps_bench.py
 
 format: ## rewrite the sources with clang-format
 	@.ci/setup lint

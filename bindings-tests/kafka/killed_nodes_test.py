@@ -29,9 +29,9 @@ def nodes(tmp_path):
 class Topic:
     """With a partition for each writer. Each has three copies, two of which must be in sync, and all prefer the same leader."""
 
-    def __init__(self, confluent, nodes):
+    def __init__(self, confluent, nodes, leader=1):
         self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **IMPATIENT})
-        topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[1, 2, 3]] * 3, config={"min.insync.replicas": "2"})
+        topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"})
         for future in self.admin.create_topics([topic]).values():
             future.result(PATIENCE)
 
