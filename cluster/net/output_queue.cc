@@ -89,8 +89,9 @@ OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
     if (total >= size_max) return {State::more, total};
     BytesView bytes = next_bytes(buffer);
     if (bytes.empty()) return errno = EIO, Sent{State::broken, total};
+    const bool more_follows = first_ + 1 < outputs_.size() || skipped_ + bytes.size() < outputs_[first_].size();
     while (!bytes.empty()) {
-      const TlsSession::Moved moved = tls.write(bytes);
+      const TlsSession::Moved moved = tls.write(bytes, more_follows);
       if (moved.outcome == TlsSession::Outcome::wants_read || moved.outcome == TlsSession::Outcome::wants_write)
         return {State::blocked, total};
       if (moved.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};

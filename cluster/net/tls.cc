@@ -95,8 +95,9 @@ struct SocketBio {
     return static_cast<int>(size);
   }
   static int send(BIO* bio, const char* bytes, int size) {
-    const int socket = wire_of(bio).socket;
-    const auto send = [&] { return ::send(socket, bytes, static_cast<size_t>(size), MSG_NOSIGNAL); };
+    const TlsSession::Wire& wire = wire_of(bio);
+    const int flags = MSG_NOSIGNAL | (wire.more_follows ? MSG_MORE : 0);
+    const auto send = [&] { return ::send(wire.socket, bytes, static_cast<size_t>(size), flags); };
     return moved(bio, retry_interrupted(send), BIO_FLAGS_WRITE);
   }
   static int receive(BIO* bio, char* into, int size) {
@@ -242,6 +243,7 @@ TlsSession::Outcome TlsSession::judge(int result) {
   // A certificate that is not trusted has a reason of its own.
   const long verified = OpenSsl::get().SSL_get_verify_result(ssl_);
   if (verified != X509_V_OK) trouble_ = OpenSsl::get().X509_verify_cert_error_string(verified);
+  is_refused_ = !trouble_.empty() && !trouble_.starts_with("unexpected eof");
   if (trouble_.empty()) trouble_ = "the connection was lost";
   return Outcome::failed;
 }
@@ -267,10 +269,13 @@ TlsSession::Moved TlsSession::read(std::span<uint8_t> into) {
   return {judge(got), got > 0 ? static_cast<size_t>(got) : 0};
 }
 
-TlsSession::Moved TlsSession::write(BytesView bytes) {
+TlsSession::Moved TlsSession::write(BytesView bytes, bool more_follows) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
-  const int wrote = ssl.SSL_write(ssl_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), INT_MAX)));
+  wire_.more_follows = more_follows || bytes.size() > SSL3_RT_MAX_PLAIN_LENGTH;
+  const int wrote =
+      ssl.SSL_write(ssl_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), SSL3_RT_MAX_PLAIN_LENGTH)));
+  wire_.more_follows = false;
   return {judge(wrote), wrote > 0 ? static_cast<size_t>(wrote) : 0};
 }
 

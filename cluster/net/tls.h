@@ -34,12 +34,15 @@ class TlsSession {
   // The handshake must be done before anything else is called.
   Outcome shake_hands();
   Moved read(std::span<uint8_t> into);
-  // After wants_write, the caller must offer the same bytes again, or more.
-  Moved write(BytesView bytes);
+  // Writes one record at most. After wants_write, the caller must offer the same bytes again, or more. The system holds
+  // the record back to fill its packets if bytes are left, or if the caller promises that more follow.
+  Moved write(BytesView bytes, bool more_follows = false);
   // The subject of the other side's certificate, for which somebody trusted vouches; empty if it has shown none.
   [[nodiscard]] std::string peer_name() const;
   // Why it failed; empty if the other side only went away.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  // Whether one side has refused the other. Otherwise a failure is only a lost connection.
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
 
  private:
   friend class TlsClient;
@@ -50,12 +53,14 @@ class TlsSession {
   struct Wire {
     int socket;
     size_t may_receive = 0;
+    bool more_follows = false;
   };
   friend struct SocketBio;
 
   Wire wire_;
   ssl_st* ssl_;
   std::string trouble_;
+  bool is_refused_ = false;
 };
 
 // The certificate and the private key of a server.
