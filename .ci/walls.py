@@ -71,6 +71,11 @@ CLUSTER_WORDS = [
     (r"\bco_(await|return|yield)\b", "no coroutines: GCC crashes on one that returns kj::Promise, and destroys twice inside co_await expressions"),
     (r"\bkj\s*::\s*(setupAsyncIo|getCurrentThreadExecutor)\b", "use the loop of net/loop.h, which polls the system itself"),
 ]
+# Handlers reach what a client names only through Rights, whose look-ups ask for an operation.
+HANDLERS = ("core/broker/api/", "core/broker/fetch_read.")
+HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
+LOOK_UP = re.compile(r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\(")
+WITH_RIGHT = re.compile(r"\s*(?:AclOperation\s*::|Right\s*::\s*on_cluster\b|(?:operation|right|kRight)\s*,|right_of\s*\()")
 CORE_WORDS_EXEMPT = {
     ("core/base/hash_map.h", "unordered_map"): "the wrapper itself",
 }
@@ -258,6 +263,26 @@ def check_words(walls):
                     walls.find(f"{path}:{number}", line, rule)
 
 
+def check_look_ups(walls):
+    for _, path, file in walls.sources():
+        if not path.startswith(HANDLERS) or path in HANDLERS_EXEMPT:
+            continue
+        code = without_comments_and_strings(file.read_text(encoding="utf-8"))
+        lines = code.splitlines()
+
+        def find(match, rule):
+            number = code.count("\n", 0, match.start())
+            walls.find(f"{path}:{number + 1}", lines[number], rule)
+
+        for match in LOOK_UP.finditer(code):
+            if not WITH_RIGHT.match(code, match.end()):
+                find(match, "a handler finds topics, groups and transactions through Rights (core/broker/rights.h), and names the operation")
+        for match in re.finditer(r"\bRight\s*::\s*(none|On)\b", code):
+            statement = code[code.rfind(";", 0, match.start()) + 1:match.start()]
+            if "is_planted(" not in statement:
+                find(match, "only a planted bug looks something up without a right")
+
+
 def check_properties(walls):
     """rapidcheck's check() only returns its result, so a test that ignores it cannot fail."""
     for room in walls.rooms:
@@ -325,6 +350,7 @@ def check_all(root, build):
     check_table(walls)
     check_includes(walls)
     check_words(walls)
+    check_look_ups(walls)
     check_properties(walls)
     archives = 0
     for room in walls.rooms:

@@ -9,7 +9,7 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import walls  # noqa: E402
 
-ROOMS = "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncluster/net: core/base core/io\ncluster/node: core/base cluster/net\ncluster/cli: core/base cluster/node\n"
+ROOMS = "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\ncluster/net: core/base core/io\ncluster/node: core/base cluster/net\ncluster/cli: core/base cluster/node\n"
 
 
 class House:
@@ -220,6 +220,30 @@ def test_a_source_by_another_suffix(house, name):
 def test_line_numbers_stay_right_after_a_continued_line(house):
     house.file("core/model/a.cc", "#define TWO(a) \\\n  (a, \\\n   a)\nstd::mutex lock;\n")
     assert only(house.findings()).startswith("core/model/a.cc:4: std::mutex lock;")
+
+
+@pytest.mark.parametrize(
+    "code, rule",
+    [
+        ("services.image->find_topic(name);", "through Rights"),
+        ("view.image().find_topic(\n    asked.topic_id);", "through Rights"),
+        ("image.for_each_topic([&](const TopicImage& topic) { return true; });", "through Rights"),
+        ("services.image->topic(name);", "through Rights"),
+        ("services.groups->find(id);", "through Rights"),
+        ("services_->transactions->find(id);", "through Rights"),
+        ("is_planted(bug); rights.find_group(Right::none(), id);", "only a planted bug"),
+    ],
+)
+def test_a_handler_that_looks_something_up_without_a_right(house, code, rule):
+    house.file("core/broker/api/99_new.cc", f"\n{code}\n")
+    found = only(house.findings())
+    assert found.startswith("core/broker/api/99_new.cc:2: ") and rule in found
+
+
+def test_a_handler_may_look_up_through_rights(house):
+    house.file("core/broker/api/99_new.cc", "rights.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n")
+    house.file("core/broker/markers.cc", "services.image->find_topic(name);\n")
+    assert house.findings() == []
 
 
 def test_a_property_whose_result_is_ignored(house):

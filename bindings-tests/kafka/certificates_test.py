@@ -153,6 +153,15 @@ def test_a_node_asks_for_no_certificates_without_a_trust_store(tmp_path, how):
     assert "ssl.client.auth needs ssl.truststore.location" in refused_start(tmp_path / "data", settings)
 
 
+@pytest.mark.parametrize("prefix, gets_in", [("", True), ("listener.name.sasl_ssl.", False)])
+def test_a_listener_with_logins_wants_certificates_only_by_its_own_setting(tmp_path, made, prefix, gets_in):
+    settings = {f"{prefix}ssl.client.auth": "required", "ssl.truststore.type": "PEM", "ssl.truststore.location": made.authority.public}
+    with contextlib.closing(SecuredNode(tmp_path / "data", settings)) as node:
+        done = ottla(node.address, node.login.settings(), "topic", "list")
+        assert (done.returncode == 0) == gets_in, done.stderr
+        assert any("ssl.client.auth does not apply" in line for line in node.output) == gets_in
+
+
 # --- Stores
 
 

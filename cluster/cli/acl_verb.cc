@@ -1,7 +1,7 @@
 // ottla acl: who may do what.
 //
 //   ottla acl allow billing read topic 'orders.*'
-//   ottla acl why billing write topic orders.eu      which rule decides, and what would allow it
+//   ottla acl why billing write orders.eu            which rule decides, and what would allow it
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include "cluster/cli/access_requests.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/verbs.h"
+#include "core/access/credentials.h"
 #include "core/base/json_writer.h"
 
 namespace ottla::cli {
@@ -22,23 +23,31 @@ struct AclOptions : ClusterChoice {
   std::string host = "*";
 };
 
+constexpr int kFirstWord = 2;  // 0 and 1 are "unknown" and "any"
+constexpr int kLastType = 7;
+
 // The value of an enum whose name the user has written, in any case and with "-" or "_".
 template <class Enum>
-Enum read_word(const char* what, const std::string& text, int last, std::string_view (*name_of)(Enum)) {
-  std::string wanted = text;
-  std::ranges::transform(wanted, wanted.begin(),
+std::optional<Enum> find_word(std::string text, int last, std::string_view (*name_of)(Enum)) {
+  std::ranges::transform(text, text.begin(),
                          [](char c) { return c == '-' ? '_' : static_cast<char>(std::toupper(c)); });
-  std::string all;
-  for (int number = 2; number <= last; ++number) {  // 0 and 1 are "unknown" and "any"
-    const auto value = static_cast<Enum>(number);
-    if (name_of(value) == wanted) return value;
-    all += (all.empty() ? "" : ", ") + lower_case(name_of(value));
+  for (int number = kFirstWord; number <= last; ++number) {
+    if (name_of(static_cast<Enum>(number)) == text) return static_cast<Enum>(number);
   }
+  return std::nullopt;
+}
+
+template <class Enum>
+Enum read_word(const char* what, const std::string& text, int last, std::string_view (*name_of)(Enum)) {
+  if (const auto found = find_word(text, last, name_of)) return *found;
+  std::string all;
+  for (int number = kFirstWord; number <= last; ++number)
+    all += (all.empty() ? "" : ", ") + lower_case(name_of(static_cast<Enum>(number)));
   throw Complaint(std::string(what) + " " + text + ": expects one of " + all);
 }
 
 AccessRule read_rule(const AclOptions& options, AclPermission permission) {
-  const auto type = read_word<ResourceType>("the type", options.type, 7, &resource_type_name);
+  const auto type = read_word<ResourceType>("the type", options.type, kLastType, &resource_type_name);
   const std::string user = options.user.find(':') == std::string::npos ? "User:" + options.user : options.user;
   const auto principal = Principal::parse(user);
   if (!principal) throw Complaint("the user " + options.user + ": expects a name, as alice");
@@ -103,7 +112,10 @@ void list(const AclOptions& options) {
 }
 
 // Judges as a node does (core/access/rules.h). It cannot see the nodes' super users.
-void explain(const AclOptions& options) {
+void explain(AclOptions options) {
+  const bool names_only_topic =
+      options.name.empty() && !find_word<ResourceType>(options.type, kLastType, &resource_type_name);
+  if (names_only_topic) options.name = std::exchange(options.type, "topic");
   const AccessRule wanted = read_rule(options, AclPermission::allow);
   ClusterClient client(options);
   const std::vector<AccessRule> rules = list_rules(client);
@@ -117,6 +129,7 @@ void explain(const AclOptions& options) {
   }
   std::printf("No: no rule allows it. This one would: ottla acl allow %s %s %s %s\n", options.user.c_str(),
               options.operation.c_str(), options.type.c_str(), options.name.c_str());
+  if (wanted.principal.name == kAdmin) std::puts("But in a secure cluster admin is the super user, and needs no rule.");
 }
 
 }  // namespace

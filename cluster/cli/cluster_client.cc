@@ -139,11 +139,15 @@ ClusterClient::ClusterClient(const ClusterChoice& choice)
   if (is_ready()) return;
   if (const std::string& refusal = client_.network().refusal(); !refusal.empty())
     throw Complaint("the node at " + bootstrap_ + " refuses the login: " + refusal);
+  if (host_.trouble().starts_with("TLS: ") || host_.trouble().starts_with("ssl."))
+    throw Complaint("cannot connect to " + bootstrap_ + ": " + host_.trouble());
   if (!host_.trouble().empty()) {
     throw Complaint("no node answers at " + bootstrap_ + ": " + host_.trouble() +
                     ". `ottla node` starts one, and --bootstrap says where one is");
   }
-  throw Complaint("the node at " + bootstrap_ + " does not answer. If it is starting, its log says for whom it waits");
+  throw Complaint("the node at " + bootstrap_ + " does not answer. " +
+                  (client_.network().encryption() ? "" : "If it is secure, --config must name a file with a login. ") +
+                  "If it is starting, its log says for whom it waits");
 }
 
 std::vector<BrokerId> ClusterClient::nodes() {

@@ -4,6 +4,7 @@
 
 #include "cluster/cli/cluster_facts.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/net/socket.h"
 
 namespace ottla::cli {
 namespace {
@@ -169,13 +170,26 @@ void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
   }
 }
 
+// A node with a misspelt name calls the others, so it looks well until somebody has to call it.
+void find_unknown_names(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
+      continue;
+    found.push_back({"Node " + std::to_string(id) + " calls itself " + broker.endpoint.host +
+                         ", and this machine cannot resolve that name.",
+                     "Clients and other nodes must know it. If it is wrong, start the node again with another --name "
+                     "or advertised.listeners."});
+  }
+}
+
 }  // namespace
 
 std::string replacement_text(int32_t node) {
   return "If node " + std::to_string(node) +
          " is gone for good, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
          "node.id=" +
-         std::to_string(node) + "`. It gets all copies again.";
+         std::to_string(node) +
+         "`. It gets all copies again. A secure cluster takes it with a token of `ottla invite`.";
 }
 
 void find_troubles(const QuorumFacts& quorum, std::vector<Trouble>& found) {
@@ -203,6 +217,7 @@ void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& 
 
 void find_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
   find_partition_troubles(cluster, found);
+  find_unknown_names(cluster, found);
   if (cluster.quorum.has_value()) find_troubles(*cluster.quorum, found);
 }
 

@@ -3,6 +3,8 @@
 import concurrent.futures
 import contextlib
 import glob
+import resource
+import selectors
 import shutil
 import signal
 import socket
@@ -63,6 +65,14 @@ def cluster(tmp_path):
 
 def has_authorities(node):
     return all((node.login.parent / name).exists() for name in ("authority.pem", "nodes-authority.pem"))
+
+
+def ended(sockets):
+    """Those of the sockets that the node has closed. It has sent them nothing."""
+    with selectors.DefaultSelector() as selector:
+        for one in sockets:
+            selector.register(one, selectors.EVENT_READ)
+        return selector.select(0)
 
 
 class Tap:
@@ -135,12 +145,31 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
     assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{impostor.port}")
     assert "not that of the node that is wanted" in refused(token, f"127.0.0.1:{second.port}")
     assert "the invitation was used already" in refused(token.strip() + "x")
+    assert "invitation is not valid" in (cluster.founder.folder / "log").read_text()
     assert "not complete" in refused(token[:40])
     newcomer.start("--join", address, before=["env", f"OTTLA_TOKEN={token}"])
     assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
     newcomer.stop()
     (cluster.folder / "token").unlink()
     assert newcomer.start("--join", address, "--token-file", file).ready[1] == "3", "the same command brings it back"
+
+
+def test_nodes_that_join_at_once_get_different_ids(cluster):
+    cluster.founder.start("--secure")
+    starts = []
+    for _ in range(4):
+        address = cluster.invite()[1]
+        starts.append((cluster.new(), ["env", "OTTLA_TOKEN=" + (cluster.folder / "token").read_text()]))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        nodes = pool.map(lambda start: start[0].start("--join", address, before=start[1]), starts)
+        assert sorted(node.ready[1] for node in nodes) == ["2", "3", "4", "5"]
+
+
+def test_the_cluster_tells_of_a_node_with_a_name_that_nobody_knows(cluster):
+    cluster.founder.start("--secure")
+    second = cluster.new()
+    second.start(*cluster.invite(), "--set", f"advertised.listeners=SASL_SSL://misspelt.invalid:{second.port}")
+    assert "Node 2 calls itself misspelt.invalid" in cluster.admin("cluster")
 
 
 def test_strangers_get_no_link(cluster):
@@ -212,14 +241,49 @@ def test_everything_connects_two_years_later(cluster):
         assert eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
 
 
+def test_an_invited_node_may_be_a_broker_alone_but_no_controller_alone(cluster):
+    cluster.founder.start("--secure", "--set", "node.id=5")
+    assert "none can be only a controller" in cluster.new().refused("--secure", "--set", "process.roles=controller")
+    broker = cluster.grow("--set", "process.roles=broker", "--set", "broker.id=1")
+    assert broker.ready[1] == "1"
+    broker.create("orders", cluster.founder.login)
+
+
+def test_nodes_get_in_where_clients_have_no_room(cluster):
+    node = cluster.founder.start("--secure", "--set", "max.connections=5")
+    context = ssl.create_default_context(cafile=node.login.parent / "trust.pem")
+    with contextlib.ExitStack() as stack:
+        connect = lambda: stack.enter_context(context.wrap_socket(socket.create_connection(("127.0.0.1", node.port), 20), server_hostname="localhost"))
+        for _ in range(5):
+            connect()
+        with pytest.raises((ssl.SSLError, ConnectionError)):
+            connect()
+        assert cluster.grow().ready[1] == "2"
+
+
+def test_handshakes_and_logins_share_one_limit(cluster):
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    node = cluster.founder.start("--secure")
+    context = ssl.create_default_context(cafile=node.login.parent / "trust.pem")
+    with contextlib.ExitStack() as stack:
+        connect = lambda: stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20))
+        for _ in range(100):
+            stack.enter_context(context.wrap_socket(connect(), server_hostname="localhost"))
+        silent = [connect() for _ in range(950)]
+        assert eventually(lambda: len(ended(silent)) >= 50)
+        assert len(ended(silent)) == 50
+        node.create("orders")
+
+
 def test_a_flood_from_one_address_drops_no_caller_of_another(cluster):
     address = ("127.0.0.1", cluster.founder.start("--secure").port)
     with contextlib.ExitStack() as stack:
         slow, *flood = (stack.enter_context(socket.create_connection(address, 20, (host, 0))) for host in ["127.0.0.2"] + ["127.0.0.3"] * 100)
         for caller in (slow, *flood):
             caller.sendall(b"\x89OTTLA\r\n")
-        with contextlib.suppress(ConnectionResetError):
-            assert flood[0].recv(1) == b""
+        # The node has room for 64 callers. It may read their greetings in any order, so we cannot tell which 37 it drops.
+        assert eventually(lambda: len(ended(flood)) >= 37)
+        assert len(ended(flood)) == 37 and not ended([slow])
         context = ssl.create_default_context(cafile=cluster.founder.login.parent / "nodes-trust.pem")
         context.check_hostname = False
         assert stack.enter_context(context.wrap_socket(slow)).version() == "TLSv1.3"

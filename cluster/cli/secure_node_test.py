@@ -4,11 +4,12 @@ import re
 import signal
 import socket
 import ssl
+import subprocess
 import time
 
 import pytest
 
-from node_program import lasting_port, ottla
+from node_program import OTTLA, lasting_port, ottla
 from secure_program import SecureNode
 
 
@@ -25,7 +26,7 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert f"the admin logs in with {node.login}" in node.ready[0]
     node.create("orders.eu")
     assert node.topics() == {"orders.eu"}
-    for path in [node.login.parent, *node.login.parent.iterdir()]:
+    for path in [node.data, node.login.parent, *node.login.parent.iterdir()]:
         assert path.stat().st_mode & 0o077 == 0, f"others can read {path}"
     assert not (node.login.parent / "admin.new").exists()
     # The certificate is good for the name, and for this machine.
@@ -41,6 +42,29 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert done.returncode == 0, done.stderr
     node.create("salaries")
     assert node.topics(billing) == {"orders.eu"}
+    assert "ottla acl allow billing write topic orders.eu" in ottla("acl", "why", "billing", "write", "orders.eu", "--config", node.login).stdout
+    assert str(tmp_path) not in billing.read_text(), "the file works on other machines, too"
+    assert billing.with_suffix(".trust.pem").read_text() == (node.login.parent / "trust.pem").read_text()
+    assert "If it is secure, --config" in ottla("topic", "list", "--bootstrap", f"127.0.0.1:{node.port}").stderr
+    assert ottla("acl", "allow", "billing", "write", "topic", "orders.*", "--config", node.login).returncode == 0
+    done = subprocess.run([OTTLA, "produce", "orders.new", "--config", billing], input="tea\n", capture_output=True, text=True, timeout=20)
+    assert "there is no topic orders.new, and this user may not create it" in done.stderr
+    # The log tells what was refused, also by the controller and by TLS.
+    assert ottla("topic", "create", "mine", "--config", billing).returncode != 0
+    log = (node.folder / "log").read_text()
+    assert "user=User:billing client=127.0.0.1 operation=CREATE on=TOPIC name=mine" in log
+    assert 'msg="a TLS handshake failed" client=127.0.0.1' in log
+
+
+def test_closes_its_data_directories_to_other_users_unless_they_are_shared(node, tmp_path):
+    old, new, shared = (tmp_path / name for name in ("old", "new", "shared"))
+    old.mkdir(0o755)
+    shared.mkdir()
+    shared.chmod(0o1777)
+    assert "expects a directory of its own" in node.refused("--secure", "--set", f"log.dirs={shared}")
+    assert shared.stat().st_mode & 0o777 == 0o777
+    node.start("--secure", "--set", f"log.dirs={old},{new}", expects=re.compile(".* ready after .*\n"))
+    assert [path.stat().st_mode & 0o777 for path in (old, new)] == [0o700, 0o700]
 
 
 def test_stays_secure_whatever_its_settings_say(node):
@@ -51,6 +75,7 @@ def test_stays_secure_whatever_its_settings_say(node):
     node.listeners += f",PLAINTEXT://127.0.0.1:{open_port}"
     node.start("--set", "super.users=User:ANONYMOUS", "--set", "allow.everyone.if.no.acl.found=true")
     assert node.topics() == {"t"}
+    assert (node.folder / "log").read_text().count("does not follow this setting") == 2
     done = ottla("topic", "list", "--bootstrap", f"127.0.0.1:{open_port}", "--json")
     assert '"t"' not in done.stdout
     done = ottla("topic", "create", "mine", "--bootstrap", f"127.0.0.1:{open_port}")

@@ -17,7 +17,9 @@
 #include "core/access/scram.h"
 #include "core/base/json_writer.h"
 #include "core/model/data_directory.h"
+#include "core/model/limits.h"
 #include "core/model/settings/rules.h"
+#include "core/os/named_file.h"
 #include "core/os/posix_disk.h"
 #include "core/os/posix_entropy.h"
 #include "core/wire/messages/50_describe_user_scram_credentials.h"
@@ -61,11 +63,12 @@ std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
 LoginFile find_entrance(const UserOptions& options) {
   LoginFile entrance{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
   const std::map<std::string, std::string> own = own_settings(options);
-  const bool trusts_pem = own.contains("ssl.truststore.location") && !own.contains("ssl.truststore.password");
+  const bool trusts_pem = !own.contains("ssl.truststore.password");
   for (const auto& [name, value] : own) {
     entrance.is_encrypted |= name == "security.protocol" && value.ends_with("SSL");
     if (name == "bootstrap.servers" && options.bootstrap == kDefaultBootstrap) entrance.address = value;
     if (name == "ssl.truststore.location" && trusts_pem) entrance.trusted = value;
+    if (name == "ssl.truststore.certificates" && trusts_pem) entrance.trusted_pem = value;
     if (name.starts_with("ssl.endpoint.") || (name.starts_with("ssl.truststore.") && !trusts_pem))
       entrance.settings += name + "=" + value + "\n";
   }
@@ -80,6 +83,13 @@ LoginFile find_entrance(const UserOptions& options) {
     entrance.is_encrypted = true;
     entrance.settings.clear();
     entrance.trusted = std::filesystem::absolute(options.trust);
+    entrance.trusted_pem.clear();
+  }
+  // The user cannot open the node's folder, so it gets a copy. Other files may hold keys, or be replaced by their owners.
+  if (entrance.trusted.ends_with(std::string(kSecureFolder) + "/" + std::string(secure_file::kTrust))) {
+    const auto pem = read_named_file(entrance.trusted, limits::kPropertiesSizeMax);
+    if (!pem.ok()) throw Complaint(pem.error());
+    entrance.trusted_pem = *pem;
   }
   return entrance;
 }
@@ -140,21 +150,30 @@ void add(const UserOptions& options) {
   if (std::filesystem::exists(path)) throw Complaint(path.string() + ": File exists; --file names another one");
   ClusterClient client(options);
   if (const auto rules = rules_of(options); !rules.empty()) create_rules(client, rules);
+  std::map<std::string, std::string> files;
+  if (!login.trusted_pem.empty()) {  // kcat cannot read a certificate from its settings
+    login.trusted = std::filesystem::absolute(path).replace_extension(".trust.pem");
+    files[login.trusted] = login.trusted_pem;
+  }
+  files[path] = text_of(login);
+  files[other] = librdkafka_text_of(login);
   // The files come first: a password that nobody knows would lock the user out.
-  for (const auto& written : {write_secret(path, text_of(login)), write_secret(other, librdkafka_text_of(login))}) {
-    if (!written.ok()) throw Complaint(written.error());
+  for (const auto& [name, text] : files) {
+    if (const auto written = write_secret(name, text); !written.ok()) throw Complaint(written.error());
   }
   const auto [first, last] = mechanisms_in_order(options);
   try {
     set_password(options, first, login.password);
   } catch (const Refusal&) {  // after other failures the password may count
-    ::unlink(path.c_str());
-    ::unlink(other.c_str());
+    for (const auto& [name, text] : files) ::unlink(name.c_str());
     throw;
   }
   set_password(options, last, login.password);
   std::printf("User %s can log in with %s (Java, Python, ottla)\nor %s (librdkafka, kcat).\n", options.name.c_str(),
               path.c_str(), other.c_str());
+  if (login.trusted.empty()) return;
+  std::printf("%s %s by its path.\n", login.trusted_pem.empty() ? "Both name" : "The second names",
+              login.trusted.c_str());
 }
 
 void remove(const UserOptions& options) {
@@ -240,7 +259,7 @@ void add_user_verb(CLI::App& program) {
   add_verb->fallthrough();
   add_verb->add_option("NAME", options->name, "The user.")->required();
   add_verb->add_option("--read", options->reads, "A topic that it may read; orders.* means all that begin so.");
-  add_verb->add_option("--write", options->writes, "A topic that it may write.");
+  add_verb->add_option("--write", options->writes, "A topic that it may write, but not create.");
   add_verb->add_option("--group", options->groups, "A consumer group that it may belong to.");
   add_verb->add_option("--file", options->file, "Where to write the settings; NAME.properties by default.");
   add_verb->add_option("--at", options->at,

@@ -241,12 +241,13 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
     const ClientTopic* known = client->metadata().find(name);
     if (known != nullptr && !known->partitions.empty()) return known;
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
-      if (route.creation == Creation::answered && monotonic_now() >= route.patience_end) {
+      const bool is_forbidden = route.creation == Creation::forbidden;
+      if (is_forbidden || (route.creation == Creation::answered && monotonic_now() >= route.patience_end)) {
         route.creation = Creation::none;
         client->metadata().forget(name);  // otherwise it would ask for the topic again and again
-        return Failure(ClientError{
-            ErrorCode::unknown_topic_or_partition,
-            "there is no topic " + name + ", and the cluster does not create topics by itself; create it first"});
+        const char* why = is_forbidden ? "this user may not create it" : "the cluster does not create topics by itself";
+        return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
+                                   "there is no topic " + name + ", and " + why + "; create it first"});
       }
       if (route.creation == Creation::none) create(client, name);
     } else if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
@@ -277,9 +278,11 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
         if (!*is_here) return;
         const auto found = routes_.find(topic);
         if (found == routes_.end()) return;
-        const bool is_refused = error == ErrorCode::none && response.topics.size() == 1 &&
-                                error_from_wire(response.topics[0].error_code) == ErrorCode::unknown_topic_or_partition;
-        found->second.creation = is_refused ? Creation::answered : Creation::none;
+        const bool is_told = error == ErrorCode::none && response.topics.size() == 1;
+        const ErrorCode told = is_told ? error_from_wire(response.topics[0].error_code) : ErrorCode::none;
+        found->second.creation = told == ErrorCode::unknown_topic_or_partition   ? Creation::answered
+                                 : told == ErrorCode::topic_authorization_failed ? Creation::forbidden
+                                                                                 : Creation::none;
         metadata.refresh();
       });
   const auto& brokers = client->metadata().brokers();

@@ -52,7 +52,7 @@ class RecordWriter final : SharedClient::Member {
 
  private:
   // How a topic that the cluster does not have yet is being created.
-  enum class Creation : uint8_t { none, asked, answered };
+  enum class Creation : uint8_t { none, asked, answered, forbidden };
   struct Route {
     std::vector<TopicPartition> partitions{};  // as many as were written to
     Partitioner partitioner;

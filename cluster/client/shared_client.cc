@@ -151,6 +151,8 @@ std::string SharedClient::why_not_connected() {
                              : trouble(endpoint));
     }
     if (client_->network().nonsense_count() > 0) text += "; what answers there does not speak Kafka's protocol";
+    if (host_->troubles().empty() && !client_->network().encryption())
+      text += "; a secure cluster answers only with TLS and a login (security.protocol)";
     return text;
   }
   text = text_of(bootstrap_.front()) + " answers, but the cluster's own addresses cannot be reached";

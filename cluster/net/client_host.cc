@@ -137,7 +137,9 @@ bool ClientHost::shake_hands(ClientConnectionId id, Socket& socket) {
   if (outcome == Outcome::done) return true;
   socket.writes_next = outcome == Outcome::wants_write;
   if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) {
-    const std::string why = "TLS: " + socket.tls->trouble();
+    std::string why = "TLS: " + socket.tls->trouble();
+    if (why.ends_with("local issuer certificate"))
+      why += "; ssl.truststore.location must name its authority, which a secure node keeps in ottla.secure/trust.pem";
     fail_to_connect(id, ClientEndpoint(socket.endpoint), why);
   }
   return false;

@@ -33,10 +33,11 @@ class ClientSocket final : public StreamSocket {
 
   // State that the owner keeps here.
   bool reading_stopped = false;
-  bool closing = false;       // the connection ends once everything is sent
-  bool scheduled = false;     // it is in the owner's list of connections with work
-  bool shakes_hands = false;  // the brain does not know it yet
-  bool may_be_peer = false;   // its first bytes will say whether it comes from another node
+  bool closing = false;        // the connection ends once everything is sent
+  bool scheduled = false;      // it is in the owner's list of connections with work
+  bool shakes_hands = false;   // its TLS handshake is not finished
+  bool may_be_peer = false;    // its first bytes will say whether it comes from another node
+  bool is_beyond_cap = false;  // it may stay only if it comes from another node
 
  private:
   void became_ready() override { owner_.became_ready(*this); }

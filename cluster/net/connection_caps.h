@@ -4,6 +4,8 @@
 //   max.connections                     for the node, and for a listener by its prefix; a new client waits for a place
 //   max.connections.per.ip(.overrides)  for one address; a new client is refused
 //   max.connection.creation.rate        per second, for the node and for a listener; a new client waits
+//
+// At a TLS listener of a secure cluster a client is refused instead of waiting, because other nodes call there, too.
 #pragma once
 
 #include <cstdint>

@@ -33,6 +33,7 @@ class EchoBrain final : public Brain {
 
   FileSlice slice;
   std::map<uint64_t, Client> clients;
+  std::set<uint64_t> in_handshake;
   std::vector<uint64_t> closed;
   size_t received_in_turn = 0;
   size_t received_in_turn_max = 0;
@@ -47,7 +48,14 @@ class EchoBrain final : public Brain {
     if (wake_at <= now) wake_at = Instant::never();
   }
   [[nodiscard]] Instant next_deadline() const override { return wake_at; }
+  void client_arrived(ConnectionId connection, const ClientAddress&) override {
+    in_handshake.insert(connection.value());
+  }
+  void close_handshakes() {
+    for (const uint64_t id : std::exchange(in_handshake, {})) effects_.close.emplace_back(id);
+  }
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override {
+    in_handshake.erase(connection.value());
     EXPECT_TRUE(clients.try_emplace(connection.value(), Client{listener, address}).second);
   }
   std::span<uint8_t> receive_buffer(ConnectionId connection) override {
@@ -64,7 +72,7 @@ class EchoBrain final : public Brain {
     effects_.reading.emplace_back(connection, ReadingChange::resume);
   }
   void client_closed(ConnectionId connection) override {
-    EXPECT_EQ(clients.erase(connection.value()), 1U);
+    EXPECT_EQ(clients.erase(connection.value()) + in_handshake.erase(connection.value()), 1U);
     closed.push_back(connection.value());
   }
   void completed(JobId id, JobResult result) override;

@@ -5,8 +5,6 @@
 
 #include "core/os/posix_clock.h"
 
-#include "core/model/limits.h"
-
 namespace ottla {
 
 Host::Host(Loop& loop, Brain& brain, JobThreads& threads, const SettingValues* settings, LogSink& sink)
@@ -48,7 +46,6 @@ Instant Host::next_deadline() const {
   if (paused_) return Instant::never();
   Instant deadline = brain_.next_deadline();
   if (!closing_.empty()) deadline = std::min(deadline, closing_.front().first);
-  if (!handshakes_.empty()) deadline = std::min(deadline, handshakes_.front().first);
   for (const auto& listener : listeners_) {
     if (listener->ready()) deadline = std::min(deadline, listener->not_before);
   }
@@ -62,7 +59,6 @@ void Host::turn(Instant now) {
   finish_jobs();
   if (peers_ != nullptr) peers_->tell_news();
   close_overdue(now);
-  drop_late_handshakes(now);
   for (const auto& listener : listeners_) accept_clients(*listener, now);
   serving_.swap(scheduled_);
   for (const ConnectionId id : serving_) {
@@ -105,13 +101,15 @@ void Host::shake_hands() {
     const ClientSocket::Handshake outcome = connection->shake_hands();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
-      sink_.debug("a TLS handshake failed",
-                  {{"client", connection->address().text}, {"why", connection->tls()->trouble()}});
+      if (connection->tls()->is_refused() && failed_handshakes_.may_tell(monotonic_now())) {
+        sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
+                                              {"why", connection->tls()->trouble()},
+                                              {"untold", failed_handshakes_.take_untold()}});
+      }
       drop(*connection);
       continue;
     }
     connection->shakes_hands = false;
-    --handshake_count_;
     ClientAddress address = connection->address();
     address.certified_name = connection->tls()->peer_name();
     brain_.client_opened(connection->id(), connection->listener(), address);
@@ -119,24 +117,9 @@ void Host::shake_hands() {
   }
 }
 
-void Host::drop_late_handshakes(Instant now) {
-  const auto is_over = [&](const auto& handshake) {
-    const ClientSocket* connection = find(handshake.second);
-    return connection == nullptr || !connection->shakes_hands;
-  };
-  for (; !handshakes_.empty() && handshakes_.front().first <= now; handshakes_.pop_front()) {
-    if (!is_over(handshakes_.front())) drop(*find(handshakes_.front().second));
-  }
-  if (handshake_count_ <= limits::kLoginsMax) return;
-  // The older half keep their places. Otherwise clients that try again would push each other out, and none would finish.
-  std::erase_if(handshakes_, is_over);
-  for (size_t i = limits::kLoginsMax / 2; handshake_count_ > limits::kLoginsMax; ++i)
-    drop(*find(handshakes_.at(i).second));
-}
-
-// Drops a connection that the brain does not know yet.
+// Drops a connection that the brain has not closed.
 void Host::drop(ClientSocket& connection) {
-  --handshake_count_;
+  brain_.client_closed(connection.id());
   forget(connection);
 }
 
@@ -145,11 +128,14 @@ void Host::drop(ClientSocket& connection) {
 void Host::accept_clients(Listener& listener, Instant now) {
   if (!listener.ready()) return;
   for (int taken = 0; taken < kAcceptMax; ++taken) {
-    listener.not_before = caps_.may_accept_at(listener.name(), now);
+    const Instant room_at = caps_.may_accept_at(listener.name(), now);
+    // The nodes of a secure cluster call at the clients' port, and must not wait behind clients.
+    const bool takes_nodes = listener.guard.tls != nullptr && peers_ != nullptr && peers_->is_guarded();
+    listener.not_before = takes_nodes ? now : room_at;
     if (listener.not_before > now) return;
     auto accepted = listener.accept();
     if (accepted.ok()) {
-      open(listener, std::move(accepted).value(), now);
+      open(listener, std::move(accepted).value(), now, room_at > now);
       continue;
     }
     if (accepted.error() == AcceptError::none_waiting) return;
@@ -165,7 +151,7 @@ void Host::accept_clients(Listener& listener, Instant now) {
   poked_ = true;  // more clients may be waiting
 }
 
-void Host::open(Listener& listener, AcceptedSocket accepted, Instant now) {
+void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_beyond_cap) {
   ++counts_.accepted;
   if (!caps_.count_opened(listener.name(), accepted.address.text, now)) {
     ++counts_.turned_away;
@@ -182,9 +168,9 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now) {
   if (tls != nullptr) {
     connection->encrypt(tls->accept(socket));
     connection->shakes_hands = true;
-    handshakes_.emplace_back(now + kHandshakeMax, id);
-    ++handshake_count_;
+    brain_.client_arrived(id, connection->address());
   }
+  connection->is_beyond_cap = is_beyond_cap;
   connection->may_be_peer =
       peers_ != nullptr && (peers_->is_guarded() || (tls == nullptr && !listener.guard.has_logins));
   schedule(*connection);
@@ -208,12 +194,14 @@ void Host::forget(ClientSocket& connection) {
 // Sends before it reads: answers that leave make room for new requests.
 void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
+  if (connection.is_beyond_cap) {
+    ++counts_.turned_away;
+    return drop(connection);
+  }
   if (connection.shakes_hands) return schedule(connection);
   if (connection.can_send() && !send_to(connection)) return;
   if (connection.closing || connection.reading_stopped || !connection.readable()) return;
-  if (read_from(connection)) return;
-  brain_.client_closed(connection.id());
-  forget(connection);
+  if (!read_from(connection)) drop(connection);
 }
 
 // Returns true when the connection is another node's, and has left this host, or when that is not clear yet.
@@ -224,12 +212,7 @@ bool Host::came_from_peer(ClientSocket& connection) {
   const bool fits = !seen.ended && std::equal(first.begin(), first.begin() + seen.size, kPeerGreeting.begin());
   if (fits && seen.size == first.size()) {
     AcceptedSocket socket{connection.release(), connection.address()};
-    if (connection.shakes_hands) {
-      drop(connection);
-    } else {
-      brain_.client_closed(connection.id());
-      forget(connection);
-    }
+    drop(connection);
     peers_->take(std::move(socket));
     return true;
   }

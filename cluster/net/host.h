@@ -28,13 +28,14 @@
 #include "cluster/net/loop.h"
 #include "cluster/net/peer_carrier.h"
 #include "core/base/log_sink.h"
+#include "core/base/rare_lines.h"
 
 namespace ottla {
 
 struct HostCounts {
   size_t connections = 0;
   uint64_t accepted = 0;
-  uint64_t turned_away = 0;    // their address had too many connections
+  uint64_t turned_away = 0;    // their address or their listener had too many connections
   uint64_t accept_failed = 0;  // for lack of descriptors or memory
   uint64_t turns = 0;
 };
@@ -80,20 +81,18 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   static constexpr int kAcceptMax = 64;
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
   // A handshake costs as much as a hundred small requests. So a crowd of new clients gets only a part of each turn, after
-  // those that are known. Those that do not finish in time are dropped.
+  // those that are known.
   static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);
-  static constexpr Duration kHandshakeMax = Duration::from_s(10);
 
   using Connections = std::unordered_map<uint64_t, std::unique_ptr<ClientSocket>>;
 
   void became_ready(ClientSocket& connection) override { schedule(connection); }
   void schedule(ClientSocket& connection);
   void shake_hands();
-  void drop_late_handshakes(Instant now);
   void drop(ClientSocket& connection);
   void finish_jobs();
   void accept_clients(Listener& listener, Instant now);
-  void open(Listener& listener, AcceptedSocket accepted, Instant now);
+  void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_beyond_cap);
   void serve(ClientSocket& connection);
   bool came_from_peer(ClientSocket& connection);
   bool read_from(ClientSocket& connection);
@@ -113,14 +112,13 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unordered_map<uint32_t, std::string> listener_names_;  // also of listeners that are closed
   Connections connections_;
-  std::vector<ConnectionId> scheduled_;                      // connections with work
-  std::vector<ConnectionId> serving_;                        // the connections served in this turn
-  std::vector<ConnectionId> touched_;                        // connections with new outputs
-  std::deque<ConnectionId> shaking_;                         // connections whose handshake can go on
-  std::deque<std::pair<Instant, ConnectionId>> handshakes_;  // all of them by deadline; some are over
-  size_t handshake_count_ = 0;
+  std::vector<ConnectionId> scheduled_;  // connections with work
+  std::vector<ConnectionId> serving_;    // the connections served in this turn
+  std::vector<ConnectionId> touched_;    // connections with new outputs
+  std::deque<ConnectionId> shaking_;     // connections whose handshake can go on
   // Connections that are closing, each with its deadline, in order of time.
   std::vector<std::pair<Instant, ConnectionId>> closing_;
+  RareLines failed_handshakes_;
   Effects effects_;
   HostCounts counts_;
   uint64_t next_id_ = 1;

@@ -115,9 +115,9 @@ TEST(Tls, believes_only_a_certificate_that_it_trusts_for_the_name_that_it_called
 }
 
 // A silent client and one that speaks plain text cost the others nothing.
-TEST(Tls, tells_the_brain_nothing_of_clients_that_do_not_finish_their_handshake) {
+TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_brain_close_it) {
   EchoHost host(nullptr, 1, guard());
-  const TestClient silent(host.port());
+  TestClient silent(host.port());
   TestClient plain(host.port());
   plain.send("GET / HTTP/1.1\r\n\r\n");
   EXPECT_TRUE(plain.ended());
@@ -126,25 +126,14 @@ TEST(Tls, tells_the_brain_nothing_of_clients_that_do_not_finish_their_handshake)
   EXPECT_EQ(good.receive(1), "x");
   host.on_loop([](Host& it, EchoBrain& brain) {
     EXPECT_EQ(brain.clients.size(), 1U);
-    EXPECT_TRUE(brain.closed.empty());
+    EXPECT_EQ(brain.in_handshake.size(), 1U);
+    EXPECT_EQ(brain.closed.size(), 1U);
     EXPECT_EQ(it.counts().connections, 2U);
+    brain.close_handshakes();
+    it.poke();
     return 0;
   });
-}
-
-TEST(Tls, makes_room_in_the_middle_of_a_crowd) {
-  rlimit limit{};
-  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
-  limit.rlim_cur = limit.rlim_max;
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
-  EchoHost host(nullptr, 1, guard());
-  std::deque<TestClient> crowd;
-  while (crowd.size() < limits::kLoginsMax) crowd.emplace_back(host.port());
-  SecretClient good(host.port(), {.trusted = localhost_pem()});
-  good.send("x");
-  EXPECT_EQ(good.receive(1), "x");
-  EXPECT_TRUE(crowd[crowd.size() / 2].ended());
-  EXPECT_EQ(host.on_loop([](Host& it, EchoBrain&) { return it.counts().connections; }), limits::kLoginsMax);
+  EXPECT_TRUE(silent.ended());
 }
 
 TEST(Tls, says_what_is_wrong_with_a_certificate_or_a_key) {

@@ -21,6 +21,9 @@ class BrokerBrain final : public Brain, public PeerListener {
 
   void tick(Instant now, Timestamp wall) override { broker_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
+  void client_arrived(ConnectionId connection, const ClientAddress& address) override {
+    broker_.client_arrived(connection, address);
+  }
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override {
     const std::string& name = address.certified_name;
     broker_.client_opened(connection, listener, address,

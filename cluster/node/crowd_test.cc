@@ -156,7 +156,7 @@ class Crowd : public testing::Test {
 
  private:
   TemporaryDirectory directory_;
-  NodeProcess node_{directory_ / "data", {"ottla.default.durability=replicated", "socket.listen.backlog.size=1024"}};
+  NodeProcess node_{directory_ / "data", {"ottla.default.durability=replicated"}};
   NodeProcess quiet_node_{directory_ / "quiet", {}};
   std::optional<TestClient> good_;
   std::optional<TestClient> quiet_;

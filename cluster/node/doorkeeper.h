@@ -16,6 +16,7 @@
 #include "cluster/node/members.h"
 #include "cluster/node/secure_files.h"
 #include "cluster/rpc/links.h"
+#include "core/base/rare_lines.h"
 
 namespace ottla {
 
@@ -85,7 +86,8 @@ class Doorkeeper final : public LinkGuard, private LoopMember {
   Instant look_at_ = Instant::never();
   bool asks_ = false;
   size_t asked_count_ = 0;  // the voters are asked in turn
-  std::string complaint_;   // the last that was logged
+  RareLines refused_invitations_;
+  std::string complaint_;  // the last that was logged
   SecureFolder::Files unwritten_;
   bool writes_ = false;
   JobThreads::Desk desk_;

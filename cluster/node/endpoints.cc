@@ -103,6 +103,10 @@ std::optional<std::string> find_foreign_voter(const SettingValues& node) {
   return "controller.quorum.voters: " + std::string(*only);
 }
 
+bool names_own_id(const SettingValues& node) {
+  return node.origin(settings::kNodeId.name) != SettingOrigin::default_value || node.get(settings::kBrokerId) != -1;
+}
+
 std::vector<std::string> cluster_to_join(const SettingValues& node) {
   std::vector<std::string> addresses;
   const auto add = [&](const EndpointText& at) { addresses.push_back(address_text(std::string(at.host), at.port)); };

@@ -14,7 +14,7 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kTogether = 32;              // connections at a time; the backlog of a listener takes 50
+constexpr size_t kTogether = 32;              // connections at a time
 constexpr int kEndMs = 10'000;                // a connection ends by then
 constexpr size_t kMemoryGrowthMax = 8 << 20;  // of one pass over everything, after a first one
 

@@ -108,11 +108,10 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
   OTTLA_TRY(const KeyPair for_links, make_key_pair());
   OTTLA_TRY(const KeyPair for_clients, make_key_pair());
   const Endpoint entrance = client_endpoints(node).front();
-  const bool has_id = node.origin(settings::kNodeId.name) != SettingOrigin::default_value;
   const Errand errand{
       .what = Errand::What::join,
       .secret = token.secret,
-      .id = has_id ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker,
+      .id = names_own_id(node) ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker,
       .incarnation = incarnation,
       .address = address_text(entrance.advertised_host.empty() ? machine_name() : entrance.advertised_host,
                               entrance.advertised_port),

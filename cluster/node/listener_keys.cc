@@ -34,7 +34,7 @@ class KeyReader {
           std::string("TLS needs a certificate: ssl.keystore.location must name a file with the private key and the "
                       "certificates, in PEM or PKCS12"));
     }
-    if (text(settings::kSslClientAuth) == "none") return options;
+    if (text(settings::kSslClientAuth) == "none" || is_spared_client_auth(node_, keys_.listener)) return options;
     OTTLA_TRY(const std::string trusted,
               store(settings::kSslTruststoreLocation, settings::kSslTruststoreType, settings::kSslTruststorePassword));
     options.trusted = trusted.empty() ? text(settings::kSslTruststoreCertificates) : trusted;
@@ -99,6 +99,13 @@ class KeyReader {
 };
 
 }  // namespace
+
+bool is_spared_client_auth(const SettingValues& node, std::string_view listener) {
+  if (listener_protocol(node, listener) != "SASL_SSL" || node.get(settings::kSslClientAuth) == "none") return false;
+  const std::string own = "listener.name." + std::string(listener) + "." + std::string(settings::kSslClientAuth.name);
+  return std::ranges::none_of(node.said_by(SettingOrigin::start),
+                              [&](const auto& said) { return same_listener(said.first, own); });
+}
 
 Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, const Endpoint& endpoint) {
   ListenerKeys keys;

@@ -12,14 +12,24 @@
 #include "core/os/os_error.h"
 
 namespace ottla {
+namespace {
+
+std::string trust_lines(const LoginFile& login) {
+  if (login.trusted.empty()) return "";
+  if (login.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n";
+  std::string lines = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
+  for (const char letter : login.trusted_pem) lines += letter == '\n' ? std::string("\\n") : std::string(1, letter);
+  return lines + "\n";
+}
+
+}  // namespace
 
 std::string text_of(const LoginFile& login) {
   return "# Settings with which programs of " + login.user +
          " log in. Java's clients, `ottla --config` and ottla.connect(config=...) read this file.\n"
          "bootstrap.servers=" +
          login.address + "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
-         (login.trusted.empty() ? "" : "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n") +
-         login.settings +
+         trust_lines(login) + login.settings +
          "sasl.mechanism=SCRAM-SHA-512\n"
          "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"" +
          login.user + "\" password=\"" + login.password + "\";\n";

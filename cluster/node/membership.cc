@@ -14,10 +14,7 @@ const StartError stops_early{"the node stops before it has found its cluster"};
 
 // The id that the settings or the data directory name; kNoBroker if the node is new and the cluster chooses one.
 BrokerId known_id(const SettingValues& node, const std::optional<DirectoryOwner>& owner, bool joins) {
-  const auto is_said = [&](const settings::IntegerSetting& handle) {
-    return node.origin(handle.name) != SettingOrigin::default_value;
-  };
-  if (!is_said(settings::kNodeId) && !is_said(settings::kBrokerId)) {
+  if (!names_own_id(node)) {
     if (owner.has_value()) return owner->node;
     if (joins) return kNoBroker;
   }

@@ -72,6 +72,10 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
     auto keys = ListenerKeys::read(node, endpoint);
     if (!keys.ok())
       return Failure(StartError{"listener " + endpoint.name + ": " + keys.error(), ErrorCode::bad_setting});
+    if (is_spared_client_auth(node, endpoint.name)) {
+      sink.warn("ssl.client.auth does not apply to a listener with logins; listener.name.<name>.ssl.client.auth does",
+                {{"listener", endpoint.name}});
+    }
     bound.push_back({std::move(endpoint), std::move(*socket), std::move(*keys)});
   }
   return bound;

@@ -46,7 +46,7 @@ void write_host_metrics(std::string& page, const HostCounts& counts) {
   add(page, "ottla_sockets", "gauge", "Open connections.", static_cast<double>(counts.connections));
   add(page, "ottla_sockets_accepted_total", "counter", "Connections accepted.", static_cast<double>(counts.accepted));
   add(page, "ottla_sockets_turned_away_total", "counter",
-      "Connections closed at once, because there were too many from their address.",
+      "Connections closed at once, because there were too many from their address or at their listener.",
       static_cast<double>(counts.turned_away));
   add(page, "ottla_sockets_accept_failures_total", "counter",
       "Connections that had to wait because descriptors or memory were missing.",

@@ -52,6 +52,21 @@ Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder&
   return set_unless_chosen(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
 }
 
+// The records and the hashes of passwords lie there, and other users of the machine have no right to them.
+Result<void, std::string> make_private(const std::string& directory) {
+  if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
+  struct stat status {};
+  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode))
+    return {};  // the node's start says what is wrong
+  if ((status.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
+  const bool is_shared = (status.st_mode & S_ISVTX) != 0;  // as /tmp is
+  if (!is_shared && ::chmod(directory.c_str(), S_IRWXU) == 0) return {};
+  return Failure(
+      "log.dirs: other users can open " + directory +
+      ", and this node must not or cannot change that; a secure node expects a directory of its own, such as " +
+      directory + "/ottla");
+}
+
 // The key comes last: without it, the next start makes both files anew.
 Result<void, std::string> make_authority_files(const SecureFolder& folder, std::string_view with_key,
                                                std::string_view without, const std::string& name) {
@@ -73,7 +88,14 @@ bool SecureFiles::are_wanted(const SettingValues& node) {
 }
 
 Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std::vector<std::string> names) {
+  if (!has_role(node, "broker")) {
+    return Failure(
+        std::string("process.roles: the nodes of a secure cluster call each other at the clients' port, so none "
+                    "can be only a controller; expects broker, or broker,controller"));
+  }
   SecureFiles files(node);
+  SettingList directories = node.get(settings::kLogDirs);
+  while (const auto one = directories.next()) files.directories_.emplace_back(*one);
   if (const auto before = files.folder_.read(secure_file::kNames); before.ok() && names.empty()) {
     std::istringstream lines(*before);
     for (std::string name; lines >> name;) names.push_back(name);
@@ -106,6 +128,7 @@ Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std
 }
 
 Result<void, std::string> SecureFiles::make(Entropy& entropy) {
+  for (const std::string& directory : directories_) OTTLA_TRY_DONE(make_private(directory));
   if (!folder_.exists()) {
     OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
     has_made_folder_ = true;
@@ -131,6 +154,11 @@ Result<void, std::string> SecureFiles::make_founders_files(Entropy& entropy) con
 }
 
 void SecureFiles::lend_to(NodeOptions& options) const {
+  for (const std::string_view name : {settings::kSuperUsers.name, settings::kAllowEveryoneIfNoAclFound.name}) {
+    if (is_chosen(*options.settings, name))
+      options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` gives rights",
+                         {{"setting", name}});
+  }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
   options.login_secret = login_secret_;
   options.renew_certificate = [this] {

@@ -26,7 +26,7 @@ class SecureFiles {
   // Sets what people have not chosen. `names` are those by which clients call the node; none: those of the last start.
   static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
 
-  // Makes what is missing. The caller has locked the data directory.
+  // Makes what is missing, and closes the data directories to other users. The caller has locked the data directory.
   Result<void, std::string> make(Entropy& entropy);
   // This object outlives the nodes.
   void lend_to(NodeOptions& options) const;
@@ -51,7 +51,8 @@ class SecureFiles {
   [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
   SecureFolder folder_;
-  std::string given_names_;  // as their file has them
+  std::vector<std::string> directories_;  // of log.dirs
+  std::string given_names_;               // as their file has them
   std::vector<std::string> names_;
   bool has_made_folder_ = false;
   bool has_own_certificate_ = false;

@@ -51,6 +51,10 @@ void Broker::tick(Instant now, Timestamp wall) {
 
 bool Broker::is_secure() const { return parts_->services.image->feature(kSecure) != 0; }
 
+void Broker::client_arrived(ConnectionId connection, const ClientAddress& address) {
+  parts_->connections.arrived(connection, address.text);
+}
+
 void Broker::client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                            const Principal& principal) {
   const BrokerListener& at = parts_->options.listeners[listener.value()];

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/access/refusal_log.h"
 #include "core/access/rules.h"
 #include "core/broker/batch_intake.h"
 #include "core/broker/broker.h"
@@ -110,7 +111,7 @@ struct Broker::Parts final : RequestSink {
   std::unique_ptr<TransactionCoordinators> transactions;
   std::unique_ptr<Registration> registration;
   std::optional<AccessRules> rules;  // if the settings ask for them
-  RareLines refusals;
+  RefusalLog refusals;
   Services services;
   std::vector<CopyEnvelope> copies;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;

@@ -13,6 +13,7 @@
 
 #include "core/access/login.h"
 #include "core/broker/password_checks.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 
@@ -50,6 +51,8 @@ class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
 
   // Whether a client that is not known yet may send this request.
   static bool may_ask(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
+  // Counts a request. False: the client has sent too many.
+  [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kRequestsBeforeLoginMax; }
 
  private:
   const std::string address_;
@@ -58,6 +61,7 @@ class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
   PasswordChecks* checks_ = nullptr;
   std::function<std::string()> work_;
   Reply reply_;
+  size_t request_count_ = 0;
   bool bare_ = false;
 };
 

@@ -184,6 +184,16 @@ TEST_F(ClientLoginTest, gives_up_clients_that_do_not_log_in) {
   EXPECT_EQ(log_in(crowd.front(), "alice", "pencil"), ErrorCode::none) << "those that came first have time to finish";
 }
 
+// Otherwise a stranger could make the broker keep a megabyte of answers that nobody reads.
+TEST_F(ClientLoginTest, takes_only_a_few_requests_before_the_login) {
+  const ConnectionId stranger = connect();
+  for (size_t i = 0; i < limits::kRequestsBeforeLoginMax; ++i)
+    EXPECT_EQ(host.ask<wire::ApiVersionsResponse>(stranger, wire::ApiVersionsRequest(), 0).error_code, 0);
+  host.send(stranger, wire::ApiVersionsRequest(), 0);
+  host.settle();
+  EXPECT_TRUE(host.closed(stranger));
+}
+
 TEST_F(ClientLoginTest, forgets_a_password_that_was_changed_or_removed) {
   EXPECT_EQ(set_password("alice", "pen"), ErrorCode::none);
   EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::sasl_authentication_failed);

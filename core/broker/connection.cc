@@ -127,6 +127,10 @@ bool Connection::begin_next() {
     blocked_ = true;
     return false;
   }
+  if (login_ != nullptr && !login_->count_request()) {
+    fail("too many requests before the login");
+    return false;
+  }
 
   RequestPool::Start start;
   start.frame = receive_.take(wire::kFramePrefixSize, **size, all_.blocks_);
@@ -343,7 +347,7 @@ void Connection::forget() {
   first_slot_ = 0;
   if (!processing_) receive_.clear();
   count_receive_buffer();
-  if (login_ != nullptr) --all_.logging_in_;
+  if (login_ != nullptr) all_.lobby_.leave(id_);
   login_.reset();  // it may hold a request, which holds this connection
   all_.unlink(*this);
 }

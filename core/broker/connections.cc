@@ -10,7 +10,6 @@ namespace ottla {
 namespace {
 
 constexpr Duration kTrimInterval = Duration::from_s(1);
-constexpr Duration kLoginTimeMax = Duration::from_s(10);
 
 }  // namespace
 
@@ -24,17 +23,17 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
   append_newest(*connection);
   if (has_to_log_in) {
     connection->login_ = std::make_shared<ClientLogin>(connection->host_);
-    logins_.emplace_back(now_ + kLoginTimeMax, id);
-    ++logging_in_;
+    lobby_.enter(id, connection->host_, now_);
+  } else {
+    lobby_.leave(id);
   }
   const bool made = connections_.try_emplace(id, std::move(connection)).second;
   OTTLA_ASSERT(made, id);
   if (metrics_ != nullptr) metrics_->connection_opened();
-  close_late_logins();
 }
 
 void Connections::login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step) {
-  --logging_in_;
+  lobby_.leave(connection.id_);
   if (step.outcome == LoginStep::Outcome::done) return;
   if (!refused_logins_.may_tell(now_)) return;
   sink_.warn("refused a login", {{"user", login.user()},
@@ -43,22 +42,14 @@ void Connections::login_ended(const Connection& connection, const ClientLogin& l
                                  {"untold", refused_logins_.take_untold()}});
 }
 
-void Connections::close_late_logins() {
-  const auto is_over = [&](const auto& login) {
-    const auto* found = connections_.find(login.second);
-    return found == nullptr || !(*found)->open() || (*found)->login_ == nullptr;
-  };
-  const auto give_up = [&](ConnectionId id) {
-    const std::shared_ptr<Connection> kept = *connections_.find(id);
-    kept->close("it did not log in");
-  };
-  for (; !logins_.empty() && logins_.front().first <= now_; logins_.pop_front()) {
-    if (!is_over(logins_.front())) give_up(logins_.front().second);
+void Connections::turn_strangers_away(Effects& effects) {
+  while (const auto id = lobby_.turn_one_away(now_)) {
+    if (const auto* found = connections_.find(*id)) {
+      (*found)->close("it did not log in");
+    } else {
+      effects.close.push_back(*id);  // it is still in its handshake
+    }
   }
-  if (logging_in_ <= limits::kLoginsMax) return;
-  // The older half keep their places, so a crowd gets in part by part. The oldest of the others makes room.
-  std::erase_if(logins_, is_over);
-  if (logins_.size() > limits::kLoginsMax) give_up(logins_[limits::kLoginsMax / 2].second);
 }
 
 std::span<uint8_t> Connections::receive_buffer(ConnectionId id) {
@@ -83,7 +74,7 @@ void Connections::sent(ConnectionId id, size_t size) {
 
 void Connections::closed(ConnectionId id) {
   const auto* found = connections_.find(id);
-  if (found == nullptr) return;
+  if (found == nullptr) return lobby_.leave(id);
   const std::shared_ptr<Connection> connection = *found;
   connection->forget();
   unsent_ -= connection->unsent_;
@@ -110,6 +101,7 @@ bool Connections::run() {
 }
 
 void Connections::collect(Effects& effects) {
+  turn_strangers_away(effects);
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
@@ -137,7 +129,6 @@ void Connections::collect(Effects& effects) {
 
 void Connections::tick(Instant now) {
   now_ = now;
-  close_late_logins();
   while (idle_at() <= now) {
     Connection& connection = *oldest_;
     if (connection.in_flight() > 0) {  // the client waits for an answer
@@ -161,8 +152,7 @@ Instant Connections::idle_at() const {
 }
 
 Instant Connections::next_deadline() const {
-  const Instant login_ends = logins_.empty() ? Instant::never() : logins_.front().first;
-  return std::min({idle_at(), login_ends, blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  return std::min({idle_at(), lobby_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
 void Connections::moved_now(Connection& connection) {

@@ -2,7 +2,6 @@
 // idle.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,9 +11,10 @@
 
 #include "core/base/hash_map.h"
 #include "core/base/log_sink.h"
+#include "core/base/rare_lines.h"
 #include "core/broker/block_pool.h"
 #include "core/broker/connection.h"
-#include "core/broker/rare_lines.h"
+#include "core/broker/lobby.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -44,6 +44,7 @@ class Connections {
   Connections& operator=(const Connections&) = delete;
 
   // These do the work of Broker's client_ functions.
+  void arrived(ConnectionId id, const std::string& host) { lobby_.enter(id, host, now_); }
   void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool has_to_log_in = false);
   std::span<uint8_t> receive_buffer(ConnectionId id);
   void received(ConnectionId id, size_t size);
@@ -79,8 +80,7 @@ class Connections {
   friend class Connection;
 
   void login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step);
-  // Closes connections that have been logging in for too long, and the oldest ones if there are too many.
-  void close_late_logins();
+  void turn_strangers_away(Effects& effects);
   [[nodiscard]] Instant idle_at() const;
   void append_newest(Connection& connection);
   void unlink(Connection& connection);
@@ -105,8 +105,7 @@ class Connections {
   std::vector<Connection::Slot*> free_slots_;
   Connection* oldest_ = nullptr;
   Connection* newest_ = nullptr;
-  std::deque<std::pair<Instant, ConnectionId>> logins_;  // until when each has to be done; some are already
-  size_t logging_in_ = 0;
+  Lobby lobby_;
   RareLines refused_logins_;
   size_t in_flight_ = 0;
   size_t unsent_ = 0;

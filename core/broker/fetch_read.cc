@@ -115,19 +115,23 @@ bool serves_as_follower(const Services& services, const TopicImage* topic, Parti
 
 }  // namespace
 
+FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item) {
+  Right right = limits.from_follower ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::read;
+  if (is_planted(AccessBug::follower_believed) && limits.from_follower) right = Right::none();
+  return limits.version >= kFetchByIdSince ? limits.rights.find_topic(right, item.topic_id)
+                                           : limits.rights.find_topic(right, item.name);
+}
+
 FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits) {
   constexpr wire::Version kZstdSince = 10;
-  constexpr wire::Version kTopicIdsSince = 13;
   FetchRead read;
   read.answer.partition_index = item.index;
   read.answer.records = wire::empty;
   read.answer.aborted_transactions = wire::null;
-  const bool by_id = limits.version >= kTopicIdsSince;
-  const TopicImage* topic = by_id ? services.image->find_topic(item.topic_id) : services.image->find_topic(item.name);
+  const bool by_id = limits.version >= kFetchByIdSince;
   const bool is_believed = is_planted(AccessBug::follower_believed) && limits.from_follower;
-  const bool may = limits.from_follower ? limits.rights.cluster(AclOperation::cluster_action)
-                                        : limits.rights.topic(AclOperation::read, topic, item.name);
-  if (!may && !is_believed) {
+  const auto [allowed, topic] = find_fetched_topic(limits, item);
+  if (!allowed) {
     refuse(read, ErrorCode::topic_authorization_failed, limits);
     return read;
   }

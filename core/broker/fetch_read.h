@@ -15,6 +15,8 @@
 
 namespace ottla {
 
+inline constexpr wire::Version kFetchByIdSince = 13;
+
 struct FetchLimits {
   Rights rights;
   Isolation isolation = Isolation::uncommitted;
@@ -24,6 +26,9 @@ struct FetchLimits {
   int64_t size_left = 0;
   bool at_least_one = true;  // nothing was found so far: the first batch is given whatever its size
 };
+
+// A consumer needs READ on the topic, and a client that calls itself a follower CLUSTER_ACTION.
+FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item);
 
 struct FetchRead {
   wire::FetchResponse::Partition answer;  // without the records

@@ -1,8 +1,9 @@
-// What the client of a request may do. Handlers ask before they look at a topic, a group or a transactional id that the
-// client names. Changes of the metadata are judged by the controller (core/controller/perform.cc).
+// What the client of a request may do. This is a handler's only way to a topic, a group or a transaction that the client
+// names, and each look-up asks for a right. `make walls` finds any other look-up in a handler. A group's coordinator asks
+// about its topics through GroupReply. Changes of the metadata are judged by the controller (core/controller/perform.cc).
 //
-//   const Rights access(services, *request);
-//   if (!access.group(AclOperation::read, asked.group_id.view())) return refuse(..., ErrorCode::group_authorization_failed);
+//   const FoundTopic topic = Rights(services, *request).find_topic(AclOperation::read, asked.name.view());
+//   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);
 //
 // Without an authorizer (authorizer.class.name) everybody may do everything.
 #pragma once
@@ -10,23 +11,60 @@
 #include <string_view>
 
 #include "core/access/rules.h"
+#include "core/broker/group_coordinators.h"
 #include "core/broker/request.h"
 #include "core/broker/services.h"
+#include "core/broker/transaction_coordinators.h"
 
 namespace ottla {
+
+// The right that a look-up needs: an operation on the resource itself, or one on the cluster.
+struct Right {
+  enum class On : uint8_t { itself, cluster, nothing };
+
+  constexpr Right(AclOperation needed, On where = On::itself) : operation(needed), on(where) {}  // NOLINT(*-explicit-*)
+  static constexpr Right on_cluster(AclOperation operation) { return {operation, On::cluster}; }
+  // Only planted bugs use this one.
+  static constexpr Right none() { return {AclOperation::all, On::nothing}; }
+
+  AclOperation operation;
+  On on;
+};
+
+struct FoundTopic {
+  bool allowed = false;
+  const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client lacks the right
+};
 
 class Rights {
  public:
   Rights(const Services& services, const Request& request) : services_(&services), request_(&request) {}
 
+  // --- Look-ups
+  // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to hide.
+  [[nodiscard]] FoundTopic find_topic(Right right, std::string_view name) const;
+  [[nodiscard]] FoundTopic find_topic(Right right, const TopicId& id) const;
+  // Visits the topics on which the client has the right, as MetadataImage::for_each_topic() does.
+  template <class Visit>
+  void for_each_topic(Right right, Visit&& visit, std::string_view from = {}) const {
+    const Rights silent = quiet();
+    services_->image->for_each_topic(
+        [&](const TopicImage& topic) { return !silent.has(right, ResourceType::topic, topic.name) || visit(topic); },
+        from);
+  }
+  // Without the right, the error is the one that the client is told.
+  [[nodiscard]] GroupCoordinators::Access find_group(Right right, std::string_view id) const;
+  [[nodiscard]] TransactionCoordinators::Access find_transaction(Right right, std::string_view id) const;
+  // The same client, but refusals are not logged. Use it where another look-up of the request logs them.
+  [[nodiscard]] Rights quiet() const {
+    Rights copy = *this;
+    copy.is_quiet_ = true;
+    return copy;
+  }
+
+  // --- Questions
   [[nodiscard]] bool topic(AclOperation operation, std::string_view name) const {
     return may(operation, ResourceType::topic, name);
-  }
-  // A topic that does not exist is judged by the name that was asked for. If it was asked for by an id that nobody knows,
-  // it has no name, and there is nothing to hide.
-  [[nodiscard]] bool topic(AclOperation operation, const TopicImage* topic, std::string_view asked) const {
-    const std::string_view name = topic == nullptr ? asked : std::string_view(topic->name);
-    return name.empty() || this->topic(operation, name);
   }
   [[nodiscard]] bool group(AclOperation operation, std::string_view id) const {
     return may(operation, ResourceType::group, id);
@@ -50,12 +88,14 @@ class Rights {
   [[nodiscard]] int32_t operations(ResourceType type, std::string_view name) const;
 
  private:
+  [[nodiscard]] bool has(Right right, ResourceType type, std::string_view name) const;
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) const;
   [[nodiscard]] const AccessRules* rules() const { return services_->rules; }
   [[nodiscard]] AccessRules::Asker asker() const { return {request_->principal(), request_->client_host()}; }
 
   const Services* services_;
   const Request* request_;
+  bool is_quiet_ = false;
 };
 
 }  // namespace ottla

@@ -27,7 +27,7 @@ class Markers;
 class Metrics;
 class PasswordChecks;
 class ProducerIds;
-class RareLines;
+class RefusalLog;
 class RefusedBatches;
 class Replicas;
 class TopicRulesCache;
@@ -42,7 +42,7 @@ struct Services {
   std::string login_secret;  // see BrokerOptions
   PasswordChecks* password_checks = nullptr;
   const AccessRules* rules = nullptr;  // null: everybody may do everything
-  RareLines* refusals = nullptr;       // in the log
+  RefusalLog* refusals = nullptr;
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
   const LostNodes* lost_nodes = nullptr;
   bool serves_closest_copy = false;    // consumers may read from followers (replica.selector.class)

@@ -152,7 +152,7 @@ SettingScope scope_of(ConfigResource::Type type) {
   OTTLA_UNREACHABLE("a resource type of another kind");
 }
 
-Refusal check_right(const Operation& operation, int8_t type, std::string_view name) {
+Refusal check_right(Operation& operation, int8_t type, std::string_view name) {
   constexpr AclOperation kChange = AclOperation::alter_configs;
   const std::string why = "This needs the right to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {

@@ -14,7 +14,7 @@ namespace ottla {
 using ConfigChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
 
 // Whether the client may change settings of the resource.
-Refusal check_right(const Operation& operation, int8_t type, std::string_view name);
+Refusal check_right(Operation& operation, int8_t type, std::string_view name);
 // Checks that the resource exists and can have settings.
 Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view name);
 

@@ -113,7 +113,7 @@ class Creation {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
     }
     names_.insert(unified(topic.name));
-    if (operation_.may(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
+    if (operation_.can(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
       tell(topic, changes, answer);
     } else {
       answer.topic_id = topic.id;
@@ -124,7 +124,7 @@ class Creation {
 
   [[nodiscard]] Refusal check_name(std::string_view name) const {
     if (twice_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
-    if (!operation_.may(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
+    if (!operation_.can(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
         !operation_.may(AclOperation::create, ResourceType::topic, name)) {
       return {ErrorCode::topic_authorization_failed, "This needs the right to CREATE the topic."};
     }

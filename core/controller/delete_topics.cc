@@ -72,11 +72,11 @@ class Deletion {
 
  private:
   [[nodiscard]] bool may_know(std::string_view topic) const {
-    return operation_.may(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
+    return operation_.can(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::describe, ResourceType::topic, topic);
   }
   [[nodiscard]] bool may_delete(std::string_view topic) const {
-    return operation_.may(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
+    return operation_.can(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::remove, ResourceType::topic, topic);
   }
   static Refusal forbidden() {

@@ -6,10 +6,12 @@
 // need is in placement.h, partition_change.h and config_changes.h.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "core/access/credentials.h"
+#include "core/access/refusal_log.h"
 #include "core/access/rules.h"
 #include "core/base/entropy.h"
 #include "core/controller/broker_sessions.h"
@@ -38,9 +40,20 @@ struct Operation {
   const ForwardedRequest* client = nullptr;
 
   RecordList records;
+  std::optional<MissingRight> missing{};  // the first that may() has found, for the log
 
-  [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) const {
-    return rules == nullptr || rules->judge({client->principal, client->client_host}, operation, type, name).allowed;
+  // Whether the client has the right. Use may() where the request is refused without it, and can() elsewhere.
+  [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
+    const AccessRules::Verdict verdict = judge(operation, type, name);
+    if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
+    return verdict.allowed;
+  }
+  [[nodiscard]] bool can(AclOperation operation, ResourceType type, std::string_view name) const {
+    return judge(operation, type, name).allowed;
+  }
+  [[nodiscard]] AccessRules::Verdict judge(AclOperation operation, ResourceType type, std::string_view name) const {
+    if (rules == nullptr) return {.allowed = true};
+    return rules->judge({client->principal, client->client_host}, operation, type, name);
   }
   [[nodiscard]] TopicPromise promise_of(const TopicImage& topic) const {
     return promises.of(image.configs(ConfigResource::Type::topic, topic.name));
@@ -68,6 +81,7 @@ struct Refusal {
 struct Outcome {
   RecordList records;
   ControllerResponse response;
+  std::optional<MissingRight> missing{};
 };
 
 struct OperationContext {

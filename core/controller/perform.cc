@@ -115,6 +115,7 @@ Outcome perform(const OperationContext& context, const ControllerRequest& reques
            "The request asks for more than fits one batch of the metadata log.");
   }
   outcome.records = std::move(operation.records);
+  outcome.missing = std::move(operation.missing);
   return outcome;
 }
 

@@ -148,7 +148,7 @@ void ControllerRuntime::fence_silent_brokers() {
         sessions_.put_off(*silent);
         continue;
       }
-      options_.sink->warn("fenced a broker that has fallen silent", {{"broker", silent->value()}});
+      options_.sink->warn("fenced a broker that has ended or fallen silent", {{"broker", silent->value()}});
     }
     sessions_.forget(*silent);
   }
@@ -196,8 +196,11 @@ void ControllerRuntime::tell_what_waits() {
 ControllerRuntime::Decision ControllerRuntime::decide(const ControllerRequest& request) {
   if (!decides_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
   OperationContext its_context = context();
-  if (std::holds_alternative<ForwardedRequest>(request.what)) its_context.rules = rules();
+  const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
+  if (forwarded != nullptr) its_context.rules = rules();
   Outcome outcome = perform(its_context, request);
+  if (outcome.missing)
+    refusals_.tell(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
   if (outcome.records.empty()) return {std::move(outcome.response), latest()->end()};
   auto end = append(outcome.records);
   if (!end.ok()) return {std::move(end).error()};

@@ -84,6 +84,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   const MetadataDelta* take_committed();
   // The image after the last delta that was taken; empty before the first.
   [[nodiscard]] const ImagePtr& image() const { return published_; }
+  // The image for the next operation. It has records that are not committed yet.
+  [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
   // The answers that can be sent now. Valid until the next call.
   std::span<const ControllerAnswer> take_answers();
 
@@ -124,8 +126,6 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void stop_leading();
   void notice_lost_leadership();
   void save_snapshot();
-  // The image for the next operation.
-  [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
   Result<Offset, ControllerResponse> append(const RecordList& records);
   void tell_unclean_elections(const MetadataDelta& delta);
   void tell_what_waits();
@@ -156,6 +156,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   ImagePtr published_;  // with all deltas that the owner has taken
   std::deque<Appended> appended_;
   std::optional<AccessRules> rules_;  // none: the latest image may have others than when they were read
+  RefusalLog refusals_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
   Offset committed_end_{0};               // 0: the log has not told yet what is committed

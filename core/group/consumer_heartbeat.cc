@@ -38,7 +38,8 @@ void ConsumerGroups::heartbeat(const Asked& asked, const GroupClient& client, bo
   if (const Failure failure = check(asked, is_classic, reply->version())) return refuse(std::move(reply), failure);
   if (asked.member_epoch < 0) return leave(asked, std::move(reply));
   for (const wire::String& topic : asked.subscribed_topic_names.or_empty()) {
-    if (!reply->may_describe(topic.view())) return refuse(std::move(reply), {ErrorCode::topic_authorization_failed});
+    if (!reply->may_use(GroupReply::TopicUse::subscription, topic.view()))
+      return refuse(std::move(reply), {ErrorCode::topic_authorization_failed});
   }
   Visit visit;
   visit.client = reply.get();

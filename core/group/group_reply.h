@@ -16,10 +16,9 @@ class GroupReply : public Reply {
   [[nodiscard]] virtual wire::Version version() const = 0;
   // Memory for the parts of an answer. It lives as long as the reply.
   virtual wire::Arena& arena() = 0;
-  // Whether the client may read this topic. If not, its offsets are not for it either.
-  [[nodiscard]] virtual bool may_read(std::string_view) const { return true; }
-  // Whether the client may know that there is such a topic.
-  [[nodiscard]] virtual bool may_describe(std::string_view) const { return true; }
+  // What a client wants to do with a topic: change its offsets, subscribe to it by name, or find it by a pattern.
+  enum class TopicUse : uint8_t { offsets, subscription, pattern };
+  [[nodiscard]] virtual bool may_use(TopicUse use, std::string_view topic) const = 0;
 
   template <wire::WireMessage M>
   void prepare(const M& response) {

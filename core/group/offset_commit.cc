@@ -37,7 +37,7 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Trans
   for (const auto& topic : asked.topics) {
     const TopicImage* image = find_topic(*context_.image, topic);
     const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
-    const bool may_read = name.empty() || reply->may_read(name);
+    const bool may_read = name.empty() || reply->may_use(GroupReply::TopicUse::offsets, name);
     for (const auto& partition : topic.partitions) {
       const PartitionIndex index(partition.partition_index);
       const std::string_view metadata = partition.committed_metadata.or_empty().view();

@@ -21,7 +21,6 @@
 #include "core/broker/partition_access.h"
 #include "core/broker/planted_bugs.h"
 #include "core/broker/refused_batches.h"
-#include "core/broker/rights.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {
@@ -50,15 +49,21 @@ ProduceWork::ProduceWork(Services& services, RequestPtr request, const wire::Pro
   response_.responses = topics_;
 }
 
-const TopicImage* ProduceWork::find_topic(uint32_t topic) const {
-  const auto& asked = asked_->topic_data[topic];
-  return request_->version() >= kTopicIdsSince ? services_->image->find_topic(asked.topic_id)
-                                               : services_->image->find_topic(asked.name.view());
+FoundTopic ProduceWork::find_topic(const Rights& rights, Right right, const Part& part) const {
+  const auto& asked = asked_->topic_data[part.topic];
+  return request_->version() >= kTopicIdsSince ? rights.find_topic(right, asked.topic_id)
+                                               : rights.find_topic(right, asked.name.view());
+}
+
+// The topic may have been deleted since the first look, or the right taken away.
+FoundTopic ProduceWork::find_again(const Part& part) const {
+  return find_topic(Rights(*services_, *request_).quiet(), AclOperation::write, part);
 }
 
 // Clients that name topics by id are told that the id is unknown.
-ErrorCode ProduceWork::why_not_here(const TopicImage* topic, ErrorCode error) const {
-  return topic == nullptr && request_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
+ErrorCode ProduceWork::why_not_here(const FoundTopic& topic, ErrorCode error) const {
+  if (!topic.allowed) return ErrorCode::topic_authorization_failed;
+  return topic.image == nullptr && request_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
 }
 
 bool ProduceWork::advance() {
@@ -102,15 +107,14 @@ bool ProduceWork::finish() {
 
 void ProduceWork::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
-  const TopicImage* topic = find_topic(part.topic);
-  const bool is_believed =
-      is_planted(AccessBug::producer_id_is_enough) && BatchView::only(part.asked->records->view())->has_producer();
-  if (!is_believed &&
-      !Rights(*services_, *request_).topic(AclOperation::write, topic, asked_->topic_data[part.topic].name.view()))
-    return fail(part, ErrorCode::topic_authorization_failed);
+  Right right = AclOperation::write;
+  if (is_planted(AccessBug::producer_id_is_enough) && BatchView::only(part.asked->records->view())->has_producer())
+    right = Right::none();
+  const FoundTopic found = find_topic(Rights(*services_, *request_), right, part);
+  const TopicImage* topic = found.image;
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.asked->index));
   part.log = access.number;
-  if (access.error != ErrorCode::none) return fail(part, why_not_here(topic, access.error));
+  if (access.error != ErrorCode::none) return fail(part, why_not_here(found, access.error));
   if (is_internal_topic(topic->name) && request_->client_id() != kAdminClientId) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }

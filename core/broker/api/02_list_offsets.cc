@@ -249,8 +249,7 @@ void list_offsets(Services& services, RequestPtr request, const Asked& asked, bo
     const auto answers = arena.array<Answered::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
     topics[i].partitions = answers;
-    const TopicImage* image = services.image->find_topic(topic.name.view());
-    const bool may = rights.topic(AclOperation::describe, topic.name.view());
+    const auto [may, image] = rights.find_topic(AclOperation::describe, topic.name.view());
     for (size_t j = 0; j < answers.size(); ++j) {
       const Asked::Partition& partition = topic.partitions[j];
       Answered::Partition& answer = answers[j];

@@ -110,8 +110,8 @@ class MetadataAnswer {
   void add_all() {
     const auto topics = arena_.array<Response::Topic>(view_.image().topic_count());
     size_t count = 0;
-    view_.image().for_each_topic([&](const TopicImage& topic) {
-      if (rights_.sees(ResourceType::topic, topic.name)) tell(topic, topics[count++]);
+    rights_.for_each_topic(AclOperation::describe, [&](const TopicImage& topic) {
+      tell(topic, topics[count++]);
       return true;
     });
     response_.topics = topics.first(count);
@@ -135,18 +135,16 @@ class MetadataAnswer {
   }
 
   void tell(const Uuid& id, Response::Topic& told) {
-    const TopicImage* topic = view_.image().find_topic(id);
-    const bool may = rights_.topic(AclOperation::describe, topic, {});
-    if (topic != nullptr && may) return tell(*topic, told);
+    const auto [may, topic] = rights_.find_topic(AclOperation::describe, id);
+    if (topic != nullptr) return tell(*topic, told);
     told.topic_id = id;
     told.name = wire::null;
     told.error_code = static_cast<int16_t>(may ? ErrorCode::unknown_topic_id : ErrorCode::topic_authorization_failed);
   }
 
   void tell(std::string_view name, Response::Topic& told) {
-    const TopicImage* topic = view_.image().find_topic(name);
-    const bool may = rights_.topic(AclOperation::describe, name);
-    if (topic != nullptr && may) return tell(*topic, told);
+    const auto [may, topic] = rights_.find_topic(AclOperation::describe, name);
+    if (topic != nullptr) return tell(*topic, told);
     told.name = name;
     told.is_internal = is_internal_topic(name);
     const ErrorCode error = may ? why_missing(name) : ErrorCode::topic_authorization_failed;
@@ -252,10 +250,10 @@ std::optional<Bytes> creation_of_missing(const Services& services, Request& requ
   const auto topics = arena.array<wire::CreateTopicsRequest::Topic>(wanted.names.size());
   size_t count = 0;
   for (const wire::String name : wanted.names) {
-    if (services.image->find_topic(name.view()) != nullptr) continue;
+    const FoundTopic found = Rights(services, request).quiet().find_topic(AclOperation::describe, name.view());
+    if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
     if (topic_name_fault(name) || is_internal_topic(name)) continue;
-    if (!Rights(services, request).sees(ResourceType::topic, name)) continue;
     if (count == limits::kAutoCreatedTopicsMax) break;  // the client asks for the others again
     auto& topic = topics[count++];
     topic.name = name;

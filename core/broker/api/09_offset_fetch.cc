@@ -56,14 +56,12 @@ void drop_nameless(Response::Group& told, wire::Arena& arena) {
 
 // A client that asks for all offsets of a group gets those of topics that it may describe. If it names others, it hears
 // that it may not.
-void hide_topics(const Services& services, const Rights& rights, bool all, wire::Arena& arena, Response::Group& told) {
+void hide_topics(const Rights& rights, bool all, wire::Arena& arena, Response::Group& told) {
+  const Rights judge = all ? rights.quiet() : rights;
   const auto kept = arena.array<Response::Topic>(told.topics.size());
   size_t count = 0;
   for (const Response::Topic& topic : told.topics) {
-    const TopicImage* image = topic.topic_id.is_zero() ? nullptr : services.image->find_topic(topic.topic_id);
-    const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
-    const bool may =
-        name.empty() || (all ? rights.sees(ResourceType::topic, name) : rights.topic(AclOperation::describe, name));
+    const bool may = may_use_offsets(judge, AclOperation::describe, topic);
     if (!may && all) continue;
     kept[count++] = topic;
     if (may) continue;
@@ -97,15 +95,14 @@ void answer(Services& services, RequestPtr request, const Asked& asked, bool is_
   for (const Asked::Group& group : groups) {
     if (!named.insert(group.group_id.view()).second) continue;
     Response::Group& its = told[count++];
-    const GroupCoordinators::Access access = services.groups->find(group.group_id.view());
-    ErrorCode error =
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
+    const ErrorCode error =
         access.error == ErrorCode::none && is_unsure ? ErrorCode::coordinator_not_available : access.error;
-    if (!rights.group(AclOperation::describe, group.group_id.view())) error = ErrorCode::group_authorization_failed;
     its.group_id = group.group_id;
     if (error == ErrorCode::none) {
       access.coordinator->fetch_offsets(group, asked.require_stable, arena, its);
       if (request->version() >= kIdsSince && !group.topics) drop_nameless(its, arena);
-      hide_topics(services, rights, !group.topics, arena, its);
+      hide_topics(rights, !group.topics, arena, its);
     } else {
       its.error_code = static_cast<int16_t>(error);
       if (request->version() < kTopErrorSince) refuse_partitions(group, error, arena, its);
@@ -123,9 +120,10 @@ void answer(Services& services, RequestPtr request, const Asked& asked, bool is_
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   Asked::Group alone;
+  const Rights rights = Rights(services, *request).quiet();
   std::vector<LeadershipQuestion> questions;
   for (const Asked::Group& group : groups_of(*request, asked, alone)) {
-    const GroupCoordinators::Access access = services.groups->find(group.group_id.view());
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
     if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();

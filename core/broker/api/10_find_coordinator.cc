@@ -55,7 +55,7 @@ Response::Coordinator find(const Services& services, const Request& request, con
   if (!known) return refuse(ErrorCode::invalid_request);
   const ErrorCode error = judge(Rights(services, request), asked.key_type, key.view());
   if (error != ErrorCode::none) return refuse(error);
-  const TopicImage* topic = services.image->find_topic(topic_of(asked.key_type));
+  const TopicImage* topic = find_internal_topic(services, topic_of(asked.key_type));
   if (topic == nullptr) return refuse(ErrorCode::coordinator_not_available);
   const ClusterView view = ClusterView::of(services, request);
   const PartitionImage& partition = *topic->find(coordinating_partition(key.view(), topic->partitions.size()));
@@ -97,7 +97,7 @@ bool may_find_one(const Rights& rights, wire::Version version, const Asked& aske
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   const std::string_view topic = topic_of(asked.key_type);
-  if (!last && !topic.empty() && services.image->find_topic(topic) == nullptr &&
+  if (!last && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
       may_find_one(Rights(services, *request), request->version(), asked)) {
     return make_internal_topic<Asked>(services, topic, std::move(request), asked, &handle);
   }

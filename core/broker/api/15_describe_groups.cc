@@ -12,26 +12,17 @@ using Asked = wire::DescribeGroupsRequest;
 using Response = wire::DescribeGroupsResponse;
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  if (!last) {
-    for (const wire::String& group : asked.groups) {
-      if (services.groups->find(group.view()).loading) {
-        return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-      }
-    }
-  }
   const Rights rights(services, *request);
+  if (!last && is_any_loading(rights, AclOperation::describe, asked.groups))
+    return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
   wire::Arena& arena = request->arena();
   std::span<wire::String> names = arena.array<wire::String>(asked.groups.size());
   std::copy(asked.groups.begin(), asked.groups.end(), names.begin());
   names = each_once(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
-    const GroupCoordinators::Access access = services.groups->find(names[i].view());
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, names[i].view());
     groups[i].group_id = names[i];
-    if (!rights.group(AclOperation::describe, names[i].view())) {
-      groups[i].error_code = static_cast<int16_t>(ErrorCode::group_authorization_failed);
-      continue;
-    }
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), request->version(), arena, groups[i]);
     } else {

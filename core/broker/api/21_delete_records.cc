@@ -41,9 +41,10 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   wire::Arena& arena = request->arena();
+  const Rights rights(services, *request);
   std::vector<LogNumber> waits;
   for (const Asked::Topic& topic : asked.topics) {
-    const TopicImage* image = services.image->find_topic(topic.name.view());
+    const TopicImage* image = rights.quiet().find_topic(AclOperation::remove, topic.name.view()).image;
     for (const Asked::Partition& partition : topic.partitions) {
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
       if (access.replica != nullptr && !access.replica->ready()) waits.push_back(access.number);
@@ -61,8 +62,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
     topics[i].partitions = partitions;
-    const TopicImage* image = services.image->find_topic(topic.name.view());
-    const bool may = Rights(services, *request).topic(AclOperation::remove, topic.name.view());
+    const auto [may, image] = rights.find_topic(AclOperation::remove, topic.name.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
       const Asked::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));

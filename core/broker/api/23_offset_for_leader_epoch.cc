@@ -23,6 +23,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   std::vector<LogNumber> waits;
   const Rights rights(services, *request);
   const bool sees_all = rights.can(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
+  const Right right = sees_all ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
   Answered answer;
   const auto topics = arena.array<Answered::Topic>(asked.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
@@ -30,8 +31,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
     topics[i].topic = topic.topic;
     topics[i].partitions = partitions;
-    const TopicImage* image = services.image->find_topic(topic.topic.view());
-    const bool may = sees_all || rights.topic(AclOperation::describe, topic.topic.view());
+    const auto [may, image] = rights.find_topic(right, topic.topic.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
       const Asked::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition),

@@ -115,32 +115,35 @@ class OneAdded final : public TransactionReply {
   ErrorCode error_ = ErrorCode::none;
 };
 
+// A producer needs WRITE on its transactional id and on each topic. A broker needs CLUSTER_ACTION instead.
+Right right_of(bool of_broker) {
+  return of_broker ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::write;
+}
+
 // Producers may not write to internal topics; only coordinators do.
-ErrorCode check(const Rights& rights, const Services& services, const TopicPartition& partition, bool of_broker) {
-  if (!of_broker && (is_internal_topic(partition.topic) || !rights.topic(AclOperation::write, partition.topic)))
-    return ErrorCode::topic_authorization_failed;
-  const TopicImage* topic = services.image->find_topic(partition.topic);
+ErrorCode check(const Rights& rights, const TopicPartition& partition, bool of_broker) {
+  if (!of_broker && is_internal_topic(partition.topic)) return ErrorCode::topic_authorization_failed;
+  const auto [may, topic] = rights.find_topic(right_of(of_broker), partition.topic);
+  if (!may) return ErrorCode::topic_authorization_failed;
   const bool there = topic != nullptr && topic->find(partition.partition) != nullptr;
   return there ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
 void act(Services& services, const Rights& rights, const Asked::Transaction& asked, bool of_broker,
          const std::shared_ptr<Whole>& whole, size_t place) {
-  if (!of_broker && !rights.transactional_id(AclOperation::write, asked.transactional_id.view()))
-    return whole->tell_all(place, ErrorCode::transactional_id_authorization_failed);
-  const TransactionCoordinators::Access access = services.transactions->find(asked.transactional_id.view());
+  const auto access = rights.find_transaction(right_of(of_broker), asked.transactional_id.view());
   if (access.error != ErrorCode::none) return whole->tell_all(place, access.error);
   std::vector<TopicPartition> partitions;
   bool all_there = true;
   for (const auto& topic : asked.topics) {
     for (const int32_t index : topic.partitions) {
       partitions.push_back({std::string(topic.name.view()), PartitionIndex(index)});
-      all_there &= check(rights, services, partitions.back(), of_broker) == ErrorCode::none;
+      all_there &= check(rights, partitions.back(), of_broker) == ErrorCode::none;
     }
   }
   if (!all_there) {
     return whole->tell(place, [&](const TopicPartition& partition) {
-      const ErrorCode error = check(rights, services, partition, of_broker);
+      const ErrorCode error = check(rights, partition, of_broker);
       return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
     });
   }
@@ -170,7 +173,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   }
   const auto transactions = transactions_of(*request, asked);
   const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Asked::Transaction& one) {
-    return services.transactions->find(one.transactional_id.view()).loading;
+    return rights.quiet().find_transaction(right_of(of_broker), one.transactional_id.view()).loading;
   });
   if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
   const auto whole = std::make_shared<Whole>(std::move(request), transactions);

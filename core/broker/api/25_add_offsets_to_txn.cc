@@ -27,7 +27,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     return say(*request, asked, {ErrorCode::transactional_id_authorization_failed});
   if (!rights.group(AclOperation::read, asked.group_id.view()))
     return say(*request, asked, {ErrorCode::group_authorization_failed});
-  const TopicImage* offsets = services.image->find_topic(kOffsetsTopic);
+  const TopicImage* offsets = find_internal_topic(services, kOffsetsTopic);
   if (offsets == nullptr && !last) {  // the group has no coordinator yet either
     return make_internal_topic<Asked>(services, kOffsetsTopic, std::move(request), asked, &handle);
   }

@@ -25,9 +25,8 @@ void say(Request& request, const Asked&, const TransactionAnswer& told) {
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   const std::string_view id = asked.transactional_id.view();
-  if (!Rights(services, *request).transactional_id(AclOperation::write, id) && !is_planted(AccessBug::anybody_ends))
-    return say(*request, asked, {ErrorCode::transactional_id_authorization_failed});
-  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
+  const Right right = is_planted(AccessBug::anybody_ends) ? Right::none() : AclOperation::write;
+  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last, right);
   if (access.coordinator == nullptr) return;
   const int16_t client_version = request->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
   const TransactionOf producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};

@@ -37,7 +37,7 @@ TransactionOf producer_of(const Asked& asked) {
 // The transaction's coordinator has agreed. Meanwhile the group's coordinator may have moved, and the transaction may
 // have ended.
 void commit(Services& services, RequestPtr request, const Asked& asked, VerificationGuard guard, bool checked) {
-  const GroupCoordinators::Access access = services.groups->find(asked.group_id.view());
+  const auto access = Rights(services, *request).find_group(AclOperation::read, asked.group_id.view());
   if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
   const ProducerState& producers = services.replicas->find(access.log)->log().producers();
   const TransactionOf producer = producer_of(asked);
@@ -57,14 +57,12 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   if (!rights.group(AclOperation::read, asked.group_id.view()))
     return refuse(*request, asked, ErrorCode::group_authorization_failed);
   // A request that may store nothing must not begin a transaction.
-  const auto may_read = [&](const Asked::Topic& topic) {
-    return rights.topic(AclOperation::read, services.image->find_topic(topic.topic_id), topic.name.view());
-  };
+  const auto may_read = [&](const Asked::Topic& topic) { return may_use_offsets(rights, AclOperation::read, topic); };
   if (!asked.topics.empty() && std::ranges::none_of(asked.topics, may_read))
     return refuse(*request, asked, ErrorCode::topic_authorization_failed);
   if (producer.producer < ProducerId(0)) return refuse(*request, asked, ErrorCode::invalid_producer_id_mapping);
   if (producer.epoch < ProducerEpoch(0)) return refuse(*request, asked, ErrorCode::invalid_producer_epoch);
-  const GroupCoordinators::Access access = services.groups->find(asked.group_id.view());
+  const GroupCoordinators::Access access = rights.find_group(AclOperation::read, asked.group_id.view());
   if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
   if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
 

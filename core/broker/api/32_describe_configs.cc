@@ -99,7 +99,7 @@ class Describer {
     if (const auto fault = topic_name_fault(resource.resource_name)) {
       return refuse(told, ErrorCode::invalid_topic_exception, join("The topic name ", topic_name_fault_text(*fault)));
     }
-    const TopicImage* topic = services_.image->find_topic(resource.resource_name.view());
+    const TopicImage* topic = rights_.find_topic(AclOperation::describe_configs, resource.resource_name.view()).image;
     if (topic == nullptr) return refuse(told, ErrorCode::unknown_topic_or_partition, wire::null);
     tell_all(services_.topic_settings(*topic), SettingScope::topic, resource, told);
   }

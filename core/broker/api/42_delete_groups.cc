@@ -44,20 +44,13 @@ class OneDeleted final : public Reply {
 };
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  if (!last) {
-    for (const wire::String& group : asked.groups_names) {
-      if (services.groups->find(group.view()).loading) {
-        return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-      }
-    }
-  }
   const Rights rights(services, *request);
+  if (!last && is_any_loading(rights, AclOperation::remove, asked.groups_names))
+    return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
   const auto whole = std::make_shared<Deletion>(std::move(request), asked);
   for (size_t i = 0; i < asked.groups_names.size(); ++i) {
-    const GroupCoordinators::Access access = services.groups->find(asked.groups_names[i].view());
-    ErrorCode error = rights.group(AclOperation::remove, asked.groups_names[i].view())
-                          ? access.error
-                          : ErrorCode::group_authorization_failed;
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::remove, asked.groups_names[i].view());
+    ErrorCode error = access.error;
     if (error == ErrorCode::none) {
       ReplyPtr reply = std::make_unique<OneDeleted>(whole, i);
       error = access.coordinator->delete_group(asked.groups_names[i].view(), reply);

@@ -34,12 +34,14 @@ void add_if_moving(const TopicImage& topic, size_t index, wire::Arena& arena, st
 
 void handle_list_partition_reassignments(Services& services, RequestPtr request,
                                          const wire::ListPartitionReassignmentsRequest& asked) {
-  if (!Rights(services, *request).cluster(AclOperation::describe))
+  constexpr Right kRight = Right::on_cluster(AclOperation::describe);
+  const Rights rights(services, *request);
+  if (!rights.cluster(kRight.operation))
     return refuse_whole<Response>(*request, asked, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = request->arena();
   std::vector<Response::Topic> topics;
   if (asked.topics.is_null()) {
-    services.image->for_each_topic([&](const TopicImage& topic) {
+    rights.for_each_topic(kRight, [&](const TopicImage& topic) {
       std::vector<Response::Partition> moving;
       for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_moving(topic, i, arena, moving);
       add(topic, std::move(moving), arena, topics);
@@ -47,7 +49,7 @@ void handle_list_partition_reassignments(Services& services, RequestPtr request,
     });
   } else {
     for (const auto& wanted : *asked.topics) {
-      const TopicImage* topic = services.image->find_topic(wanted.name.view());
+      const TopicImage* topic = rights.find_topic(kRight, wanted.name.view()).image;
       if (topic == nullptr) continue;
       const std::span<int32_t> indexes = arena.array<int32_t>(wanted.partition_indexes.size());
       std::copy(wanted.partition_indexes.begin(), wanted.partition_indexes.end(), indexes.begin());

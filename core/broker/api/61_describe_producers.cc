@@ -44,8 +44,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     const Asked::Topic& topic = asked.topics[i];
     const auto partitions = arena.array<Answered::Partition>(topic.partition_indexes.size());
     size_t count = 0;
-    const TopicImage* image = services.image->find_topic(topic.name.view());
-    const bool may = Rights(services, *request).topic(AclOperation::read, topic.name.view());
+    const auto [may, image] = Rights(services, *request).find_topic(AclOperation::read, topic.name.view());
     for (const int32_t index : topic.partition_indexes) {
       if (!named.emplace(topic.name.view(), index).second) continue;
       Answered::Partition& told = partitions[count++];

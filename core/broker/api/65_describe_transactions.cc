@@ -23,26 +23,25 @@ void hide_topics(const Rights& rights, wire::Arena& arena, Response::Transaction
 }
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const bool loading =
-      std::any_of(asked.transactional_ids.begin(), asked.transactional_ids.end(),
-                  [&](const wire::String& id) { return services.transactions->find(id.view()).loading; });
+  const Rights rights(services, *request);
+  const bool loading = std::ranges::any_of(asked.transactional_ids, [&](const wire::String& id) {
+    return rights.quiet().find_transaction(AclOperation::describe, id.view()).loading;
+  });
   if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
   wire::Arena& arena = request->arena();
   auto ids = arena.array<std::string_view>(asked.transactional_ids.size());
   std::transform(asked.transactional_ids.begin(), asked.transactional_ids.end(), ids.begin(),
                  [](const wire::String& id) { return id.view(); });
   ids = each_once(ids, arena);
-  const Rights rights(services, *request);
   const auto told = arena.array<Response::TransactionState>(ids.size());
   for (size_t i = 0; i < told.size(); ++i) {
-    const TransactionCoordinators::Access access = services.transactions->find(ids[i]);
-    const bool may = rights.transactional_id(AclOperation::describe, ids[i]);
-    if (may && access.error == ErrorCode::none) {
+    const TransactionCoordinators::Access access = rights.find_transaction(AclOperation::describe, ids[i]);
+    if (access.error == ErrorCode::none) {
       access.coordinator->describe(ids[i], arena, told[i]);
       hide_topics(rights, arena, told[i]);
     } else {
       told[i].transactional_id = ids[i];
-      told[i].error_code = static_cast<int16_t>(may ? access.error : ErrorCode::transactional_id_authorization_failed);
+      told[i].error_code = static_cast<int16_t>(access.error);
     }
   }
   Response response;

@@ -30,26 +30,17 @@ bool sees_topics(const Rights& rights, const Response::Group& group) {
 }
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  if (!last) {
-    for (const wire::String& group : asked.group_ids) {
-      if (services.groups->find(group.view()).loading) {
-        return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-      }
-    }
-  }
   const Rights rights(services, *request);
+  if (!last && is_any_loading(rights, AclOperation::describe, asked.group_ids))
+    return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
   wire::Arena& arena = request->arena();
   std::span<wire::String> names = arena.array<wire::String>(asked.group_ids.size());
   std::copy(asked.group_ids.begin(), asked.group_ids.end(), names.begin());
   names = each_once(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
-    const GroupCoordinators::Access access = services.groups->find(names[i].view());
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, names[i].view());
     groups[i].group_id = names[i];
-    if (!rights.group(AclOperation::describe, names[i].view())) {
-      groups[i].error_code = static_cast<int16_t>(ErrorCode::group_authorization_failed);
-      continue;
-    }
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), arena, groups[i]);
       if (!sees_topics(rights, groups[i])) {

@@ -19,10 +19,11 @@ using Response = wire::ListConfigResourcesResponse;
 enum : int8_t { kTopic = 2, kBroker = 4, kBrokerLogger = 8, kClientMetrics = 16, kGroup = 32 };
 constexpr int8_t kTypes[] = {kTopic, kBroker, kBrokerLogger, kClientMetrics, kGroup};
 
-void add(const MetadataImage& image, int8_t type, wire::Arena& arena, std::vector<Response::ConfigResource>& into) {
+void add(const Rights& rights, const MetadataImage& image, int8_t type, wire::Arena& arena,
+         std::vector<Response::ConfigResource>& into) {
   switch (type) {
     case kTopic:
-      image.for_each_topic([&](const TopicImage& topic) {
+      rights.for_each_topic(Right::on_cluster(AclOperation::describe_configs), [&](const TopicImage& topic) {
         into.push_back({std::string_view(topic.name), type});
         return true;
       });
@@ -50,7 +51,8 @@ void handle_list_config_resources(Services& services, RequestPtr request,
   uint64_t known = 0;
   for (const int8_t type : kTypes) known |= uint64_t{1} << type;
   Response response;
-  if (!Rights(services, *request).cluster(AclOperation::describe_configs)) {
+  const Rights rights(services, *request);
+  if (!rights.cluster(AclOperation::describe_configs)) {
     response.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return request->answer(response);
   }
@@ -68,7 +70,7 @@ void handle_list_config_resources(Services& services, RequestPtr request,
   }
   std::vector<Response::ConfigResource> resources;
   for (const int8_t type : kTypes) {
-    if ((wanted >> type & 1) != 0) add(*services.image, type, request->arena(), resources);
+    if ((wanted >> type & 1) != 0) add(rights, *services.image, type, request->arena(), resources);
   }
   response.config_resources = resources;
   request->answer(response);

@@ -116,11 +116,8 @@ void handle_describe_topic_partitions(Services& services, RequestPtr request,
 
   if (asked.topics.empty()) {
     if (negative) return refuse(*request, asked);
-    view.image().for_each_topic(
-        [&](const TopicImage& topic) {
-          return !rights.sees(ResourceType::topic, topic.name) || page.add(topic, start_in(topic.name));
-        },
-        from);
+    rights.for_each_topic(
+        AclOperation::describe, [&](const TopicImage& topic) { return page.add(topic, start_in(topic.name)); }, from);
     return request->answer(page.finish());
   }
 
@@ -134,11 +131,11 @@ void handle_describe_topic_partitions(Services& services, RequestPtr request,
   const bool stray = asked.cursor && (names.empty() || names.front().view() != from);
   if (negative || stray) return refuse(*request, asked);
   for (const wire::String name : names) {
-    if (!rights.topic(AclOperation::describe, name.view())) {
+    const auto [may, topic] = rights.find_topic(AclOperation::describe, name.view());
+    if (!may) {
       if (!page.add_refused(name, ErrorCode::topic_authorization_failed)) break;
       continue;
     }
-    const TopicImage* topic = view.image().find_topic(name.view());
     if (!(topic == nullptr ? page.add_unknown(name) : page.add(*topic, start_in(name)))) break;
   }
   request->answer(page.finish());

@@ -47,11 +47,16 @@ void FetchWork::copy_small_slices(std::span<Part> parts) {
   std::erase_if(slices, [](const FileSlice& slice) { return slice.file == nullptr; });
 }
 
+const TopicImage* FetchWork::find_again(const Part& part) const {
+  FetchLimits limits = whole_limits();
+  limits.rights = limits.rights.quiet();
+  return find_fetched_topic(limits, *part.item).image;
+}
+
 void FetchWork::count_metrics(std::span<const Part> parts) {
   for (const Part& part : parts) {
     if (part.size == 0 && part.answer.error_code == 0) continue;
-    const TopicImage* topic =
-        by_id() ? services_->image->find_topic(part.item->topic_id) : services_->image->find_topic(part.item->name);
+    const TopicImage* topic = find_again(part);
     if (topic == nullptr) continue;
     TopicMetrics& counts = services_->metrics->topic(topic->name);
     counts.bytes_out += static_cast<uint64_t>(part.size);
@@ -101,7 +106,7 @@ std::span<wire::FetchResponse::NodeEndpoint> FetchWork::add_leader_hints(std::sp
   for (Part& part : parts) {
     const auto error = static_cast<ErrorCode>(part.answer.error_code);
     if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) continue;
-    const TopicImage* topic = services_->image->find_topic(part.item->topic_id);
+    const TopicImage* topic = find_again(part);
     if (topic == nullptr) continue;
     const LeaderHint hint = leader_hint(*services_, *topic, PartitionIndex(part.item->index), request_->listener());
     part.answer.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};

@@ -42,8 +42,6 @@ class FetchWork {
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
 
  private:
-  static constexpr wire::Version kTopicIdsSince = 13;
-
   // A partition's part of the answer. Lies in the request's arena; the slice with its records lies in the scratch.
   struct Part {
     FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
@@ -55,7 +53,7 @@ class FetchWork {
     uint32_t item = 0;
   };
 
-  [[nodiscard]] bool by_id() const { return request_->version() >= kTopicIdsSince; }
+  [[nodiscard]] bool by_id() const { return request_->version() >= kFetchByIdSince; }
   [[nodiscard]] Instant deadline() const;
 
   // fetch_request.cc
@@ -78,6 +76,7 @@ class FetchWork {
   void answer();
   void answer_error(ErrorCode error);
   void copy_small_slices(std::span<Part> parts);
+  [[nodiscard]] const TopicImage* find_again(const Part& part) const;
   void count_metrics(std::span<const Part> parts);
   [[nodiscard]] int32_t tell_session(std::span<const Part> parts);
   std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const Part> parts);

@@ -2,6 +2,7 @@
 // the handler has returned.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <utility>
@@ -29,11 +30,10 @@ class RequestReply final : public GroupReply {
 
   [[nodiscard]] wire::Version version() const override { return request_->version(); }
   wire::Arena& arena() override { return request_->arena(); }
-  [[nodiscard]] bool may_read(std::string_view topic) const override {
-    return Rights(services_, *request_).topic(AclOperation::read, topic);
-  }
-  [[nodiscard]] bool may_describe(std::string_view topic) const override {
-    return Rights(services_, *request_).sees(ResourceType::topic, topic);
+  [[nodiscard]] bool may_use(TopicUse use, std::string_view topic) const override {
+    const Rights rights(services_, *request_);
+    if (use == TopicUse::pattern) return rights.sees(ResourceType::topic, topic);
+    return rights.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);
   }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
@@ -64,6 +64,20 @@ void wait_for_groups(Services& services, RequestPtr request, const M& asked, Han
       std::make_unique<WaitingForReady<M>>(services, std::move(request), asked, again), deadline, {}));
 }
 
+// Whether a request about these groups has to wait for a load.
+inline bool is_any_loading(const Rights& rights, AclOperation operation, const wire::Array<wire::String>& groups) {
+  return std::ranges::any_of(
+      groups, [&](const wire::String& id) { return rights.quiet().find_group(operation, id.view()).loading; });
+}
+
+// Offsets name their topic by its id, its name or both. A deleted topic may have left only its name.
+template <class Topic>
+bool may_use_offsets(const Rights& rights, AclOperation operation, const Topic& topic) {
+  const FoundTopic found = rights.find_topic(operation, topic.topic_id);
+  if (!found.allowed || found.image != nullptr || topic.name.empty()) return found.allowed;
+  return rights.topic(operation, topic.name.view());
+}
+
 // For APIs that ask about one group, `asked.group_id`. `act` is called with its coordinator. The client needs the right
 // to do `operation` with the group.
 template <class M, AclOperation operation = AclOperation::read>
@@ -72,9 +86,7 @@ struct OneGroup {
 
   template <Act act, RefuseGroup<M> refuse>
   static void handle(Services& services, RequestPtr request, const M& asked, bool last) {
-    if (!Rights(services, *request).group(operation, asked.group_id.view()))
-      return refuse(*request, asked, ErrorCode::group_authorization_failed);
-    const GroupCoordinators::Access access = services.groups->find(asked.group_id.view());
+    const GroupCoordinators::Access access = Rights(services, *request).find_group(operation, asked.group_id.view());
     if (access.loading && !last) {
       return wait_for_groups<M>(services, std::move(request), asked, &handle<act, refuse>);
     }

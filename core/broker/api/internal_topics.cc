@@ -43,6 +43,10 @@ Plan plan_of(const SettingValues& node, std::string_view topic, int64_t replicas
 
 }  // namespace
 
+const TopicImage* find_internal_topic(const Services& services, std::string_view topic) {
+  return is_internal_topic(topic) ? services.image->find_topic(topic) : nullptr;
+}
+
 bool may_make_internal_topic(const Services& services, std::string_view name) {
   const auto& brokers = services.image->brokers();
   const auto count = std::ranges::count_if(

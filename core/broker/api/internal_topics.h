@@ -13,6 +13,10 @@ namespace ottla {
 
 inline constexpr Duration kInternalTopicWait = Duration::from_s(5);
 
+// Null if the topic is not there yet, or is no internal one. No right is needed: the handler judges the group or the
+// transactional id that it looks for there.
+const TopicImage* find_internal_topic(const Services& services, std::string_view topic);
+
 // Whether as many brokers are registered as `topic` gets replicas. Otherwise the first client of a cluster that still
 // starts would leave it with too few for ever.
 bool may_make_internal_topic(const Services& services, std::string_view topic);

@@ -21,7 +21,7 @@ void ProduceWork::fail(Part& part, ErrorCode error, std::string_view sentence) {
   if (part.end == Offset(0) && is_retriable(error)) note_refused(part, error);
   enter(part, Stage::done);
   failed_ = true;
-  if (const TopicImage* topic = find_topic(part.topic); topic != nullptr) {
+  if (const TopicImage* topic = find_again(part).image; topic != nullptr) {
     ++services_->metrics->topic(topic->name).failed_produces;
   }
 }
@@ -35,7 +35,7 @@ void ProduceWork::fail(Part& part, const BatchProblem& problem) {
   wire::Arena& arena = request_->arena();
   // Kafka's words, which people look for.
   std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
-  if (const TopicImage* topic = find_topic(part.topic)) no_key += topic->name;
+  if (const TopicImage* topic = find_again(part).image) no_key += topic->name;
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.asked->index));
   const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
   for (size_t i = 0; i < count; ++i) {
@@ -81,7 +81,7 @@ void ProduceWork::add_leader_hints() {
   LeaderEndpoints<wire::ProduceResponse::NodeEndpoint> endpoints(*services_->image, request_->arena());
   for (const Part& part : parts_) {
     if (part.answer->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
-    const TopicImage* topic = find_topic(part.topic);
+    const TopicImage* topic = find_again(part).image;
     if (topic == nullptr) continue;
     const LeaderHint hint = leader_hint(*services_, *topic, PartitionIndex(part.asked->index), request_->listener());
     part.answer->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};

@@ -55,8 +55,8 @@ void ProduceWork::ask_coordinator() {
                          .partitions = {}};
   for (Part& part : parts_) {
     if (part.stage != Stage::to_check) continue;
-    const TopicImage* topic = find_topic(part.topic);
-    if (topic == nullptr) {  // it was deleted while the coordinator was asked about another partition
+    const FoundTopic topic = find_again(part);
+    if (topic.image == nullptr) {  // it was deleted, or the right was taken away, since the first look
       fail(part, why_not_here(topic, ErrorCode::unknown_topic_or_partition));
       continue;
     }
@@ -69,7 +69,7 @@ void ProduceWork::ask_coordinator() {
       continue;
     }
     enter(part, Stage::in_check);
-    check.partitions.push_back({topic->name, PartitionIndex(part.asked->index)});
+    check.partitions.push_back({topic.image->name, PartitionIndex(part.asked->index)});
   }
   if (check.partitions.empty()) return;
   check_ = std::make_shared<Check>();

@@ -69,7 +69,7 @@ std::vector<BatchToTake> ProduceWork::take_batches_for_job() {
   for (Part& part : parts_) {
     if (part.stage != Stage::for_job) continue;
     enter(part, Stage::in_job);
-    const TopicImage* topic = find_topic(part.topic);
+    const TopicImage* topic = find_again(part).image;
     batches.push_back({.batch = request_->frame().slice_of(part.asked->records->view()),
                        .rules = topic != nullptr ? services_->topic_rules(*topic) : TopicRules(),
                        .now = services_->wall,
@@ -100,8 +100,8 @@ void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem
   for (Part& part : parts_) {
     if (part.stage != Stage::in_job) continue;
     const auto& result = results[at++];
-    const TopicImage* topic = find_topic(part.topic);
-    const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.asked->index));
+    const FoundTopic topic = find_again(part);
+    const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.asked->index));
     if (access.error != ErrorCode::none) {
       fail(part, why_not_here(topic, access.error));
     } else if (!result.ok()) {
@@ -109,7 +109,7 @@ void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem
     } else if (!access.replica->ready()) {
       fail(part, ErrorCode::not_leader_or_follower);  // the log was ready when the job began, and is being repaired now
     } else {
-      append(part, *access.replica, *topic, *result);
+      append(part, *access.replica, *topic.image, *result);
     }
   }
 }

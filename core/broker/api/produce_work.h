@@ -18,6 +18,7 @@
 #include "core/broker/batch_intake.h"
 #include "core/broker/parking.h"
 #include "core/broker/request.h"
+#include "core/broker/rights.h"
 #include "core/broker/services.h"
 #include "core/broker/transaction_check.h"
 #include "core/replica/replica.h"
@@ -85,8 +86,9 @@ class ProduceWork {
     std::optional<ParkedId> waiting;
   };
 
-  [[nodiscard]] const TopicImage* find_topic(uint32_t topic) const;
-  [[nodiscard]] ErrorCode why_not_here(const TopicImage* topic, ErrorCode error) const;
+  [[nodiscard]] FoundTopic find_topic(const Rights& rights, Right right, const Part& part) const;
+  [[nodiscard]] FoundTopic find_again(const Part& part) const;
+  [[nodiscard]] ErrorCode why_not_here(const FoundTopic& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
   [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
   void enter(Part& part, Stage stage) {

@@ -103,12 +103,12 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
   return id;
 }
 
-// The lowest id that no broker and no node of the quorum has. If two new nodes ask at the same moment, the controller
-// refuses the second, which asks again. So does a node that has missed its answer: it has its id already.
+// The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because two
+// new nodes may ask at the same moment. A node that has missed its answer asks again, and gets the same id.
 BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);
-  for (const auto& [id, broker] : options_.controller->image()->brokers()) {
+  for (const auto& [id, broker] : options_.controller->latest()->brokers()) {
     if (broker->incarnation == incarnation) return id;
     taken.push_back(id);
   }

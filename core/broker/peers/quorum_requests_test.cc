@@ -223,6 +223,10 @@ TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
   EXPECT_EQ(join(1), free);
   EXPECT_EQ(join(2), free + 1);
   EXPECT_EQ(join(1), free) << "it has missed the answer";
+  RegisterBroker beside = controller_testing::TestCluster::registration(-1, 3);
+  beside.directories.clear();
+  (void)requests->send({beside});
+  EXPECT_EQ(join(4), free + 3) << "two nodes have asked at once";
 }
 
 }  // namespace

@@ -18,7 +18,8 @@ node("socket.receive.buffer.bytes", int32, "102400",
      "Receive buffer of a client connection; -1 leaves it to the system.").at_least(-1)
     .ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
 node("socket.request.max.bytes", int32, "104857600", "Largest request.").between(1, limits::kFrameSizeMax),
-node("socket.listen.backlog.size", int32, "50", "Number of connections that can wait to be accepted.").at_least(1),
+node("socket.listen.backlog.size", int32, "50", "Number of connections that can wait to be accepted.").at_least(1)
+    .ours("4096", "a client that finds no room waits a second before it tries again, and so would another node"),
 node("max.connections", int32, kUnlimited, "Maximum number of client connections to the node, or to one listener.")
     .at_least(0)
     .cluster_wide().any_listener(),

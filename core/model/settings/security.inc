@@ -3,9 +3,9 @@
 
 node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what access rules (ACLs) allow.")
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
-node("super.users", string, "", "Users who may do everything, as User:alice;User:bob."),
+node("super.users", string, "", "Users who may do everything, as User:alice;User:bob. In a secure cluster it is admin."),
 node("allow.everyone.if.no.acl.found", boolean, "false",
-     "Lets everybody use what no access rule names. The first rule for a resource ends that."),
+     "Lets everybody use what no access rule names. The first rule for a resource ends that. Never in a secure cluster."),
 node("principal.builder.class", class_name,
      "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
      "A class that determines the principal of a connection.").per_broker().any_listener().refused(kNoJava),
@@ -13,8 +13,9 @@ everywhere("security.providers", string, nullptr, "Java classes that provide cry
 clients("security.protocol", string, "PLAINTEXT", "The client's security protocol.")
     .one_of_any_case("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL").built(),
 
-node("ssl.client.auth", string, "none", "Whether clients must show a certificate.").one_of("required requested none")
-    .any_listener(),
+node("ssl.client.auth", string, "none",
+     "Whether clients must show a certificate. A SASL_SSL listener takes it only with its own prefix.")
+    .one_of("required requested none").any_listener(),
 node("ssl.principal.mapping.rules", string, "DEFAULT", "How a certificate's name becomes a principal.").per_broker()
     .any_listener().refused(kNoTls),
 node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with another name.").any_listener()
