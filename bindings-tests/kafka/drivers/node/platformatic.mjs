@@ -20,9 +20,9 @@ const producers = new Map()
 
 const codeOf = error => error.apiCode ?? error.errors?.map(codeOf).find(Boolean) ?? (error.cause ? codeOf(error.cause) : null)
 
-function producer ({ codec, acks, idempotent }) {
-  const key = `${codec} ${acks} ${idempotent}`
-  if (!producers.has(key)) producers.set(key, new Producer({ ...settings, retries: 200, autocreateTopics: true, idempotent, compression: codec, acks: { 0: 0, 1: 1, all: -1 }[acks] }))
+function producer ({ codec, idempotent }) {
+  const key = `${codec} ${idempotent}`
+  if (!producers.has(key)) producers.set(key, new Producer({ ...settings, retries: 200, autocreateTopics: true, idempotent, compression: codec }))
   return producers.get(key)
 }
 
@@ -36,7 +36,8 @@ async function produce (words) {
     ...(r.timestamp === undefined ? {} : { timestamp: BigInt(r.timestamp) })
   }))
   try {
-    const { offsets } = await producer(words).send({ messages })
+    // Each send() needs its acks. Without them it takes 1, whatever the producer's options say.
+    const { offsets } = await producer(words).send({ messages, acks: { 0: 0, 1: 1, all: -1 }[words.acks] })
     return { records: placesOf(words.records, (offsets ?? []).map(o => [o.partition, Number(o.offset)])) }
   } catch (error) {
     return { records: words.records.map(() => failure(codeOf(error), error)) }
