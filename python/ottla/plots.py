@@ -58,8 +58,8 @@ def _topic(table: Table, axes: Any) -> None:
                 axes.annotate(f" node {node} dies", (after.ms, 1), xycoords=("data", "axes fraction"), color=RED, va="top")
         for start, end, low, high in _cut_tails(table, rows):
             axes.fill_between([start, end], low, high, facecolor="none", edgecolor=colour, linestyle="--", linewidth=1.3, zorder=2)
-            place = ((start + end) / 2, (low + high) / 2)
-            axes.annotate(f"cut off: {high - low}", place, color=colour, ha="center", va="center", weight="bold", zorder=4)
+            place = (start, (low + high) / 2)  # further to the right, the new leader's line crosses the box
+            axes.annotate(f"cut off: {high - low}", place, (6, 0), textcoords="offset points", color=colour, va="center", weight="bold", zorder=4)
     times, marks = _high_watermark(table)
     axes.step(times, marks, where="post", color=GREY, linewidth=2 * len(nodes) + 7, solid_capstyle="butt", label="high watermark", zorder=1)
     axes.set_ylabel("offset")
