@@ -170,7 +170,7 @@ void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
   }
 }
 
-// A node with a misspelt name calls the others, so it looks well until somebody has to call it.
+// A node with a misspelt name can still call the others. It looks well until somebody has to call it.
 void find_unknown_names(const ClusterFacts& cluster, std::vector<Trouble>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())

@@ -147,6 +147,9 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
     assert "the invitation was used already" in refused(token.strip() + "x")
     assert "invitation is not valid" in (cluster.founder.folder / "log").read_text()
     assert "not complete" in refused(token[:40])
+    (cluster.folder / "shared").mkdir()
+    (cluster.folder / "shared").chmod(0o1777)
+    assert "a directory of its own" in newcomer.refused("--join", address, "--token-file", file, "--set", f"log.dirs={cluster.folder}/shared")
     newcomer.start("--join", address, before=["env", f"OTTLA_TOKEN={token}"])
     assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
     newcomer.stop()
@@ -251,14 +254,12 @@ def test_an_invited_node_may_be_a_broker_alone_but_no_controller_alone(cluster):
 
 def test_nodes_get_in_where_clients_have_no_room(cluster):
     node = cluster.founder.start("--secure", "--set", "max.connections=5")
-    context = ssl.create_default_context(cafile=node.login.parent / "trust.pem")
     with contextlib.ExitStack() as stack:
-        connect = lambda: stack.enter_context(context.wrap_socket(socket.create_connection(("127.0.0.1", node.port), 20), server_hostname="localhost"))
-        for _ in range(5):
-            connect()
-        with pytest.raises((ssl.SSLError, ConnectionError)):
-            connect()
+        clients = [stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20)) for _ in range(5)]
+        assert "connection was lost" in cluster.admin("topic", "list")
+        assert "max.connections is reached" in (node.folder / "log").read_text()
         assert cluster.grow().ready[1] == "2"
+        assert not ended(clients), "the new node has not waited for their places"
 
 
 def test_handshakes_and_logins_share_one_limit(cluster):

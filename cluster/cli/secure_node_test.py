@@ -43,7 +43,9 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     node.create("salaries")
     assert node.topics(billing) == {"orders.eu"}
     assert "ottla acl allow billing write topic orders.eu" in ottla("acl", "why", "billing", "write", "orders.eu", "--config", node.login).stdout
-    assert str(tmp_path) not in billing.read_text(), "the file works on other machines, too"
+    assert str(tmp_path) not in billing.read_text() + node.login.read_text(), "the files work on other machines, too"
+    (tmp_path / "bob.trust.pem").touch()
+    assert "bob.trust.pem: File exists" in ottla("user", "add", "bob", "--file", tmp_path / "bob.properties", "--config", node.login).stderr
     assert billing.with_suffix(".trust.pem").read_text() == (node.login.parent / "trust.pem").read_text()
     assert "If it is secure, --config" in ottla("topic", "list", "--bootstrap", f"127.0.0.1:{node.port}").stderr
     assert ottla("acl", "allow", "billing", "write", "topic", "orders.*", "--config", node.login).returncode == 0
@@ -53,18 +55,24 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert ottla("topic", "create", "mine", "--config", billing).returncode != 0
     log = (node.folder / "log").read_text()
     assert "user=User:billing client=127.0.0.1 operation=CREATE on=TOPIC name=mine" in log
-    assert 'msg="a TLS handshake failed" client=127.0.0.1' in log
+    assert 'msg="a TLS handshake failed" client=127.0.0.1 why="sslv3 alert bad certificate"' in log
 
 
-def test_closes_its_data_directories_to_other_users_unless_they_are_shared(node, tmp_path):
-    old, new, shared = (tmp_path / name for name in ("old", "new", "shared"))
-    old.mkdir(0o755)
-    shared.mkdir()
-    shared.chmod(0o1777)
+def test_closes_its_own_data_directories_to_other_users_and_no_others(node, tmp_path):
+    empty, new, foreign, shared = (tmp_path / name for name in ("empty", "new", "foreign", "shared"))
+    for path, mode in ((empty, 0o755), (foreign, 0o755), (shared, 0o1777)):
+        path.mkdir()
+        path.chmod(mode)
+    (foreign / "notes").touch()
     assert "expects a directory of its own" in node.refused("--secure", "--set", f"log.dirs={shared}")
-    assert shared.stat().st_mode & 0o777 == 0o777
-    node.start("--secure", "--set", f"log.dirs={old},{new}", expects=re.compile(".* ready after .*\n"))
-    assert [path.stat().st_mode & 0o777 for path in (old, new)] == [0o700, 0o700]
+    assert "it has notes" in node.refused("--secure", "--set", f"log.dirs={foreign}")
+    start = lambda: node.start("--secure", "--set", f"log.dirs={empty},{new}", expects=re.compile(".* ready after .*\n"))
+    modes = lambda: [path.stat().st_mode & 0o777 for path in (empty, new, foreign, shared)]
+    start().stop()
+    assert modes() == [0o700, 0o700, 0o755, 0o777]
+    new.chmod(0o755)  # as that of a node that was open
+    start()
+    assert modes() == [0o700, 0o700, 0o755, 0o777]
 
 
 def test_stays_secure_whatever_its_settings_say(node):
@@ -120,7 +128,7 @@ def test_who_has_lost_the_password_gets_another_while_the_node_is_stopped(node, 
     assert ottla(*reset).returncode == 0
     node.start()
     assert node.topics() == {"t"}
-    assert "Authentication" in node.topics(old) or "log" in node.topics(old)
+    assert "wrong user or password" in node.topics(old)
     assert "no secure node's data" in ottla("user", "reset", "admin", "--data", tmp_path).stderr
 
 

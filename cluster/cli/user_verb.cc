@@ -17,9 +17,7 @@
 #include "core/access/scram.h"
 #include "core/base/json_writer.h"
 #include "core/model/data_directory.h"
-#include "core/model/limits.h"
 #include "core/model/settings/rules.h"
-#include "core/os/named_file.h"
 #include "core/os/posix_disk.h"
 #include "core/os/posix_entropy.h"
 #include "core/wire/messages/50_describe_user_scram_credentials.h"
@@ -85,12 +83,6 @@ LoginFile find_entrance(const UserOptions& options) {
     entrance.trusted = std::filesystem::absolute(options.trust);
     entrance.trusted_pem.clear();
   }
-  // The user cannot open the node's folder, so it gets a copy. Other files may hold keys, or be replaced by their owners.
-  if (entrance.trusted.ends_with(std::string(kSecureFolder) + "/" + std::string(secure_file::kTrust))) {
-    const auto pem = read_named_file(entrance.trusted, limits::kPropertiesSizeMax);
-    if (!pem.ok()) throw Complaint(pem.error());
-    entrance.trusted_pem = *pem;
-  }
   return entrance;
 }
 
@@ -147,9 +139,6 @@ void add(const UserOptions& options) {
   login.password = make_password(entropy);
   const std::filesystem::path path = options.file.empty() ? options.name + ".properties" : options.file;
   const auto other = std::filesystem::path(path).replace_extension(".librdkafka.conf");
-  if (std::filesystem::exists(path)) throw Complaint(path.string() + ": File exists; --file names another one");
-  ClusterClient client(options);
-  if (const auto rules = rules_of(options); !rules.empty()) create_rules(client, rules);
   std::map<std::string, std::string> files;
   if (!login.trusted_pem.empty()) {  // kcat cannot read a certificate from its settings
     login.trusted = std::filesystem::absolute(path).replace_extension(".trust.pem");
@@ -157,6 +146,11 @@ void add(const UserOptions& options) {
   }
   files[path] = text_of(login);
   files[other] = librdkafka_text_of(login);
+  for (const auto& [name, text] : files) {
+    if (std::filesystem::exists(name)) throw Complaint(name + ": File exists; --file names another one");
+  }
+  ClusterClient client(options);
+  if (const auto rules = rules_of(options); !rules.empty()) create_rules(client, rules);
   // The files come first: a password that nobody knows would lock the user out.
   for (const auto& [name, text] : files) {
     if (const auto written = write_secret(name, text); !written.ok()) throw Complaint(written.error());

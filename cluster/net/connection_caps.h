@@ -5,7 +5,7 @@
 //   max.connections.per.ip(.overrides)  for one address; a new client is refused
 //   max.connection.creation.rate        per second, for the node and for a listener; a new client waits
 //
-// At a TLS listener of a secure cluster a client is refused instead of waiting, because other nodes call there, too.
+// The nodes of a secure cluster call at its TLS listeners. So a client beyond max.connections is refused there at once.
 #pragma once
 
 #include <cstdint>

@@ -101,10 +101,10 @@ void Host::shake_hands() {
     const ClientSocket::Handshake outcome = connection->shake_hands();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
-      if (connection->tls()->is_refused() && failed_handshakes_.may_tell(monotonic_now())) {
+      if (connection->tls()->is_refused() && refusals_.may_tell(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->trouble()},
-                                              {"untold", failed_handshakes_.take_untold()}});
+                                              {"untold", refusals_.take_untold()}});
       }
       drop(*connection);
       continue;
@@ -129,13 +129,14 @@ void Host::accept_clients(Listener& listener, Instant now) {
   if (!listener.ready()) return;
   for (int taken = 0; taken < kAcceptMax; ++taken) {
     const Instant room_at = caps_.may_accept_at(listener.name(), now);
-    // The nodes of a secure cluster call at the clients' port, and must not wait behind clients.
+    // The nodes of a secure cluster call at the clients' port, and must not wait until a client leaves.
     const bool takes_nodes = listener.guard.tls != nullptr && peers_ != nullptr && peers_->is_guarded();
-    listener.not_before = takes_nodes ? now : room_at;
+    const bool is_beyond_cap = takes_nodes && room_at == Instant::never();
+    listener.not_before = is_beyond_cap ? now : room_at;
     if (listener.not_before > now) return;
     auto accepted = listener.accept();
     if (accepted.ok()) {
-      open(listener, std::move(accepted).value(), now, room_at > now);
+      open(listener, std::move(accepted).value(), now, is_beyond_cap);
       continue;
     }
     if (accepted.error() == AcceptError::none_waiting) return;
@@ -153,7 +154,7 @@ void Host::accept_clients(Listener& listener, Instant now) {
 
 void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_beyond_cap) {
   ++counts_.accepted;
-  if (!caps_.count_opened(listener.name(), accepted.address.text, now)) {
+  if (!is_beyond_cap && !caps_.count_opened(listener.name(), accepted.address.text, now)) {
     ++counts_.turned_away;
     sink_.debug("refused a connection because its address has too many", {{"address", accepted.address.text}});
     return;
@@ -184,7 +185,8 @@ ClientSocket* Host::find(ConnectionId id) {
 
 void Host::forget(ClientSocket& connection) {
   // The listener may be closed by now, but its counters remain.
-  caps_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
+  if (!connection.is_beyond_cap)
+    caps_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
   for (const auto& listener : listeners_) listener->not_before = Instant();  // there may be room again
   connections_.erase(connection.id().value());
 }
@@ -196,6 +198,10 @@ void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
   if (connection.is_beyond_cap) {
     ++counts_.turned_away;
+    if (refusals_.may_tell(monotonic_now())) {
+      sink_.warn("refused a client, because max.connections is reached",
+                 {{"client", connection.address().text}, {"untold", refusals_.take_untold()}});
+    }
     return drop(connection);
   }
   if (connection.shakes_hands) return schedule(connection);

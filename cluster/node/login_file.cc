@@ -15,7 +15,7 @@ namespace ottla {
 namespace {
 
 std::string trust_lines(const LoginFile& login) {
-  if (login.trusted.empty()) return "";
+  if (login.trusted.empty() && login.trusted_pem.empty()) return "";
   if (login.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n";
   std::string lines = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
   for (const char letter : login.trusted_pem) lines += letter == '\n' ? std::string("\\n") : std::string(1, letter);

@@ -14,7 +14,7 @@ struct LoginFile {
   std::string address;  // "host:port"
   bool is_encrypted = true;
   std::string trusted{};      // the file of PEM with what vouches for the nodes; empty: the system knows it
-  std::string trusted_pem{};  // the text of that file, if the file for Java is to need no other
+  std::string trusted_pem{};  // the same as text, which the file for Java contains instead of the path
   std::string settings{};     // further lines
 };
 // In the syntax of Java's clients, which `ottla --config` reads, too.

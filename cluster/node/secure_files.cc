@@ -13,6 +13,7 @@
 #include "cluster/net/certificates.h"
 #include "cluster/node/login_file.h"
 #include "cluster/node/ports.h"
+#include "core/model/data_directory.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 
@@ -52,19 +53,29 @@ Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder&
   return set_unless_chosen(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
 }
 
-// The records and the hashes of passwords lie there, and other users of the machine have no right to them.
-Result<void, std::string> make_private(const std::string& directory) {
+bool is_unused(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (name != ".lock" && name != "lost+found" && name != kSecureFolder) return false;
+  }
+  return !error;
+}
+
+// Closes a data directory to the other users of the machine, who could read its records and hashes of passwords. A directory
+// with files in it may be a mistake in log.dirs. So it stays as it is until the node has taken it for its own.
+Result<void, std::string> make_private(const std::string& directory, bool is_own) {
   if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
   struct stat status {};
-  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode))
-    return {};  // the node's start says what is wrong
+  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode)) return {};  // the node's start says why
   if ((status.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
   const bool is_shared = (status.st_mode & S_ISVTX) != 0;  // as /tmp is
-  if (!is_shared && ::chmod(directory.c_str(), S_IRWXU) == 0) return {};
-  return Failure(
-      "log.dirs: other users can open " + directory +
-      ", and this node must not or cannot change that; a secure node expects a directory of its own, such as " +
-      directory + "/ottla");
+  const bool may_change = !is_shared && (::geteuid() == 0 || ::geteuid() == status.st_uid);
+  if (may_change && !is_own && !is_unused(directory)) return {};
+  if (may_change && ::chmod(directory.c_str(), S_IRWXU) == 0) return {};
+  return Failure("log.dirs: " + directory +
+                 " is shared with other users; a secure node expects a directory of its own, such as " + directory +
+                 "/ottla");
 }
 
 // The key comes last: without it, the next start makes both files anew.
@@ -127,8 +138,13 @@ Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std
   return files;
 }
 
+Result<void, std::string> SecureFiles::close_new_directories() const {
+  for (const std::string& directory : directories_) OTTLA_TRY_DONE(make_private(directory, false));
+  return {};
+}
+
 Result<void, std::string> SecureFiles::make(Entropy& entropy) {
-  for (const std::string& directory : directories_) OTTLA_TRY_DONE(make_private(directory));
+  OTTLA_TRY_DONE(close_new_directories());
   if (!folder_.exists()) {
     OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
     has_made_folder_ = true;
@@ -183,10 +199,13 @@ Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& no
   if (!node.broker().is_secure())
     return Failure(folder.path("") +
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
+  for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
   LoginFile login{
       .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
-  if (files->has_own_certificate_) login.trusted = std::filesystem::absolute(folder.path(secure_file::kTrust));
+  if (files->has_own_certificate_) {
+    OTTLA_TRY(login.trusted_pem, folder.read(secure_file::kTrust));
+  }
   OTTLA_TRY_DONE(folder.write(secure_file::kAdminLogin, text_of(login)));
   return folder.remove(secure_file::kNewPassword);
 }

@@ -26,7 +26,9 @@ class SecureFiles {
   // Sets what people have not chosen. `names` are those by which clients call the node; none: those of the last start.
   static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
 
-  // Makes what is missing, and closes the data directories to other users. The caller has locked the data directory.
+  // Closes empty data directories to other users; finish() closes the rest. Fails for one that cannot be closed.
+  [[nodiscard]] Result<void, std::string> close_new_directories() const;
+  // Does the same, and makes what is missing. The caller has locked the data directory.
   Result<void, std::string> make(Entropy& entropy);
   // This object outlives the nodes.
   void lend_to(NodeOptions& options) const;

@@ -64,6 +64,8 @@ Result<SecureStart, StartError> prepare_start(SettingValues& node, const Setting
     const Text token =
         source.token_file.empty() ? Text(source.token) : read_named_file(source.token_file, limits::kTokenSizeMax);
     if (!token.ok()) return misuse("--token-file: " + token.error());
+    // This comes first, because the token works only once.
+    if (const auto closed = files->close_new_directories(); !closed.ok()) return misuse(closed.error());
     start.incarnation = Uuid::random(entropy);
     const auto accepted = accept_invitation(*token, node, *files, *start.incarnation);
     if (!accepted.ok()) return Failure(StartError{accepted.error()});

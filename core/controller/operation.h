@@ -40,7 +40,7 @@ struct Operation {
   const ForwardedRequest* client = nullptr;
 
   RecordList records;
-  std::optional<MissingRight> missing{};  // the first that may() has found, for the log
+  std::optional<MissingRight> missing{};  // the log tells the first right that may() has refused
 
   // Whether the client has the right. Use may() where the request is refused without it, and can() elsewhere.
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
