@@ -13,6 +13,7 @@ import pytest
 
 import fetched
 from keys import Certificate, openssl
+from node import PROGRAM
 from secured import PATIENCE, SecuredNode, ottla, refused_start, topics_seen
 from tools_test import TOPICS
 
@@ -139,6 +140,17 @@ def test_java_logs_in_with_a_certificate(jars, secure, made, tmp_path):
     command = [*fetched.java(TOPICS), "--bootstrap-server", secure.listener("REQUIRED"), "--command-config", file, "--list"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.stdout.split() == ["of-billing"], done.stderr
+
+
+def test_java_needs_nothing_but_the_file_of_its_user(jars, tmp_path):
+    file = tmp_path / "billing.properties"
+    with contextlib.closing(SecuredNode(tmp_path / "data")) as node:
+        node.give_topic("of-billing", "billing")
+        subprocess.run([PROGRAM, "user", "add", "billing", "--file", file, "--config", node.trust.with_name("admin.properties")], check=True)
+        assert str(tmp_path) not in file.read_text()
+        command = [*fetched.java(TOPICS), "--bootstrap-server", node.address, "--command-config", file, "--list"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+        assert done.stdout.split() == ["of-billing"], done.stderr
 
 
 def test_librdkafka_logs_in_with_a_certificate(confluent, secure, made):
