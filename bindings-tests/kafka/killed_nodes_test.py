@@ -121,3 +121,13 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
                 time.sleep(SILENCE_SECONDS)
 
         write_through(confluent, nodes, tmp_path, [cut, cut_off, fill, wipe])
+
+
+def test_a_node_that_starts_lists_the_fenced_ones(confluent, nodes):
+    """librdkafka forgets a broker that one answer leaves out, and then waits for ever for a group's coordinator there."""
+    topic = Topic(confluent, nodes, leader=3)
+    topic.await_in_sync()
+    nodes.kill(3)
+    nodes[2].restart(signal.SIGKILL)
+    told = confluent.admin.AdminClient({"bootstrap.servers": nodes[2].address, **IMPATIENT}).list_topics(timeout=PATIENCE)
+    assert sorted(told.brokers) == [1, 2, 3]

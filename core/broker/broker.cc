@@ -222,10 +222,10 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   if (rules_changed && AccessRules::are_wanted(*services.image, *options.settings)) {
     services.rules = &rules.emplace(*services.image, *options.settings);
   }
+  lost_nodes.apply(delta, now);
   if (first) {
     note_boot();
   } else {
-    lost_nodes.apply(delta, now);
     if (is_awaited(delta)) registration->report(services.image->end());
   }
   if (delta.credentials_changed()) {

@@ -5,12 +5,14 @@
 namespace ottla {
 
 void LostNodes::apply(const MetadataDelta& delta, Instant now) {
+  // A node that starts cannot tell since when the fenced ones are so. It may be one of them itself.
+  const bool is_first = delta.before()->end() == Offset(0);
   for (const BrokerId id : delta.brokers()) {
     const BrokerImage* before = delta.before()->find_broker(id);
     const BrokerImage* after = delta.after()->find_broker(id);
     if (after == nullptr || !after->fenced) {
       fenced_.erase(id);
-    } else if (before != nullptr && !before->fenced) {
+    } else if (is_first || (before != nullptr && !before->fenced)) {
       fenced_[id] = now;
     }
   }
