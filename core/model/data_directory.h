@@ -9,4 +9,9 @@ namespace ottla {
 // anything else.
 inline constexpr std::string_view kSecureFolder = "ottla.secure";
 
+// What a directory may have before a node has ever used it.
+constexpr bool comes_before_data(std::string_view name) {
+  return name == ".lock" || name == "lost+found" || name == kSecureFolder;
+}
+
 }  // namespace ottla
