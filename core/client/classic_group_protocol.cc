@@ -34,8 +34,10 @@ void ClassicGroupProtocol::begin(bool keeps_id) {
 }
 
 void ClassicGroupProtocol::tick() {
-  // The session stands still while the coordinator lets a member that joins wait for the others.
-  if (talking_ && step_ == Step::joins && may_join()) me_.kept_until = talk_.now() + talk_.options.session_timeout;
+  // The session stands still while the coordinator lets a member that joins wait for the others. One that is over stays
+  // over: the member may have slept.
+  const bool is_joining = talking_ && waits_for_others_ && step_ == Step::joins;
+  if (is_joining && talk_.now() < me_.kept_until) me_.kept_until = talk_.now() + talk_.options.session_timeout;
   if (talking_ || next_ > talk_.now()) return;
   switch (step_) {
     case Step::joins: return may_join() ? join() : beat();
@@ -76,6 +78,7 @@ template <class Request, class Response>
 void ClassicGroupProtocol::ask(std::function<void(Request&, wire::Arena&)> build,
                                std::function<void(ErrorCode, const Response&)> done, bool waits_for_others) {
   talking_ = true;
+  waits_for_others_ = waits_for_others;
   const Instant sent = talk_.now();
   const Duration patience = waits_for_others ? talk_.options.rebalance_timeout : Duration();
   talk_.ask<Request, Response>(

@@ -305,6 +305,20 @@ TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_until_the_group_has_a
   ASSERT_TRUE(member.takes(44));
 }
 
+// A member of a classic group trusts its partitions while it waits in JoinGroup, but only if it did so before.
+TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_while_they_join_again) {
+  world_.broker().create_topic("u", 1);
+  Member member(world_, brief_options());
+  leave_records_waiting(member);
+  world_.silent_host = "broker";
+  member.consumer().subscribe(std::vector<std::string>{"t", "u"});
+  world_.run(Duration::from_ms(50));
+  world_.sleep(Duration::from_ms(1100));
+  world_.run(Duration::from_ms(50));
+  member.take();
+  EXPECT_EQ(member.count(), 40U) << "another member may have had these records meanwhile";
+}
+
 // The computer was asleep, and the caller's thread wakes first.
 TEST_P(GroupConsumers, hand_out_nothing_to_a_caller_who_wakes_before_the_client) {
   Member member(world_, brief_options());
