@@ -40,9 +40,10 @@ bool read_kind(peer::Message::Reader from, const MessageMemory& memory, PeerMess
 }  // namespace
 
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent) {
-  const auto& [question, timeout, what] = message;
+  const auto& [question, timeout, quorum_epoch, what] = message;
   to.setQuestion(question);
   to.setTimeoutNs(timeout.ns());
+  to.setQuorumEpoch(quorum_epoch.value());
   if (const auto* copy = std::get_if<CopyMessage>(&what)) return write(*copy, to.initCopy(), lent);
   std::visit(
       [&](const auto& kind) {
@@ -70,6 +71,7 @@ std::optional<PeerMessage> read(peer::Message::Reader from, const MessageMemory&
     PeerMessage message;
     message.question = from.getQuestion();
     message.timeout = Duration::from_ns(from.getTimeoutNs());
+    message.quorum_epoch = LeaderEpoch(from.getQuorumEpoch());
     if (read_kind(from, memory, message)) result = std::move(message);
   });
   return failure == nullptr ? std::move(result) : std::nullopt;

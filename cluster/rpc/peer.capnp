@@ -154,6 +154,9 @@ interface Ear {
 struct Message {
   question @0 :UInt64;   # the sender's number for a question; an answer repeats it. 0: neither of them
   timeoutNs @1 :Int64;   # of a question: how long the sender waits, in nanoseconds
+  quorumEpoch @9 :Int32 = -1;
+  # Of a controllerRequest: the leadership that it is meant for; -1: any. In another one the answer is NOT_CONTROLLER.
+  # The answer repeats it.
   union {
     quorum @2 :QuorumMessage;               # needs no answer: who hears nothing says it again
     controllerRequest @3 :ControllerRequest;    # a question

@@ -168,13 +168,13 @@ void Broker::take_effects(Effects& effects) {
       moved = true;
     }
     moved |= p.answer_controllers();
-    p.registration->turn(*p.services.image, p.route->is_open(), p.replicas.get());
+    p.registration->turn(*p.services.image, p.route->controller(), p.replicas.get());
     p.services.broker_epoch = p.registration->epoch();
     p.services.quorum_leader = p.quorum->leader();
     p.services.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
     moved |= p.take_notices();
     p.in_sync_requests->turn(p.services.broker_epoch);
-    if (p.stage == Parts::Stage::starting && p.registration->is_in()) {
+    if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.services.image)) {
       p.stage = Parts::Stage::ready;
       p.connections.set_running(true);
     }

@@ -1,5 +1,7 @@
 #include "core/broker/registration.h"
 
+#include <utility>
+
 namespace ottla {
 
 void Registration::tick(Instant now) { now_ = now; }
@@ -21,9 +23,11 @@ void Registration::watch_controller(bool leads) {
 }
 
 // A new controller elects only brokers that it has heard, so it hears of this one at once.
-void Registration::turn(const MetadataImage& image, bool controller_leads, Replicas* replicas) {
+void Registration::turn(const MetadataImage& image, BrokerId controller, Replicas* replicas) {
+  const bool controller_leads = controller != kNoBroker;
+  const bool is_new = std::exchange(last_controller_, controller) != controller;
   watch_controller(controller_leads);
-  if (!controller_leads || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
+  if (!controller_leads || is_new || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
   if (waits_for_.has_value() || may_go_ || !trouble_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0) {
     waits_for_ = controller_.send({.what = broker_});
@@ -97,6 +101,7 @@ bool Registration::answered(const ControllerAnswer& answer) {
     registered_end_ = response.applied_end;
     next_ = now_;
   } else if (const auto* heartbeat = std::get_if<HeartbeatTaken>(&response.what)) {
+    if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
     if (is_in() && !leaving_) next_ = now_ + times_.heartbeat_interval;
   }

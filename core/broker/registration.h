@@ -35,9 +35,9 @@ class Registration {
     const bool waits = waits_for_.has_value() || may_go_ || !trouble_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, complains_ ? Instant::never() : complain_at_);
   }
-  // Sends what is due. `image` is the newest. `controller_leads`: the controller can answer. `replicas` tell what is
+  // Sends what is due. `image` is the newest. `controller` can answer; kNoBroker: none can. `replicas` tell what is
   // left of partitions that nobody may lead; null: there are none.
-  void turn(const MetadataImage& image, bool controller_leads, Replicas* replicas = nullptr);
+  void turn(const MetadataImage& image, BrokerId controller, Replicas* replicas = nullptr);
   // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
   void report(Offset end) { awaited_end_ = end; }
   // False: the answer is for another sender.
@@ -46,8 +46,9 @@ class Registration {
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
   // The controller counts on this broker, and clients are sent to it.
   [[nodiscard]] bool unfenced() const { return unfenced_; }
-  // The node has its place in the cluster. One without directories is never unfenced.
-  [[nodiscard]] bool is_in() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
+  // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it leads
+  // nothing.
+  [[nodiscard]] bool may_serve(const MetadataImage& image) const { return is_in() && image.end() >= unfenced_end_; }
 
   // Why this broker cannot be part of the cluster any more; empty if it can.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
@@ -64,6 +65,8 @@ class Registration {
   static constexpr Duration kAloneMax = Duration::from_s(3);      // an election takes less
   static constexpr Duration kLeaveDelay = Duration::from_ms(50);  // between two questions whether it may stop
 
+  // A node without directories is never unfenced.
+  [[nodiscard]] bool is_in() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
   void watch_controller(bool leads);
   void take_refusal(const ControllerResponse& response);
   void take_leave(const ControllerResponse& response);
@@ -72,6 +75,7 @@ class Registration {
   Times times_;
   ControllerChannel& controller_;
   LogSink& sink_;
+  BrokerId last_controller_ = kNoBroker;
   Instant now_;
   Instant next_;  // when the next message is due
   std::optional<ControllerRequestId> waits_for_;
@@ -80,7 +84,8 @@ class Registration {
   Instant gives_up_ = Instant::never();
   std::string trouble_;
   int64_t epoch_ = -1;
-  Offset registered_end_;  // the image must have this before the first heartbeat
+  Offset registered_end_;   // the image must have this before the first heartbeat
+  Offset unfenced_end_{0};  // of the records that have unfenced it
   Offset awaited_end_{0};
   Offset reported_end_{0};  // by the last heartbeat
   bool unfenced_ = false;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "core/metadata/delta.h"
+
 namespace ottla {
 namespace {
 
@@ -28,7 +30,7 @@ class RegistrationTest : public testing::Test {
     now_ = now_ + after;
     const size_t before = controller_.asked.size();
     registration_.tick(now_);
-    registration_.turn(*image_, true);
+    registration_.turn(*image_, leader_);
     return controller_.asked.size() > before ? &controller_.asked.back() : nullptr;
   }
   const BrokerHeartbeat* heartbeat(Duration after = Duration()) {
@@ -49,18 +51,22 @@ class RegistrationTest : public testing::Test {
     answer(std::move(response));
   }
   // Registers and becomes unfenced.
-  void come() {
+  void come(Offset unfenced_end = Offset(0)) {
     ASSERT_NE(turn(), nullptr);
     ControllerResponse response;
     response.what = BrokerRegistered{BrokerId(1), 7};
     answer(std::move(response));
     ASSERT_NE(heartbeat(), nullptr);
-    answer(HeartbeatTaken{.caught_up = true, .fenced = false});
+    ControllerResponse taken;
+    taken.what = HeartbeatTaken{.caught_up = true, .fenced = false};
+    taken.applied_end = unfenced_end;
+    answer(std::move(taken));
     ASSERT_TRUE(registration_.unfenced());
   }
 
   static constexpr Duration kInterval = Duration::from_ms(2000);
   Controller controller_;
+  BrokerId leader_{2};
   NoSink sink_;
   ImagePtr image_ = MetadataImage::empty();
   Instant now_ = Instant() + Duration::from_s(1);
@@ -72,6 +78,22 @@ class RegistrationTest : public testing::Test {
   }
   Registration registration_{broker(), {.heartbeat_interval = kInterval, .patience = kPatience}, controller_, sink_};
 };
+
+// After a hand-over a node may know the new controller without ever having known none.
+TEST_F(RegistrationTest, speaks_to_a_new_controller_at_once) {
+  come();
+  EXPECT_EQ(heartbeat(), nullptr);
+  leader_ = BrokerId(3);
+  EXPECT_NE(heartbeat(), nullptr);
+}
+
+TEST_F(RegistrationTest, serves_only_when_its_own_image_has_it_unfenced) {
+  come(Offset(9));
+  EXPECT_FALSE(registration_.may_serve(*image_));
+  MetadataDelta delta(image_);
+  delta.reached(Offset(9), LeaderEpoch(1));
+  EXPECT_TRUE(registration_.may_serve(**delta.finish()));
+}
 
 TEST_F(RegistrationTest, sends_heartbeats) {
   come();

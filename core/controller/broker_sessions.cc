@@ -12,13 +12,14 @@ constexpr Duration kPutOff = Duration::from_ms(500);
 
 }  // namespace
 
-void BrokerSessions::begin(const MetadataImage& image) {
+void BrokerSessions::begin(const MetadataImage& image, const FormerLeader& former) {
   end();
-  next_end_ = clock_ + timeout_;
+  // The former leader may live, and only have lost its majority. Then it needs a moment to learn who leads now.
+  next_end_ = clock_ + std::clamp(timeout_ - former.silence, timeout_ / 6, timeout_);
   for (const auto& [id, broker] : image.brokers()) {
     if (broker->fenced) continue;
     Session& session = sessions_[id];
-    session.end = next_end_;
+    session.end = id == former.node ? next_end_ : clock_ + timeout_;
     if (broker->shutting_down) session.relieved_at = image.end();
   }
 }
@@ -69,6 +70,11 @@ bool BrokerSessions::is_heard(BrokerId broker, int64_t epoch) const {
   const auto found = sessions_.find(broker);
   return found != sessions_.end() && found->second.epoch == epoch &&
          (found->second.end > clock_ || found->second.questions > 0);
+}
+
+bool BrokerSessions::is_awaited(BrokerId broker) const {
+  const auto found = sessions_.find(broker);
+  return found != sessions_.end() && found->second.epoch == -1 && found->second.end > clock_;
 }
 
 bool BrokerSessions::have_read(const MetadataImage& image, Offset end, BrokerId but) const {

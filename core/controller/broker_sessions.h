@@ -1,6 +1,7 @@
 // What the controller knows of brokers beside the metadata log: when it last heard from each, and how far each has read
 // the log. None of this is written down. A new controller begins anew, so it counts a broker's silence from when it
-// heard the broker itself.
+// heard the broker itself. Only the former controller has spoken to it all the time. If that one has fallen silent,
+// most of its session has passed during the election.
 //
 // The time in which this node did not run is nobody's silence: a process that was stopped for a minute must not take
 // the others for dead when it wakes. So the sessions have a clock of their own, and a long gap between two ticks moves
@@ -15,6 +16,7 @@
 
 #include "core/base/time.h"
 #include "core/controller/remaining_copies.h"
+#include "core/log/leadership_check.h"
 #include "core/metadata/image.h"
 
 namespace ottla {
@@ -23,8 +25,9 @@ class BrokerSessions {
  public:
   BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), gap_max_(timeout / 3), ticked_(now) {}
 
-  // This node leads now. The brokers that serve clients have one timeout to speak up.
-  void begin(const MetadataImage& image);
+  // This node leads now. The brokers that serve clients have one timeout to speak up, the former leader what is
+  // left of its own.
+  void begin(const MetadataImage& image, const FormerLeader& former);
   void end();
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
@@ -43,6 +46,8 @@ class BrokerSessions {
 
   // Whether this controller has heard the broker in that epoch, and not too long ago.
   [[nodiscard]] bool is_heard(BrokerId broker, int64_t epoch) const;
+  // Whether the broker has not spoken to this controller yet, and still has time to.
+  [[nodiscard]] bool is_awaited(BrokerId broker) const;
   // Whether all that serve clients have read the log up to `end`. Nobody asks `but`.
   [[nodiscard]] bool have_read(const MetadataImage& image, Offset end, BrokerId but) const;
   // Whether all others that serve clients know of the leaderships that they got from this broker.

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "core/controller/cluster_testing.h"
 #include "core/controller/operations.h"
@@ -13,8 +14,10 @@ using namespace controller_testing;
 
 class Brokers : public testing::Test {
  protected:
-  void create(std::string_view name, int32_t partitions, int16_t replicas) {
+  void create(std::string_view name, int32_t partitions, int16_t replicas,
+              std::span<const wire::CreateTopicsRequest::Config> settings = {}) {
     wire::CreateTopicsRequest::Topic topic;
+    topic.configs = settings;
     topic.name = name;
     topic.num_partitions = partitions;
     topic.replication_factor = replicas;
@@ -308,6 +311,21 @@ TEST_F(Brokers, a_new_controller_counts_silence_from_its_own_beginning) {
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced);
 }
 
+TEST_F(Brokers, the_silence_of_the_former_controller_counts_from_its_last_message) {
+  for (const auto& [silence_ms, left_ms] : {std::pair(1'000, 500), std::pair(1'600, 250)}) {
+    TestCluster three(3);
+    three.log.lose();
+    three.log.succeed({.node = BrokerId(2), .silence = Duration::from_ms(silence_ms)});
+    three.log.lead(LeaderEpoch(2));
+    three.turn();
+    three.pass(Duration::from_ms(left_ms - 10));
+    EXPECT_FALSE(three.image().find_broker(BrokerId(2))->fenced) << silence_ms;
+    three.pass(Duration::from_ms(20));
+    EXPECT_TRUE(three.image().find_broker(BrokerId(2))->fenced) << silence_ms;
+    EXPECT_FALSE(three.image().find_broker(BrokerId(3))->fenced) << silence_ms;
+  }
+}
+
 // The process of each broker is killed. The metadata call the third one alive and in sync until its session ends.
 TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
   for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
@@ -340,6 +358,49 @@ TEST_F(Brokers, lead_as_soon_as_a_new_controller_hears_them) {
   cluster.pass(Duration::from_ms(1));
   beat(2, cluster.image().find_broker(BrokerId(2))->epoch);
   for (size_t index = 0; index < 2; ++index) EXPECT_EQ(partition("t", index).leader, BrokerId(2));
+}
+
+TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_had_their_time) {
+  std::map<int32_t, int64_t> epochs;
+  for (const int32_t id : {1, 2, 3}) epochs[id] = cluster.start_broker(id);
+  wire::CreateTopicsRequest::Config unclean;
+  unclean.name = "unclean.leader.election.enable";
+  unclean.value = "true";
+  create("t", 3, 3, std::span(&unclean, 1));
+  beat(2, epochs[2], true);  // so it is not in sync
+  beat(2, epochs[2]);
+  cluster.log.lose();
+  cluster.log.succeed({.node = BrokerId(1), .silence = Duration::from_ms(1'500)});
+  cluster.log.lead(LeaderEpoch(2));
+  cluster.turn();
+  const auto leaders_after = [&](int steps) {
+    for (int step = 0; step < steps; ++step) {
+      beat(2, epochs[2]);
+      cluster.pass(Duration::from_ms(200));
+    }
+    return std::set{partition("t", 0).leader, partition("t", 1).leader, partition("t", 2).leader};
+  };
+  EXPECT_EQ(leaders_after(7), (std::set{kNoBroker, BrokerId(3)}));
+  ASSERT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced);
+  EXPECT_EQ(leaders_after(1), std::set{BrokerId(2)}) << "broker 3 has never spoken";
+}
+
+TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in_sync) {
+  std::map<int32_t, int64_t> epochs;
+  for (const int32_t id : {1, 2, 3}) epochs[id] = cluster.start_broker(id);
+  wire::CreateTopicsRequest::Config two;
+  two.name = "min.insync.replicas";
+  two.value = "2";
+  beat(3, epochs[3], true);
+  create("enough", 1, 3, std::span(&two, 1));
+  EXPECT_TRUE(partition("enough").eligible().empty());
+  beat(2, epochs[2], true);
+  create("t", 1, 3, std::span(&two, 1));
+  beat(1, epochs[1], true);
+  beat(3, epochs[3]);
+  EXPECT_EQ(partition("enough").leader, kNoBroker);
+  EXPECT_EQ(partition("t").leader, BrokerId(3));
+  EXPECT_FALSE(partition("t").recovering);
 }
 
 // After a stopped process goes on, the others' heartbeats still have to be read.

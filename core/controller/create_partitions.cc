@@ -55,7 +55,7 @@ class Widening {
                                                                  std::to_string(there + index) +
                                                                  " is assigned to is fenced or shutting down.");
       }
-      partition->on_disk = is_on_disk_from_birth(*partition, operation_.promise_of(*topic));
+      promise_from_birth(*partition, operation_.promise_of(*topic));
       add_partition(topic->id, PartitionIndex(static_cast<int32_t>(there + index)), *partition, operation_.records);
     }
     return {};

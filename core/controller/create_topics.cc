@@ -107,7 +107,7 @@ class Creation {
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
     const TopicPromise promise = operation_.promises.of(&configs);
-    for (PartitionImage& partition : topic.partitions) partition.on_disk = is_on_disk_from_birth(partition, promise);
+    for (PartitionImage& partition : topic.partitions) promise_from_birth(partition, promise);
     record(topic, changes);
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};

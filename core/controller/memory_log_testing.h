@@ -26,6 +26,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   void observe(Observer* observer) override { observer_ = observer; }
   uint64_t ask_whether_leading() override { return ++question_; }
   [[nodiscard]] uint64_t confirmed_question() const override { return leading_ && !is_cut_off_ ? question_ : 0; }
+  [[nodiscard]] FormerLeader former_leader() const override { return former_; }
 
   // Appends the control batch that a new leader writes, then notifies the observer.
   void lead(LeaderEpoch epoch);
@@ -43,6 +44,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   void hold_reads(bool held);
   // The other nodes do not answer.
   void cut_off(bool is_cut_off) { is_cut_off_ = is_cut_off; }
+  void succeed(FormerLeader former) { former_ = former; }
   void want_snapshot() { wants_snapshot_ = true; }
   [[nodiscard]] const std::optional<Snapshot>& snapshot() const { return snapshot_; }
   [[nodiscard]] size_t read_count() const { return read_count_; }
@@ -69,6 +71,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   bool wants_snapshot_ = false;
   uint64_t question_ = 0;
   bool is_cut_off_ = false;
+  FormerLeader former_;
   bool reads_held_ = false;
   bool read_was_held_ = false;
   size_t read_count_ = 0;

@@ -124,8 +124,11 @@ std::optional<PartitionChange> DecidedPartition::change() const {
 PartitionPromise promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
   if (has_one_copy(partition)) return {};
   const TopicPromise promise = operation.promise_of(topic);
+  // A new controller gives no records up while a broker that has them all may only be slow to speak.
+  const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
   return {.needed = needed_in_sync(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
-          .may_lose = promise.may_lose_records};
+          .may_lose = promise.may_lose_records && std::ranges::none_of(partition.in_sync(), is_awaited) &&
+                      std::ranges::none_of(partition.eligible(), is_awaited)};
 }
 
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
@@ -168,6 +171,20 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   }
   decided.elect(promise.may_lose, promise.most);
   return decided.change();
+}
+
+// Single copies have no mark: nobody would look at it. With too few in sync nothing is acknowledged, so the others are
+// eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader for good.
+void promise_from_birth(PartitionImage& partition, const TopicPromise& promise) {
+  partition.on_disk = promise.persisted && partition.replicas().size() > 1;
+  if (partition.in_sync().size() >= needed_in_sync(promise.min_in_sync, partition.replicas().size(), 0)) return;
+  ReplicaSets sets = *partition.sets;
+  for (const BrokerId id : partition.replicas()) {
+    if (!contains(partition.in_sync(), id)) sets.brokers.push_back(id);
+  }
+  std::fill(sets.list_ends.begin() + ReplicaSets::eligible, sets.list_ends.end(),
+            static_cast<uint16_t>(sets.brokers.size()));
+  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
 }
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records) {

@@ -105,10 +105,8 @@ PartitionPromise promise_of(const Operation& operation, const TopicImage& topic,
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
                                       PartitionPromise promise, PartitionEvent event);
 
-// A new partition has nothing that could be missing on a disk. Single copies have no mark: nobody would look at it.
-inline bool is_on_disk_from_birth(const PartitionImage& partition, const TopicPromise& promise) {
-  return promise.persisted && partition.replicas().size() > 1;
-}
+// Says what the copies of a new partition have. Nothing was acknowledged yet, so no disk and no copy lacks anything.
+void promise_from_birth(PartitionImage& partition, const TopicPromise& promise);
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records);
 // Adds a record for each partition that the event changes.

@@ -389,7 +389,7 @@ void ControllerRuntime::begin_leading() {
   }
   decides_ = true;
   rights_end_ = latest()->end();
-  sessions_.begin(*latest());
+  sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
   // The last controller may have ended, and its broker with it.
   for (const auto& [broker, incarnation] : ended_) end_session(broker, incarnation);
 }

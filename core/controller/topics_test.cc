@@ -1,6 +1,8 @@
 // Deletion of topics, more partitions, elections, and the order of replicas.
 #include <gtest/gtest.h>
 
+#include <array>
+
 #include "core/controller/cluster_testing.h"
 #include "core/controller/operations.h"
 #include "core/metadata/snapshot.h"
@@ -196,7 +198,7 @@ TEST_F(Partitions, a_topic_named_twice_keeps_its_partitions) {
   EXPECT_EQ(cluster.image().find_topic("a")->partitions.size(), 1U);
 }
 
-TEST_F(Topics, a_preferred_leader_can_be_elected) {
+TEST_F(Topics, a_preferred_leader_is_not_elected_without_need_or_while_it_is_away) {
   const int64_t epoch = cluster.start_broker(2);
   create("a", 2, 2);
   const PartitionImage before = cluster.image().find_topic("a")->partitions[0];
@@ -241,6 +243,59 @@ TEST_F(Topics, get_more_copies_when_brokers_come_unless_somebody_named_a_number)
     EXPECT_EQ(partition.leader, BrokerId(1));
   }
   EXPECT_EQ(cluster.image().find_topic("one")->partitions[0].replicas().size(), 1U);
+}
+
+TEST_F(Topics, leaders_are_elected_for_one_partition_for_some_and_for_all) {
+  cluster.start_broker(2);
+  create("a", 5, 2);
+  const auto partitions = [&]() -> const auto& { return cluster.image().find_topic("a")->partitions; };
+  // Each partition gets the other broker as its preferred one, which is in sync already.
+  std::array<std::array<int32_t, 2>, 5> turned{};
+  std::array<wire::AlterPartitionReassignmentsRequest::Partition, 5> moves;
+  for (size_t index = 0; index < moves.size(); ++index) {
+    turned[index] = {partitions()[index].replicas()[1].value(), partitions()[index].replicas()[0].value()};
+    moves[index].partition_index = static_cast<int32_t>(index);
+    moves[index].replicas = wire::Array<int32_t>(turned[index]);
+  }
+  wire::AlterPartitionReassignmentsRequest::Topic moved;
+  moved.name = "a";
+  moved.partitions = moves;
+  wire::AlterPartitionReassignmentsRequest move;
+  move.topics = std::span(&moved, 1);
+  ASSERT_EQ(cluster.call<wire::AlterPartitionReassignmentsResponse>(move, 1).error_code, 0);
+
+  using Indexes = std::vector<int32_t>;
+  // Returns the partitions that the answer names as elected. None are asked for: all.
+  const auto elect = [&](const Indexes& asked) {
+    wire::ElectLeadersRequest::TopicPartitions topic;
+    topic.topic = "a";
+    topic.partitions = asked;
+    wire::ElectLeadersRequest request;
+    request.topic_partitions = wire::null;
+    if (!asked.empty())
+      request.topic_partitions = std::span<const wire::ElectLeadersRequest::TopicPartitions>(&topic, 1);
+    Indexes elected;
+    for (const auto& result : cluster.call<wire::ElectLeadersResponse>(request, 2).replica_election_results) {
+      for (const auto& one : result.partition_result) {
+        if (one.error_code == 0) elected.push_back(one.partition_id);
+      }
+    }
+    return elected;
+  };
+  const auto led_by_preferred = [&] {
+    Indexes led;
+    for (size_t index = 0; index < turned.size(); ++index) {
+      if (partitions()[index].leader.value() == turned[index][0]) led.push_back(static_cast<int32_t>(index));
+    }
+    return led;
+  };
+  EXPECT_EQ(led_by_preferred(), Indexes());
+  EXPECT_EQ(elect({1}), Indexes{1});
+  EXPECT_EQ(led_by_preferred(), Indexes{1});
+  EXPECT_EQ(elect({0, 1, 3}), (Indexes{0, 3}));
+  EXPECT_EQ(led_by_preferred(), (Indexes{0, 1, 3}));
+  EXPECT_EQ(elect({}), (Indexes{2, 4}));
+  EXPECT_EQ(led_by_preferred(), (Indexes{0, 1, 2, 3, 4}));
 }
 
 // The requests of reassignments, and the followers that catch up.

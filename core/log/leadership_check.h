@@ -1,10 +1,20 @@
 // How a leader finds out whether it still leads. Another node may have been elected while this one was cut off or stood
 // still. Then this one remembers old things, and must not tell anybody that a topic does not exist.
+// A new leader also learns here what has become of the one before it.
 #pragma once
 
 #include <cstdint>
 
+#include "core/base/time.h"
+#include "core/model/ids.h"
+
 namespace ottla {
+
+// The leader that this node has followed until its own election.
+struct FormerLeader {
+  BrokerId node = kNoBroker;  // kNoBroker: there was none, or it was long ago
+  Duration silence{};         // since its last message
+};
 
 class LeadershipCheck {
  public:
@@ -13,6 +23,7 @@ class LeadershipCheck {
   virtual uint64_t ask_whether_leading() = 0;
   // The newest question that a majority has answered. This node led when that question began.
   [[nodiscard]] virtual uint64_t confirmed_question() const = 0;
+  [[nodiscard]] virtual FormerLeader former_leader() const = 0;
 
  protected:
   ~LeadershipCheck() = default;

@@ -29,7 +29,7 @@ constexpr Budget kBudgets[] = {
     {"acknowledge_before_sync", 50},
     {"cache_believed_after_failure", 300},
     {"dedup_window_lost_at_restart", 50},
-    {"windows_lost_by_cut", 300},
+    {"windows_lost_by_cut", 200},
     {"torn_tail_kept", 300},
     {"stale_epoch_line_believed", 3'000},
     {"late_sync_believed", 8'000},

@@ -166,7 +166,10 @@ void Quorum::ballot_is_saved() {
 }
 
 void Quorum::step_down() {
-  if (role_ == Role::leader) sink_.info("does not lead the metadata quorum any more", {{"epoch", epoch_.value()}});
+  if (role_ == Role::leader) {
+    sink_.info("does not lead the metadata quorum any more", {{"epoch", epoch_.value()}});
+    followed_ = kNoBroker;
+  }
   role_ = Role::follower;
   leader_ = kNoBroker;
   leads_ = false;

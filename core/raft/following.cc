@@ -16,7 +16,8 @@ void Quorum::follow(BrokerId leader, LeaderEpoch epoch) {
     return save_ballot(Saving::follow, epoch, epoch == voted_epoch_ ? voted_ : Voter(), leader);
   }
   epoch_ = epoch;
-  leader_ = leader;
+  leader_ = followed_ = leader;
+  followed_heard_ = now_;
   ended_ = kNoBroker;
   elections_ = 0;
   leader_committed_ = Offset(0);

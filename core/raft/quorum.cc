@@ -73,6 +73,7 @@ bool Quorum::takes_batches() const {
 
 void Quorum::forgive(Duration lateness) {
   heard_ = heard_ + lateness;
+  followed_heard_ = followed_heard_ + lateness;
   election_at_ = election_at_ + lateness;
   for (Follower& follower : followers_) follower.heard = follower.heard + lateness;
 }
@@ -114,6 +115,7 @@ bool Quorum::completed(JobId id, Job& result) {
 // A node that saves a vote hears nothing: who sent it asks again, and gets the answer of the new epoch.
 void Quorum::receive(BrokerId from, const QuorumMessage& message) {
   std::erase(gone_, from);
+  if (from == followed_) followed_heard_ = now_;
   if (step_ != Step::running || job_.has_value()) return;
   std::visit([&](const auto& what) { hear(from, what); }, message);
 }

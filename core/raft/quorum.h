@@ -131,6 +131,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // --- LeadershipCheck
   uint64_t ask_whether_leading() override;
   [[nodiscard]] uint64_t confirmed_question() const override;
+  [[nodiscard]] FormerLeader former_leader() const override;
 
  private:
   // What the start waits for; it is over with `running`.
@@ -329,7 +330,9 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
 
   // While it follows.
   BrokerId leader_ = kNoBroker;
-  BrokerId ended_ = kNoBroker;  // the leader before, if its process has ended
+  BrokerId ended_ = kNoBroker;     // the leader before, if its process has ended
+  BrokerId followed_ = kNoBroker;  // the last leader, also after this node has given it up
+  Instant followed_heard_;         // in whatever role
   uint64_t stream_ = 0;
   Instant heard_;   // from the leader
   Instant ask_at_;  // when it asks for a stream again

@@ -18,6 +18,10 @@ Duration timeout_of(const ControllerRequest& request) {
   return forwarded == nullptr ? kOwnTimeout : Duration::from_ms(forwarded->timeout_ms);
 }
 
+bool is_for(const PeerMessage& message, LeaderEpoch epoch) {
+  return message.quorum_epoch == kNoLeaderEpoch || message.quorum_epoch == epoch;
+}
+
 ControllerResponse refusal(ErrorCode error, std::string_view why) {
   ControllerResponse response;
   response.error = error;
@@ -74,15 +78,24 @@ bool ControllerRoute::turn() {
   if (controller_now == kNoBroker) return false;
   bool asked_here = false;
   for (auto& [number, question] : questions_) {
+    const bool waits_for_former =
+        question.asked != kNoBroker && question.asked != controller_now && question.asked != options_.self;
+    if (waits_for_former && !std::holds_alternative<ForwardedRequest>(question.request.what)) {
+      question.asked = kNoBroker;
+      question.deadline = now_ + kOwnTimeout;
+    }
     if (question.asked != kNoBroker || question.next_try > now_) continue;
     question.asked = controller_now;
+    question.asked_in = options_.controller->epoch();
     if (controller_now == options_.self) {
       askers_[options_.controller->send(question.request)] = {.node = options_.self, .question = number};
       asked_here = true;
     } else {
-      outgoing_.push_back(
-          {.to = controller_now,
-           .message = {.question = number, .timeout = question.deadline - now_, .what = question.request}});
+      outgoing_.push_back({.to = controller_now,
+                           .message = {.question = number,
+                                       .timeout = question.deadline - now_,
+                                       .quorum_epoch = question.asked_in,
+                                       .what = question.request}});
     }
   }
   return asked_here;
@@ -90,10 +103,17 @@ bool ControllerRoute::turn() {
 
 void ControllerRoute::receive(BrokerId from, PeerMessage message) {
   if (auto* request = std::get_if<ControllerRequest>(&message.what)) {
-    askers_[options_.controller->send(std::move(*request))] = {.node = from, .question = message.question};
+    if (!is_for(message, options_.controller->epoch())) {
+      const ControllerResponse no = refusal(ErrorCode::not_controller, "The question was for another controller.");
+      return outgoing_.push_back(
+          {.to = from, .message = {.question = message.question, .quorum_epoch = message.quorum_epoch, .what = no}});
+    }
+    askers_[options_.controller->send(std::move(*request))] = {
+        .node = from, .question = message.question, .epoch = message.quorum_epoch};
   } else if (auto* response = std::get_if<ControllerResponse>(&message.what)) {
     const auto found = questions_.find(message.question);
-    if (found != questions_.end() && found->second.asked == from) take(message.question, std::move(*response));
+    if (found == questions_.end() || found->second.asked != from) return;
+    if (is_for(message, found->second.asked_in)) take(message.question, std::move(*response));
   }
 }
 
@@ -130,7 +150,9 @@ std::span<const ControllerAnswer> ControllerRoute::take_answers() {
     const Asker asker = found->second;
     askers_.erase(found);
     if (asker.node != options_.self) {
-      outgoing_.push_back({.to = asker.node, .message = {.question = asker.question, .what = answer.response}});
+      outgoing_.push_back(
+          {.to = asker.node,
+           .message = {.question = asker.question, .quorum_epoch = asker.epoch, .what = answer.response}});
     } else if (questions_.contains(asker.question)) {
       take(asker.question, answer.response);
     }

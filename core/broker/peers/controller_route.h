@@ -6,6 +6,11 @@
 // have arrived. A client that heard not_controller instead would repeat its request, and then hear that the topic which
 // it created exists already.
 //
+// What a broker asks for itself may be done twice. So it goes to a new controller at once, even if the old one has not
+// answered. The old one may stand still, and the new one elects only brokers that it has heard. But the first copy must
+// not be carried out after the second was refused: a follower would join the in-sync set when its leader no longer waits
+// for it. So a controller refuses what was meant for an earlier leadership of its node.
+//
 // A node that is alone has its controller here. Its questions and answers pass through, and cost nothing more.
 #pragma once
 
@@ -22,8 +27,9 @@ namespace ottla {
 // Answers what other nodes and this one ask the controller, as long as this node leads the metadata quorum.
 class LocalController : public ControllerChannel {
  public:
-  [[nodiscard]] virtual BrokerId leader() const = 0;  // of the quorum; kNoBroker if this node knows none
-  [[nodiscard]] virtual bool leads() const = 0;       // it can answer
+  [[nodiscard]] virtual BrokerId leader() const = 0;    // of the quorum; kNoBroker if this node knows none
+  [[nodiscard]] virtual LeaderEpoch epoch() const = 0;  // of that leadership
+  [[nodiscard]] virtual bool leads() const = 0;         // it can answer
   // The answers that can be sent now. Valid until the next call.
   virtual std::span<const ControllerAnswer> take_answers() = 0;
 };
@@ -41,8 +47,8 @@ class ControllerRoute final : public ControllerChannel {
   [[nodiscard]] Instant next_deadline() const;
 
   ControllerRequestId send(ControllerRequest request) override;
-  // Whether a question would be sent at once.
-  [[nodiscard]] bool is_open() const { return controller() != kNoBroker; }
+  // The node that a question would be sent to at once; kNoBroker if none is known that can answer.
+  [[nodiscard]] BrokerId controller() const;
 
   // A question or an answer of another node.
   void receive(BrokerId from, PeerMessage message);
@@ -61,14 +67,14 @@ class ControllerRoute final : public ControllerChannel {
     Instant deadline;
     Instant next_try;
     BrokerId asked = kNoBroker;  // who may have it now
+    LeaderEpoch asked_in = kNoLeaderEpoch;
   };
   struct Asker {
     BrokerId node = kNoBroker;
     uint64_t question = 0;
+    LeaderEpoch epoch = kNoLeaderEpoch;  // that the question named
   };
 
-  // The node that can answer; kNoBroker if none is known.
-  [[nodiscard]] BrokerId controller() const;
   void take(uint64_t number, ControllerResponse response);
   void take_final(uint64_t number, ControllerResponse response);
 

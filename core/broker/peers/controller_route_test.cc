@@ -16,6 +16,7 @@ constexpr BrokerId kThird(3);
 class ScriptedLocal final : public LocalController {
  public:
   [[nodiscard]] BrokerId leader() const override { return leader_now; }
+  [[nodiscard]] LeaderEpoch epoch() const override { return epoch_now; }
   [[nodiscard]] bool leads() const override { return decides; }
   ControllerRequestId send(ControllerRequest request) override {
     asked.push_back(std::move(request));
@@ -27,6 +28,7 @@ class ScriptedLocal final : public LocalController {
   }
 
   BrokerId leader_now = kNoBroker;
+  LeaderEpoch epoch_now{4};
   bool decides = false;
   std::deque<ControllerRequest> asked;
   std::vector<ControllerAnswer> answers;
@@ -77,10 +79,10 @@ class Route : public testing::Test {
 
 TEST_F(Route, waits_until_there_is_a_leader) {
   const ControllerRequestId id = route.send(heartbeat(1));
-  EXPECT_FALSE(route.is_open());
+  EXPECT_EQ(route.controller(), kNoBroker);
   EXPECT_TRUE(turn().empty());
   local.leader_now = kOther;
-  EXPECT_TRUE(route.is_open());
+  EXPECT_EQ(route.controller(), kOther);
   const auto messages = turn();
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kOther);
@@ -106,8 +108,58 @@ TEST_F(Route, asks_the_next_leader_when_the_first_has_done_nothing) {
   EXPECT_EQ(turn().at(0).to, kThird);
 }
 
+TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replaced) {
+  const ControllerRequestId id = route.send(heartbeat(1));
+  route.send(forwarded(30'000));
+  local.leader_now = kOther;
+  ASSERT_EQ(turn().size(), 2U);
+  pass(1'900);
+  local.leader_now = kThird;
+  const auto messages = turn();
+  ASSERT_EQ(messages.size(), 1U);
+  EXPECT_EQ(messages[0].to, kThird);
+  pass(200);
+  route.receive(kOther, {.question = messages[0].message.question, .what = response(ErrorCode::not_controller)});
+  EXPECT_TRUE(turn().empty()) << "the old controller's answer does not count any more";
+  route.receive(kThird, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
+  const auto answers = route.take_answers();
+  ASSERT_EQ(answers.size(), 1U);
+  EXPECT_EQ(answers[0].id, id);
+  EXPECT_EQ(answers[0].response.error, ErrorCode::none);
+}
+
+// Its sender may have asked another controller meanwhile, and believes that one's refusal.
+TEST_F(Route, refuses_a_question_for_an_earlier_leadership) {
+  route.send(heartbeat(1));
+  local.leader_now = kOther;
+  const PeerMessage delayed = turn().at(0).message;
+  local.epoch_now = LeaderEpoch(6);
+  route.receive(kThird, delayed);
+  EXPECT_TRUE(local.asked.empty());
+  const auto messages = turn();
+  ASSERT_EQ(messages.size(), 1U);
+  EXPECT_EQ(messages[0].to, kThird);
+  EXPECT_EQ(std::get<ControllerResponse>(messages[0].message.what).error, ErrorCode::not_controller);
+}
+
+// Otherwise two copies of the question would be on their way in one leadership.
+TEST_F(Route, ignores_the_answer_of_an_earlier_leadership_of_the_same_node) {
+  route.send(heartbeat(1));
+  PeerMessage first;
+  for (const BrokerId leader : {kOther, kThird, kOther}) {
+    local.leader_now = leader;
+    local.epoch_now = local.epoch_now + 1;
+    const PeerMessage asked = turn().at(0).message;
+    if (first.question == 0) first = asked;
+  }
+  first.what = response(ErrorCode::not_controller);
+  route.receive(kOther, first);
+  pass(100);
+  EXPECT_TRUE(turn().empty());
+}
+
 // The node may have done what was asked before the link ended.
-TEST_F(Route, never_repeats_what_may_have_arrived) {
+TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
   turn();

@@ -32,6 +32,9 @@ struct MarkersWanted {
 struct PeerMessage {
   uint64_t question = 0;  // 0: neither a question nor an answer
   Duration timeout{};     // of a question; 0: its sender waits as long as the link is open
+  // Of a question for the controller: the leadership of the quorum that it is meant for; the answer repeats it.
+  // kNoLeaderEpoch: any.
+  LeaderEpoch quorum_epoch = kNoLeaderEpoch;
   // A TransactionVerdict answers both a TransactionCheck and MarkersWanted.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, MarkersWanted,
                TransactionVerdict, CopyMessage>

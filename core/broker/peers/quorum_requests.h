@@ -39,6 +39,7 @@ class QuorumRequests final : public LocalController {
   // --- LocalController
   ControllerRequestId send(ControllerRequest request) override;
   [[nodiscard]] BrokerId leader() const override { return options_.quorum->leader(); }
+  [[nodiscard]] LeaderEpoch epoch() const override { return options_.quorum->epoch(); }
   [[nodiscard]] bool leads() const override { return options_.controller->leads(); }
   std::span<const ControllerAnswer> take_answers() override;
 

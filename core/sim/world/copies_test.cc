@@ -122,6 +122,21 @@ TEST_F(ThreeCopies, lose_nothing_with_their_leader) {
   }
 }
 
+TEST_F(ThreeCopies, are_led_by_their_first_leader_again_when_it_has_caught_up) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    begin(seed);
+    const size_t first = leader();
+    machine(first).kill();
+    ASSERT_TRUE(writes_on(100));
+    ASSERT_NE(leader(), first);
+    ASSERT_TRUE(machine(first).start());
+    EXPECT_TRUE(until([&] { return leader() == first; })) << "seed " << seed;
+    EXPECT_EQ(in_sync_count(), 3U);
+    EXPECT_TRUE(writes_on(100));
+    check();
+  }
+}
+
 // The others notice at once that its process has ended.
 TEST_F(ThreeCopies, take_records_again_250_ms_after_their_leader_was_killed) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
@@ -131,6 +146,29 @@ TEST_F(ThreeCopies, take_records_again_250_ms_after_their_leader_was_killed) {
     machine(leader()).kill();
     EXPECT_TRUE(writes_on(1, Duration::from_ms(250))) << "seed " << seed;
   }
+}
+
+// Whichever node stands still: it may be leader or follower, and controller or not. An election and a session one after
+// the other would take 3 s. A client notices silence only by a time-out of its own, so this test looks at the leader.
+TEST_F(ThreeCopies, go_on_without_a_silent_node_within_2200_ms) {
+  size_t leading_controllers = 0;
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    begin(seed);
+    world_->run(Duration::from_ms(static_cast<int64_t>(seed) * 17));  // anywhere between two heartbeats
+    for (size_t node = 0; node < 3; ++node) machine(node).jobs().set_delays({.slow_one_in = 0});
+    const size_t silent = seed % 3;
+    const BrokerId id(static_cast<int32_t>(silent) + 1);
+    leading_controllers += leader() == silent && machine(silent).broker().quorum().leader == id;
+    machine(silent).pause(Duration::from_s(30));
+    const auto goes_on = [&](size_t node) {
+      const PartitionImage& now = *machine(node).broker().image()->find_topic("t")->find(PartitionIndex(0));
+      return now.leader != id && now.leader != kNoBroker && std::ranges::count(now.in_sync(), id) == 0 &&
+             now.in_sync().size() == 2;
+    };
+    EXPECT_TRUE(until([&] { return goes_on((silent + 1) % 3) && goes_on((silent + 2) % 3); }, Duration::from_ms(2'200)))
+        << "seed " << seed;
+  }
+  EXPECT_GT(leading_controllers, 0U);
 }
 
 TEST_F(ThreeCopies, refuse_records_while_too_few_are_in_sync) {
