@@ -26,6 +26,18 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   read.refused = true;
 }
 
+// A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it begin anew, at
+// the start or the end. So the leader first makes sure that it has no successor.
+bool may_be_replaced(Replica& replica, FetchItem& item) {
+  const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
+  if (!is_ahead || !replica.leads()) return false;
+  if (item.asked_in != replica.leader_epoch()) {
+    item.asked_in = replica.leader_epoch();
+    item.question = replica.ask_whether_leading();
+  }
+  return !replica.has_confirmed(item.question);
+}
+
 // KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
 bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
   if (item.last_fetched == kNoLeaderEpoch) return false;
@@ -155,6 +167,11 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     refuse(read, ErrorCode::not_leader_or_follower, limits);
     read.refused = false;
     read.loading = true;
+    return read;
+  }
+  if (may_be_replaced(replica, item)) {
+    refuse(read, ErrorCode::not_leader_or_follower, limits);
+    read.unsure = true;
     return read;
   }
   Log& log = replica.log();

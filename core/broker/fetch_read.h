@@ -37,6 +37,7 @@ struct FetchRead {
   bool cold = false;  // a cold read runs; the log's notice tells when it has ended
   bool more = false;  // there may be records that were not given: no room, not in memory, or another replica has them
   bool loading = false;  // the log is being recovered
+  bool unsure = false;   // the offset is out of range if this broker still leads, and the other copies are being asked
   bool refused = false;  // an error, or another replica to read from, which is answered at once
 };
 

@@ -113,6 +113,7 @@ bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
     known.claimed = item.claimed;
     known.last_fetched = item.last_fetched;
     known.cold_started = false;
+    known.asked_in = kNoLeaderEpoch;
     // Only in a session's first fetch do these say anything here. If that names a partition twice, the last one counts.
     known.gave = item.gave;
     known.more = item.more;

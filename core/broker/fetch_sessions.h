@@ -42,7 +42,10 @@ struct FetchItem {
   Offset offset;
   LeaderEpoch claimed = kNoLeaderEpoch;
   LeaderEpoch last_fetched = kNoLeaderEpoch;
-  LogNumber log{0};           // where the partition was found last; 0: nowhere
+  LogNumber log{0};  // where the partition was found last; 0: nowhere
+  // For an offset beyond the log's end: in which epoch the other copies were asked whether this broker still leads.
+  LeaderEpoch asked_in = kNoLeaderEpoch;
+  uint64_t question = 0;
   bool cold_started = false;  // a cold read was started for this offset
   bool more = false;          // there were records that could not be given
   bool gave = false;          // the answer has records of it

@@ -56,7 +56,7 @@ bool FetchWork::attempt(MayWait may_wait) {
   }
   services_->fetch_scratch->clear();
   part_count_ = 0;
-  refused_ = false;
+  refused_ = unsure_ = false;
   FetchLimits limits = whole_limits();
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
@@ -71,7 +71,9 @@ bool FetchWork::attempt(MayWait may_wait) {
   } else {
     for (FetchItem& item : items_) add(item, limits, true);
   }
-  if (!may_answer(may_wait)) return false;
+  // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never hear that its offset in
+  // another one is out of range.
+  if (unsure_ ? may_wait != MayWait::for_nothing : !may_answer(may_wait)) return false;
   answer();
   return true;
 }
@@ -93,6 +95,7 @@ FetchRead FetchWork::look(FetchItem& item, FetchLimits& limits) {
   cold_count_ += int64_t{item.tally.cold} - int64_t{before.cold};
   hopeful_count_ += int64_t{item.tally.hopeful} - int64_t{before.hopeful};
   refused_ |= read.refused;
+  unsure_ |= read.unsure;
   return read;
 }
 
@@ -124,7 +127,7 @@ bool FetchWork::look_again(LogNumber log, MayWait may_wait) {
                                      [](const Watched& one, LogNumber number) { return one.log < number; });
     if (at != watched_.end() && at->log == log) look_again(items_[at->item]);
   }
-  return may_answer(may_wait);
+  return unsure_ || may_answer(may_wait);
 }
 
 void FetchWork::look_again(FetchItem& item) {

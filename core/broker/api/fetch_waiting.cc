@@ -28,9 +28,14 @@ class WaitingFetch final : public Parked {
       case Wake::noticed: {
         if (work_.abandoned()) return true;
         const MayWait may_wait = work_.late() ? MayWait::for_disk : MayWait::for_records;
+        const bool was_unsure = work_.is_unsure();
         // The sums say that there is enough, so the attempt answers even if it finds a little less: partitions give
         // whole batches, and together they may fit worse than one by one.
         if (work_.look_again(log, may_wait) && work_.attempt(MayWait::for_disk)) return true;
+        if (work_.is_unsure() && !was_unsure) {
+          FetchWork::wait(std::move(work_), true);  // with another deadline
+          return true;
+        }
         enter_session();
         return false;
       }
@@ -70,12 +75,16 @@ Instant FetchWork::deadline() const {
 
 void FetchWork::wait(FetchWork&& work, bool for_disk) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
+  // Short, because a copy that has to confirm may be down for long, and the consumer's other partitions wait, too.
+  constexpr Duration kUnsureWaitMax = Duration::from_ms(250);
+  for_disk |= work.unsure_;
   std::span<LogNumber> logs;
   if (work.session_id_ == 0 && !work.watch_logs(logs)) {
     work.attempt(MayWait::for_nothing);
     return;
   }
-  const Instant until = for_disk ? work.request_->received() + kDiskWaitMax : work.deadline();
+  Instant until = for_disk ? work.request_->received() + kDiskWaitMax : work.deadline();
+  if (work.unsure_) until = work.services_->now + kUnsureWaitMax;
   Parking& parking = *work.services_->parking;
   auto* waiting = new (parking.memory()) WaitingFetch(std::move(work), for_disk);
   waiting->parked_as(parking.park(std::unique_ptr<Parked>(waiting), until, logs));

@@ -37,6 +37,7 @@ class FetchWork {
   static void wait(FetchWork&& work, bool for_disk);
 
   // --- For the request while it is parked
+  [[nodiscard]] bool is_unsure() const { return unsure_; }
   [[nodiscard]] bool abandoned() const { return !request_->open(); }
   [[nodiscard]] bool late() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
@@ -97,6 +98,7 @@ class FetchWork {
   int64_t found_ = 0;
   int64_t cold_count_ = 0;
   int64_t hopeful_count_ = 0;  // counts only without a session
+  bool unsure_ = false;        // of a partition, see FetchRead
   bool refused_ = false;
 
   std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log
