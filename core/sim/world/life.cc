@@ -66,6 +66,7 @@ Life::Life(uint64_t seed, const LifeOptions& options, WorldOptions world)
       world_(prng_.next(), with(std::move(world), options, seed)),
       promises_(seed),
       watch_(world_, promises_),
+      has_bad_disk_(options.copies > 1 && options.machine_count >= 3 && seed % 5 < 2),
       machines_(world_.machine_count()) {
   disk_trouble_ = options_.disk_trouble && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
@@ -244,7 +245,7 @@ void Life::end_well() {
   bool is_well =
       wait([&] { return (why = watch_.disagreement()).empty(); }, "not all brokers are ready after the last start");
   // The only copy of a partition may have been on a disk that is lost.
-  if (is_well && is_cluster() && !lost_disk_) {
+  if (is_well && is_cluster() && (!lost_disk_ || options_.copies > 1)) {
     is_well = wait([&] { return (why = watch_.missing_copy()).empty(); }, "a copy does not catch up");
   }
   if (is_well) {

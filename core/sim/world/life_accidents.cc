@@ -31,6 +31,7 @@ void Life::accident() {
   const BrokerId here = machine.options().node;
   const BrokerId there = world_.machine(other).options().node;
   const auto can_end = [&](size_t each) { return world_.machine(each).running() && !machines_[each].is_doomed; };
+  if (has_bad_disk_ && !lost_disk_ && prng_.chance(1, 2)) return lose_disk(node);
   switch (prng_.below(13)) {
     case 0:
     case 1: return can_end(node) ? kill(node) : void();
@@ -70,11 +71,13 @@ void Life::cut_off(size_t node) {
   }
 }
 
-// Only one disk, and while all nodes have the same metadata: otherwise a majority might lack what was committed.
+// Only one disk, and not before all nodes know the voters: the others must elect without the wiped one, until they have made
+// it a voter again. Lives with several copies have waited for that at their beginning.
 void Life::lose_disk(size_t node) {
-  if (!spares_a_disk() || lost_disk_ || machines_[node].is_doomed || !watch_.disagreement().empty()) return;
+  if (!spares_a_disk() || lost_disk_ || machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (options_.copies == 1 && !watch_.disagreement().empty()) return;
   lost_disk_ = true;
-  ++outcome_.done["disks lost"];
+  ++outcome_.done[promises_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
   world_.replace_disks(node);
   note_failed_syncs(node);

@@ -49,8 +49,8 @@ class Life {
   virtual void tell(LifeOutcome& outcome) const = 0;      // adds counts of its own
   // The longest time between two accidents of several machines.
   [[nodiscard]] virtual Duration calm_max() const { return Duration::from_s(6); }
-  // Whether a machine of several may lose its disk, because no partition has its only copy there.
-  [[nodiscard]] virtual bool spares_a_disk() const { return false; }
+  // Whether a machine of several may lose its disk, because no record has its only copy there.
+  [[nodiscard]] virtual bool spares_a_disk() const { return has_bad_disk_; }
 
   void make_topics(const std::vector<Standing>& topics);
   // Asks for the coordinators of groups and of transactions, which makes the broker create their topics.
@@ -117,6 +117,8 @@ class Life {
   void cut_off(size_t node);
   void lose_disk(size_t node);
 
+  // One of the first accidents takes a disk. Only in some lives, because after it a majority is harder to find.
+  const bool has_bad_disk_;
   LifeOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<Habit> nuisances_;

@@ -21,6 +21,7 @@ constexpr const char* kMustHappen[] = {
     "voters changed by people",
     "one-way cuts",
     "disks lost",
+    "disks with records lost",
     "topics created",
     "deletions",
     "changes of in-sync sets",
