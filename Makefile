@@ -1,6 +1,6 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
-.PHONY: build wheel wheels demo notebooks test walls asan tsan bench fuzz sim histories soak gaps format lint clean help
+.PHONY: build wheel wheels demo notebooks test walls asan tsan bench fuzz sim histories soak accidents gaps format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -85,6 +85,11 @@ soak: ## churn clients, topics and restarts of a node for SECONDS (180), and che
 	@.ci/setup build test
 	@.ci/build release
 	@OTTLA_SOAK_SECONDS=$(SECONDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s cluster/cli/node_soak.py
+
+accidents: ## write through three nodes while the leader is killed ROUNDS (20) times, and other accidents last 30 s
+	@.ci/setup build test clients
+	@.ci/build release cluster_cli
+	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/killed_nodes_test.py
 
 gaps: ## measure how long writes wait when nodes die, stand still or restart, ROUNDS (20) times each
 	@.ci/setup build test clients

@@ -1,4 +1,4 @@
-"""Kafka Connect copies lines from a file to a topic, and from there to another file, while its worker is stopped and killed."""
+"""Kafka Connect copies lines from a file to a topic, and from there to another file, while its worker and the nodes are killed."""
 
 import contextlib
 import json
@@ -118,12 +118,13 @@ def configure(connect, name, config):
         return False
 
 
-def test_a_distributed_worker_is_killed_and_no_line_is_in_the_topic_twice(tmp_path, mortal, witness, lines):
+def test_a_distributed_worker_and_each_node_are_killed_and_no_line_is_in_the_topic_twice(tmp_path, mortal, witness, lines):
     with worker(tmp_path, mortal, "Distributed", DISTRIBUTED) as connect:
         for name, config in lines.connectors().items():
             connect.wait_until(f"it takes the {name}", lambda: configure(connect, name, config))
         connect.wait_until("the first lines are through", lambda: lines.arrived() == lines.written)
-        lines.write()
-        connect.restart(signal.SIGKILL)
-        connect.wait_until("all lines are through", lambda: set(lines.written) == set(lines.arrived()))
+        for victim in (connect, mortal):
+            lines.write()
+            victim.restart(signal.SIGKILL)
+            connect.wait_until("all lines are through", lambda: set(lines.written) == set(lines.arrived()))
     assert in_topic(witness, len(lines.written)) == lines.written

@@ -14,9 +14,8 @@ import time
 
 import pytest
 
-from killed_nodes_test import Topic
 from node import Nodes
-from writers import PATIENCE, Writer
+from writers import PATIENCE, Topic, Writer
 
 ROUNDS = int(os.environ.get("OTTLA_ROUNDS", "20"))
 HASTY = {

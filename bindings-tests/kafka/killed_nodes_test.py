@@ -14,7 +14,7 @@ import pytest
 
 from machines import machines
 from node import Nodes
-from writers import IMPATIENT, PATIENCE, Counter, JavaCounter, Transactor
+from writers import IMPATIENT, PATIENCE, Counter, JavaCounter, Topic, Transactor, others
 
 SILENCE_SECONDS = float(os.environ.get("OTTLA_SILENCE_SECONDS", "3"))  # twice the session of a node
 ROUNDS = int(os.environ.get("OTTLA_KILL_ROUNDS", "1"))
@@ -24,27 +24,6 @@ ROUNDS = int(os.environ.get("OTTLA_KILL_ROUNDS", "1"))
 def nodes(tmp_path):
     with contextlib.closing(Nodes(tmp_path, {"min.insync.replicas": 2})) as nodes:
         yield nodes
-
-
-class Topic:
-    """With a partition for each writer. Each has three copies, two of which must be in sync, and all prefer the same leader."""
-
-    def __init__(self, confluent, nodes, leader=1):
-        self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **IMPATIENT})
-        topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"})
-        for future in self.admin.create_topics([topic]).values():
-            future.result(PATIENCE)
-
-    def await_in_sync(self):
-        """The leader, as soon as all copies are in sync."""
-        deadline = time.monotonic() + PATIENCE
-        while True:
-            with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
-                partitions = self.admin.list_topics("t", timeout=1).topics["t"].partitions
-                if all(one.leader > 0 and len(one.isrs) == 3 for one in partitions.values()):
-                    return partitions[0].leader
-            assert time.monotonic() < deadline, "a copy does not come back into sync"
-            time.sleep(0.05)
 
 
 def write_through(confluent, nodes, folder, accidents):
@@ -74,10 +53,6 @@ def write_through(confluent, nodes, folder, accidents):
         for writer in (java, *writers):
             writer.stop()
         print(f"{len(accidents)} accidents:", ", ".join(writer.check() for writer in (*writers, java)))
-
-
-def others(leader):
-    return [id for id in (1, 2, 3) if id != leader]
 
 
 def test_nodes_are_killed_or_silent(confluent, nodes, tmp_path):

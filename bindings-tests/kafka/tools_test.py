@@ -1,5 +1,6 @@
 """Kafka's command-line tools against `ottla node`, used as people use them."""
 
+import contextlib
 import json
 import re
 import subprocess
@@ -7,6 +8,8 @@ import subprocess
 import pytest
 
 import fetched
+from node import Nodes
+from writers import Topic, await_true
 
 TOOLS = "org.apache.kafka.tools"
 TOPICS = f"{TOOLS}.TopicCommand"
@@ -183,6 +186,23 @@ def test_kafkas_tool_understands_every_listed_version(node):
     assert "Produce(0): 0 to 13 [usable: 13]" in said
     assert "Fetch(1): 4 to 18 [usable: 18]" in said
     assert "UNKNOWN" not in said
+
+
+def test_copies_are_moved_and_a_preferred_leader_is_elected(confluent, tmp_path):
+    with contextlib.closing(Nodes(tmp_path / "data", {"auto.leader.rebalance.enable": "false"})) as nodes:
+        Topic(confluent, nodes, leader=1).await_in_sync()
+        run(nodes, PRODUCER, "--topic", "t", stdin="one\ntwo\n")
+        plan = tmp_path / "plan.json"
+        moves = [{"topic": "t", "partition": index, "replicas": replicas} for index, replicas in enumerate([[3, 2], [2, 1, 3]])]
+        plan.write_text(json.dumps({"version": 1, "partitions": moves}))
+        reassign = (f"{TOOLS}.reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan)
+        assert "Successfully started partition reassignments" in run(nodes, *reassign, "--execute")
+        await_true("the moves do not end", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2)
+        said = run(nodes, f"{TOOLS}.LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
+        assert "Successfully completed leader election (PREFERRED)" in said and "t-1" in said
+        described = run(nodes, TOPICS, "--describe", "--topic", "t")
+        assert re.findall(r"Leader: (\d)\tReplicas: ([\d,]+)", described) == [("3", "3,2"), ("2", "2,1,3"), ("1", "1,2,3")]
+        assert sum(offsets(nodes, "t").values()) == 2
 
 
 def test_missing_features_are_declined_properly(node):

@@ -3,6 +3,7 @@
 `stop()` ends the writing. `check()` expects all that was acknowledged, once and in order, and says how much that is.
 """
 
+import contextlib
 import threading
 import time
 
@@ -19,6 +20,38 @@ IMPATIENT = {
     "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
+
+
+def await_true(what, condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline, what
+        time.sleep(0.1)
+
+
+def others(leader):
+    return [id for id in (1, 2, 3) if id != leader]
+
+
+class Topic:
+    """With a partition for each writer. Each has three copies, two of which must be in sync, and all prefer the same leader."""
+
+    def __init__(self, confluent, nodes, leader=1):
+        self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **IMPATIENT})
+        topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"})
+        for future in self.admin.create_topics([topic]).values():
+            future.result(PATIENCE)
+
+    def await_in_sync(self):
+        """The leader, as soon as all copies are in sync."""
+        deadline = time.monotonic() + PATIENCE
+        while True:
+            with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
+                partitions = self.admin.list_topics("t", timeout=1).topics["t"].partitions
+                if all(one.leader > 0 and len(one.isrs) == 3 for one in partitions.values()):
+                    return partitions[0].leader
+            assert time.monotonic() < deadline, "a copy does not come back into sync"
+            time.sleep(0.05)
 
 
 class Writer(threading.Thread):
