@@ -307,7 +307,6 @@ TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_until_the_group_has_a
 
 // A member of a classic group trusts its partitions while it waits in JoinGroup, but only if it did so before.
 TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_while_they_join_again) {
-  world_.broker().create_topic("u", 1);
   Member member(world_, brief_options());
   leave_records_waiting(member);
   world_.silent_host = "broker";
