@@ -57,7 +57,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   const ClientLane lane_;  // for requests that wait until all members have sent them
   Step step_ = Step::joins;
   bool talking_ = false;
-  bool waits_for_others_ = false;  // the request under way does
+  bool waits_for_others_ = false;  // the request under way is a JoinGroup or a SyncGroup
   uint64_t asked_ = 0;             // numbers the requests: a late answer to an earlier one is ignored
   Instant next_;
   MemberPartitions claimed_;         // what it said it had when it joined

@@ -9,7 +9,8 @@
 // checked first are read by a job. A fetch that has nothing else waits for them even beyond max_wait_ms.
 //
 // Sessions are as in Kafka (fetch_sessions.h). Errors of a partition are answered at once. An unknown topic is the
-// exception, because it may be created while the fetch waits for the other partitions.
+// exception, because it may be created while the fetch waits for the other partitions. An offset beyond the end
+// waits, too, until the other copies have confirmed that this broker still leads.
 //
 // A consumer that tells its rack is sent to a replica there, if replica.selector.class says so.
 //

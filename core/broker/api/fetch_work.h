@@ -98,7 +98,7 @@ class FetchWork {
   int64_t found_ = 0;
   int64_t cold_count_ = 0;
   int64_t hopeful_count_ = 0;  // counts only without a session
-  bool unsure_ = false;        // of a partition, see FetchRead
+  bool unsure_ = false;        // a partition waits for a confirmation (FetchRead::unsure)
   bool refused_ = false;
 
   std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log

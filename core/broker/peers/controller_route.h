@@ -1,7 +1,7 @@
 // The way to the controller, wherever it is. This node's questions go to the node that leads the metadata quorum, and
 // wait until there is one. The controller on this node answers the questions of others.
 //
-// A question is sent again only if nobody can have acted on it: it was never sent, or the asked node was not the
+// A client's request is sent again only if nobody can have acted on it: it was never sent, or the asked node was not the
 // controller. If the link ends before the answer is there, the answer is request_timed_out, because the question may
 // have arrived. A client that heard not_controller instead would repeat its request, and then hear that the topic which
 // it created exists already.
