@@ -5,6 +5,7 @@
 #include "core/base/endian.h"
 #include "core/record/record_iterator.h"
 #include "core/wire/messages/19_create_topics.h"
+#include "core/wire/messages/20_delete_topics.h"
 
 namespace ottla {
 namespace {
@@ -252,6 +253,18 @@ void BrokerHost::create_topic(std::string_view name, int32_t partitions, const S
   const ConnectionId client = connect();
   const auto& answer = ask<wire::CreateTopicsResponse>(client, request, 7);
   if (answer.topics.size() != 1 || answer.topics[0].error_code != 0) give_up("topic not created");
+  disconnect(client);
+}
+
+void BrokerHost::delete_topic(std::string_view name) {
+  wire::DeleteTopicsRequest::Topic topic;
+  topic.name = name;
+  wire::DeleteTopicsRequest request;
+  request.topics = std::span(&topic, 1);
+  request.timeout_ms = 1000;
+  const ConnectionId client = connect();
+  const auto& answer = ask<wire::DeleteTopicsResponse>(client, request, 6);
+  if (answer.responses.size() != 1 || answer.responses[0].error_code != 0) give_up("topic not deleted");
   disconnect(client);
 }
 

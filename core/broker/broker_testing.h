@@ -97,6 +97,7 @@ class BrokerHost {
 
   // --- Short forms
   void create_topic(std::string_view name, int32_t partitions, const Settings& configs = {});
+  void delete_topic(std::string_view name);
   TopicId topic_id(std::string_view name) { return broker_->image()->find_topic(name)->id; }
 
  private:

@@ -151,6 +151,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   const bool any_copy = !limits.rack.empty() && serves_as_follower(services, topic, index);
   const PartitionAccess access = (any_copy ? access_copy : access_leader)(services, topic, index, item.claimed);
   read.log = access.number;
+  if (read.log != item.log) item.asked_in = kNoLeaderEpoch;  // a topic that is made anew has the same epochs again
   if (access.error != ErrorCode::none) {
     const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
     refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);

@@ -31,6 +31,7 @@ struct FetchTally {
   int64_t size = 0;      // of the records
   bool cold = false;     // the records are being read from the disk, or the log is being loaded
   bool hopeful = false;  // records may come
+  bool unsure = false;   // as FetchRead::unsure
 };
 
 // What a client wants of one partition, and what it was told of it last.

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/fetch_testing.h"
-#include "core/wire/messages/20_delete_topics.h"
 
 namespace ottla {
 namespace {
@@ -201,12 +200,7 @@ TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
 
 TEST_F(Sessions, survive_the_deletion_of_a_topic) {
   const int32_t id = begin();
-  std::vector<wire::DeleteTopicsRequest::Topic> named(1);
-  named[0].name = "t";
-  wire::DeleteTopicsRequest remove;
-  remove.topics = named;
-  remove.timeout_ms = 1000;
-  host.ask<wire::DeleteTopicsResponse>(producer, remove, 6);
+  host.delete_topic("t");
   const auto& answer = next(id, 1);
   for (const auto& topic : answer.responses) {
     for (const auto& partition : topic.partitions) {

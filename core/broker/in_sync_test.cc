@@ -1,6 +1,7 @@
 // What clients hear of a leader while its other copy is behind or silent, and afterwards.
 #include <gtest/gtest.h>
 
+#include "core/broker/metrics.h"
 #include "core/broker/peers/other_node_testing.h"
 
 namespace ottla {
@@ -121,6 +122,40 @@ TEST_F(InSync, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
       EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
     }
   }
+}
+
+// Each question wakes the fetch that asked it. If it looked at all its partitions then, one client could stall the node.
+TEST_F(InSync, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times) {
+  constexpr int32_t kPartitions = 200;
+  host.create_on("wide", {1, 2}, kPartitions);
+  FetchOne ahead("wide", 0, 7);
+  ahead.partitions.resize(kPartitions, ahead.partitions[0]);
+  for (int32_t index = 0; index < kPartitions; ++index) ahead.partitions[static_cast<size_t>(index)].partition = index;
+  ahead.topics[0].partitions = ahead.partitions;
+  host.send(host.client, ahead.request, 12);
+  host.pass(Duration::from_ms(300));
+  EXPECT_EQ(host.receive<wire::FetchResponse>(host.client).responses[0].partitions.size(), size_t{kPartitions});
+  EXPECT_LT(host.broker().metrics().fetch_looks(), uint64_t{10 * kPartitions});
+}
+
+TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
+  follow(0);
+  FetchOne ahead("t", 0, 7);
+  ahead.request.session_epoch = 0;
+  host.send(host.client, ahead.request, 12);
+  host.pass(Duration::from_ms(300));
+  ahead.request.session_id = host.receive<wire::FetchResponse>(host.client).session_id;
+  ASSERT_NE(ahead.request.session_id, 0);
+  host.delete_topic("t");
+  host.create_on("t", {1, 2});
+  follow(0);
+  ahead.request.session_epoch = 1;
+  ahead.request.topics = {};
+  host.send(host.client, ahead.request, 12);
+  host.settle();
+  EXPECT_FALSE(host.has_answer(host.client));
+  confirm();
+  EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
 }
 
 }  // namespace

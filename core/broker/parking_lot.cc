@@ -48,7 +48,8 @@ void ParkedMemory::give_back(void* memory, size_t size) {
   ::operator delete(memory);
 }
 
-void* Parked::operator new(size_t size) {
+// Not inlined: g++ 12 would see that the memory comes from ::operator new, and warn about our operator delete.
+[[gnu::noinline]] void* Parked::operator new(size_t size) {
   return new (::operator new(sizeof(Origin) + size)) Origin{nullptr, sizeof(Origin) + size} + 1;
 }
 

@@ -44,8 +44,6 @@ class Registration {
   bool answered(const ControllerAnswer& answer);
 
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
-  // The controller counts on this broker, and clients are sent to it.
-  [[nodiscard]] bool unfenced() const { return unfenced_; }
   // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it leads
   // nothing.
   [[nodiscard]] bool may_serve(const MetadataImage& image) const { return is_in() && image.end() >= unfenced_end_; }

@@ -61,7 +61,7 @@ class RegistrationTest : public testing::Test {
     taken.what = HeartbeatTaken{.caught_up = true, .fenced = false};
     taken.applied_end = unfenced_end;
     answer(std::move(taken));
-    ASSERT_TRUE(registration_.unfenced());
+    ASSERT_EQ(registration_.may_serve(*image_), image_->end() >= unfenced_end);
   }
 
   static constexpr Duration kInterval = Duration::from_ms(2000);
@@ -158,7 +158,7 @@ TEST_F(RegistrationTest, a_replaced_broker_stops_and_never_registers_again) {
   ASSERT_NE(heartbeat(kInterval), nullptr);
   fail(ErrorCode::stale_broker_epoch);
   EXPECT_FALSE(registration_.trouble().empty());
-  EXPECT_FALSE(registration_.unfenced());
+  EXPECT_FALSE(registration_.may_serve(*image_));
   EXPECT_EQ(turn(Duration::from_s(100)), nullptr);
   EXPECT_EQ(registration_.next_deadline(), Instant::never());
   registration_.leave();

@@ -32,6 +32,12 @@ class Brokers : public testing::Test {
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<HeartbeatTaken>(response.what);
   }
+  // Returns the epoch of each.
+  std::map<int32_t, int64_t> start_three() {
+    std::map<int32_t, int64_t> epochs;
+    for (const int32_t id : {1, 2, 3}) epochs[id] = cluster.start_broker(id);
+    return epochs;
+  }
   int64_t register_as(const RegisterBroker& request) {
     const auto response = cluster.ask({request});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
@@ -361,8 +367,7 @@ TEST_F(Brokers, lead_as_soon_as_a_new_controller_hears_them) {
 }
 
 TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_had_their_time) {
-  std::map<int32_t, int64_t> epochs;
-  for (const int32_t id : {1, 2, 3}) epochs[id] = cluster.start_broker(id);
+  auto epochs = start_three();
   wire::CreateTopicsRequest::Config unclean;
   unclean.name = "unclean.leader.election.enable";
   unclean.value = "true";
@@ -386,8 +391,7 @@ TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_h
 }
 
 TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in_sync) {
-  std::map<int32_t, int64_t> epochs;
-  for (const int32_t id : {1, 2, 3}) epochs[id] = cluster.start_broker(id);
+  auto epochs = start_three();
   wire::CreateTopicsRequest::Config two;
   two.name = "min.insync.replicas";
   two.value = "2";

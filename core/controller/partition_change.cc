@@ -173,7 +173,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   return decided.change();
 }
 
-// Single copies have no mark: nobody would look at it. With too few in sync nothing is acknowledged, so the others are
+// Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the others are
 // eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader for good.
 void promise_from_birth(PartitionImage& partition, const TopicPromise& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;

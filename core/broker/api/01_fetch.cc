@@ -57,7 +57,7 @@ bool FetchWork::attempt(MayWait may_wait) {
   }
   services_->fetch_scratch->clear();
   part_count_ = 0;
-  refused_ = unsure_ = false;
+  refused_ = false;
   FetchLimits limits = whole_limits();
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
@@ -74,7 +74,7 @@ bool FetchWork::attempt(MayWait may_wait) {
   }
   // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never hear that its offset in
   // another one is out of range.
-  if (unsure_ ? may_wait != MayWait::for_nothing : !may_answer(may_wait)) return false;
+  if (is_unsure() ? may_wait != MayWait::for_nothing : !may_answer(may_wait)) return false;
   answer();
   return true;
 }
@@ -91,12 +91,13 @@ FetchRead FetchWork::look(FetchItem& item, FetchLimits& limits) {
   item.more = read.more;
   const FetchTally before = std::exchange(item.tally, {.size = read.records.size,
                                                        .cold = read.cold || read.loading,
-                                                       .hopeful = read.answer.error_code == 0 || read.loading});
+                                                       .hopeful = read.answer.error_code == 0 || read.loading,
+                                                       .unsure = read.unsure});
   found_ += item.tally.size - before.size;
   cold_count_ += int64_t{item.tally.cold} - int64_t{before.cold};
   hopeful_count_ += int64_t{item.tally.hopeful} - int64_t{before.hopeful};
+  unsure_count_ += int64_t{item.tally.unsure} - int64_t{before.unsure};
   refused_ |= read.refused;
-  unsure_ |= read.unsure;
   return read;
 }
 
@@ -128,7 +129,7 @@ bool FetchWork::look_again(LogNumber log, MayWait may_wait) {
                                      [](const Watched& one, LogNumber number) { return one.log < number; });
     if (at != watched_.end() && at->log == log) look_again(items_[at->item]);
   }
-  return unsure_ || may_answer(may_wait);
+  return !is_unsure() && may_answer(may_wait);
 }
 
 void FetchWork::look_again(FetchItem& item) {

@@ -14,7 +14,7 @@ class WaitingFetch final : public Parked {
  public:
   using MayWait = FetchWork::MayWait;
 
-  WaitingFetch(FetchWork&& work, bool for_disk) : work_(std::move(work)), for_disk_(for_disk) {}
+  WaitingFetch(FetchWork&& work, bool overtime) : work_(std::move(work)), overtime_(overtime) {}
   ~WaitingFetch() override { leave_session(); }
 
   void parked_as(ParkedId id) {
@@ -40,7 +40,7 @@ class WaitingFetch final : public Parked {
         return false;
       }
       case Wake::deadline:
-        if (!work_.attempt(for_disk_ ? MayWait::for_nothing : MayWait::for_disk)) {
+        if (!work_.attempt(overtime_ ? MayWait::for_nothing : MayWait::for_disk)) {
           FetchWork::wait(std::move(work_), true);
         }
         return true;
@@ -64,7 +64,7 @@ class WaitingFetch final : public Parked {
 
   FetchWork work_;
   ParkedId id_{0};
-  bool for_disk_;  // the client's time is over, and only the disk is waited for
+  bool overtime_;
 };
 
 }  // namespace
@@ -73,20 +73,20 @@ Instant FetchWork::deadline() const {
   return request_->received() + Duration::from_ms(std::max(asked_->max_wait_ms, 0));
 }
 
-void FetchWork::wait(FetchWork&& work, bool for_disk) {
+void FetchWork::wait(FetchWork&& work, bool overtime) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
   // Short, because a copy that has to confirm may be down for long, and the consumer's other partitions wait, too.
   constexpr Duration kUnsureWaitMax = Duration::from_ms(250);
-  for_disk |= work.unsure_;
+  overtime |= work.is_unsure();
   std::span<LogNumber> logs;
   if (work.session_id_ == 0 && !work.watch_logs(logs)) {
     work.attempt(MayWait::for_nothing);
     return;
   }
-  Instant until = for_disk ? work.request_->received() + kDiskWaitMax : work.deadline();
-  if (work.unsure_) until = work.services_->now + kUnsureWaitMax;
+  Instant until = overtime ? work.request_->received() + kDiskWaitMax : work.deadline();
+  if (work.is_unsure()) until = work.services_->now + kUnsureWaitMax;
   Parking& parking = *work.services_->parking;
-  auto* waiting = new (parking.memory()) WaitingFetch(std::move(work), for_disk);
+  auto* waiting = new (parking.memory()) WaitingFetch(std::move(work), overtime);
   waiting->parked_as(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
 }
 

@@ -33,11 +33,12 @@ class FetchWork {
   bool attempt(MayWait may_wait);
   // Looks again at the partition of a log that moved, and leaves the others alone. True: an attempt would answer now.
   bool look_again(LogNumber log, MayWait may_wait);
-  // Parks the request until there is more to find.
-  static void wait(FetchWork&& work, bool for_disk);
+  // Parks the request until there is more to find. In `overtime` the client's time no longer counts: the request
+  // waits only for the disk or for a confirmation, and is answered when that wait ends.
+  static void wait(FetchWork&& work, bool overtime);
 
   // --- For the request while it is parked
-  [[nodiscard]] bool is_unsure() const { return unsure_; }
+  [[nodiscard]] bool is_unsure() const { return unsure_count_ > 0; }
   [[nodiscard]] bool abandoned() const { return !request_->open(); }
   [[nodiscard]] bool late() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
@@ -98,7 +99,7 @@ class FetchWork {
   int64_t found_ = 0;
   int64_t cold_count_ = 0;
   int64_t hopeful_count_ = 0;  // counts only without a session
-  bool unsure_ = false;        // a partition waits for a confirmation (FetchRead::unsure)
+  int64_t unsure_count_ = 0;
   bool refused_ = false;
 
   std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log

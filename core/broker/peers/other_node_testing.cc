@@ -77,10 +77,8 @@ void WithOtherNode::renew_leadership() {
 }
 
 void WithOtherNode::create_there(std::string_view name, int32_t partition_count) {
-  create(name, partition_count, {kOther.value()});
+  create_on(name, {kOther.value()}, partition_count);
 }
-
-void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>& nodes) { create(name, 1, nodes); }
 
 void WithOtherNode::set_in_sync(std::string_view name, const std::vector<int32_t>& nodes) {
   AlterPartition::Partition wanted{.topic = topic_id(name),
@@ -94,7 +92,7 @@ void WithOtherNode::set_in_sync(std::string_view name, const std::vector<int32_t
   EXPECT_EQ(std::get<InSyncSetsTaken>(response.what).errors, std::vector{ErrorCode::none});
 }
 
-void WithOtherNode::create(std::string_view name, int32_t partition_count, const std::vector<int32_t>& nodes) {
+void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
   std::vector<wire::CreateTopicsRequest::Assignment> assignments(static_cast<size_t>(partition_count));
   for (int32_t index = 0; index < partition_count; ++index) {
     assignments[static_cast<size_t>(index)] = {.partition_index = index, .broker_ids = nodes};

@@ -28,8 +28,8 @@ struct WithOtherNode : TransactionHost {
 
   // A topic with all partitions on node 2.
   void create_there(std::string_view name, int32_t partition_count = 1);
-  // A topic with one partition, which has copies on these nodes. The first one leads.
-  void create_on(std::string_view name, const std::vector<int32_t>& nodes);
+  // A topic whose partitions have copies on these nodes. The first one leads.
+  void create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
   // Node 2 leads the partition, and asks for another in-sync set.
   void set_in_sync(std::string_view name, const std::vector<int32_t>& nodes);
   // Adds a partition on node 2 to a topic.
@@ -41,7 +41,6 @@ struct WithOtherNode : TransactionHost {
  private:
   ControllerResponse ask_controller(ControllerRequest request);
   void beat(bool wants_fence = false);
-  void create(std::string_view name, int32_t partition_count, const std::vector<int32_t>& nodes);
 
   Incarnation incarnation_{{2}};
   int64_t epoch_ = -1;
