@@ -81,6 +81,23 @@ void find_down(const ClusterFacts& cluster, const ByNodes& offline, std::vector<
                              gone});
 }
 
+// A node that has lost its directory has forgotten its id, too. If it joins again, it gets a new one.
+void find_renumbered(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (broker.is_up || broker.copies == 0) continue;
+    for (const auto& [new_id, other] : cluster.brokers) {
+      if (!other.is_up || new_id < id || other.endpoint.host != broker.endpoint.host ||
+          other.endpoint.port != broker.endpoint.port || other.copies > 0)
+        continue;
+      const std::string was = std::to_string(id);
+      const std::string is = std::to_string(new_id);
+      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no copies.",
+                       "If it is node " + was + " with an empty directory, stop it, say `ottla cluster remove " + is +
+                           "`, and start it with another empty directory and `--set node.id=" + was + "`."});
+    }
+  }
+}
+
 void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
   for (const auto& [nodes, partitions] : offline) {
     const bool one = partitions.size() == 1;
@@ -88,9 +105,10 @@ void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
         {partitions_text(partitions) + (one ? " is" : " are") + " offline: " + nodes_text(nodes) +
              (nodes.size() == 1 ? " runs" : " run") + " without the disk that has the records.",
          "Start " + nodes_text(nodes) + " with the old directories in log.dirs. If they are lost, " +
-             (nodes.size() == 1 ? "delete the topic and create it again."
-                                : "`kafka-leader-election.sh --election-type unclean` makes another copy the "
-                                  "leader.")});
+             (nodes.size() == 1
+                  ? "read what you need from the topic's other partitions, then delete the topic and create it again."
+                  : "`kafka-leader-election.sh --election-type unclean` makes another copy the "
+                    "leader.")});
   }
 }
 
@@ -189,7 +207,7 @@ std::string replacement_text(int32_t node) {
          " is gone for good, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
          "node.id=" +
          std::to_string(node) +
-         "`. It gets all copies again. A secure cluster takes it with a token of `ottla invite`.";
+         "`. It gets back the records that other nodes have. A secure cluster takes it with a token of `ottla invite`.";
 }
 
 void find_troubles(const QuorumFacts& quorum, std::vector<Trouble>& found) {
@@ -218,7 +236,9 @@ void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& 
 void find_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
   find_partition_troubles(cluster, found);
   find_unknown_names(cluster, found);
-  if (cluster.quorum.has_value()) find_troubles(*cluster.quorum, found);
+  if (!cluster.quorum.has_value()) return;
+  find_renumbered(cluster, found);
+  find_troubles(*cluster.quorum, found);
 }
 
 std::string describe(const std::vector<Trouble>& troubles) {

@@ -128,6 +128,15 @@ def test_says_what_is_wrong_and_what_helps(state, problem, remedy):
     node.close()
 
 
+@pytest.mark.parametrize("port, is_told", [(9003, True), (9004, False)])
+def test_notices_a_node_that_came_back_under_a_new_id(port, is_told):
+    state = told([replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3])
+    state["DescribeCluster"]["brokers"][3]["port"] = port
+    node = ToldNode(state)
+    assert ("Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap", node.address)) == is_told
+    node.close()
+
+
 def test_prints_a_table():
     node = ToldNode({"Metadata": {}, "DescribeQuorum": quorum([replica(1), replica(12, end=93, heard=75_000)], [replica(3, end=-1, heard=NOW + 1)])})
     table = said("quorum", "--bootstrap", node.address).split("\n\n")[1]

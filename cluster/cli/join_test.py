@@ -124,6 +124,17 @@ def test_refuses_data_of_another_cluster(shell):
     joiner = shell.start("--join", f"localhost:{ports[1]}")
     assert joiner.wait(20) == 1
     assert re.search(r"the node at localhost:\d+ belongs to cluster \S+, and the data in ottla-data-2 to cluster", log_of(joiner))
+    assert "If that node has lost its disk and founded a new cluster, keep this directory" in log_of(joiner)
+
+
+def test_a_node_that_names_its_id_leaves_the_data_of_others_alone(shell):
+    join = ("--join", f"localhost:{ready(shell.start(*FREE_PORT))[1]}")
+    second = shell.start(*join)
+    assert ready(second)[::2] == (2, "ottla-data-2")
+    second.terminate()
+    second.wait(20)
+    assert ready(shell.start(*join, "--set", "node.id=3"))[::2] == (3, "ottla-data-3")
+    assert ready(shell.start(*join, "--set", "node.id=2"))[::2] == (2, "ottla-data-2")
 
 
 def test_a_copy_hears_of_the_node_that_it_copies(shell):
@@ -131,6 +142,7 @@ def test_a_copy_hears_of_the_node_that_it_copies(shell):
     original = ready(shell.start("--join", f"localhost:{port}"))
     copy = shell.start("--join", f"localhost:{port}", "--set", f"node.id={original[0]}")
     assert copy.wait(40) == 1
+    assert "is the address right" not in log_of(copy)
     assert re.search(r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot", log_of(copy))
 
 
@@ -143,7 +155,7 @@ def test_a_node_with_a_new_disk_says_how_to_come_back(shell):
     (shell.folder / "ottla-data").rename(shell.folder / "lost")
     founder = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
     assert founder.wait(20) == 1
-    help = re.search(r"remove /\S*ottla-data and start it with --join (\S+) --set node\.id=1", log_of(founder))
+    help = re.search(r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote", log_of(founder))
     assert help and joiner[0] == 2
 
 

@@ -30,6 +30,7 @@ namespace {
 
 constexpr size_t kUnderWayMax = 1'000'000;
 constexpr off_t kLongFileSize = 1 << 20;
+constexpr Duration kSilenceMax = Duration::from_s(5);  // an election takes less
 constexpr Duration kPatienceWhenInterrupted = Duration::from_s(2);
 
 struct ProduceOptions {
@@ -95,11 +96,21 @@ size_t take_results(EventQueue& queue, Instant deadline) {
 }
 
 // Returns when all records are stored. After an interruption it does not wait for ever, since nobody may answer.
-void finish(RecordWriter& writer, EventQueue& queue, size_t under_way) {
+void finish(RecordWriter& writer, EventQueue& queue, size_t under_way, const std::string& topic) {
   writer.flush();
   Instant give_up = Instant::never();
+  Instant tell_at = monotonic_now() + kSilenceMax;
   while (under_way > 0) {
-    under_way -= take_results(queue, monotonic_now() + Duration::from_ms(200));
+    const size_t stored = take_results(queue, monotonic_now() + Duration::from_ms(200));
+    under_way -= stored;
+    if (stored > 0) tell_at = monotonic_now() + kSilenceMax;
+    if (monotonic_now() >= tell_at) {
+      tell_at = Instant::never();
+      (void)std::fprintf(
+          stderr,
+          "ottla: the cluster does not take the records, and they are sent again; `ottla topic describe %s` says why\n",
+          topic.c_str());
+    }
     if (!is_interrupted()) continue;
     if (give_up == Instant::never()) give_up = monotonic_now() + kPatienceWhenInterrupted;
     if (under_way > 0 && monotonic_now() >= give_up) {
@@ -151,7 +162,7 @@ void produce(const ProduceOptions& options) {
       const auto sent = writer.send(options.topic, std::nullopt, made, number, settings.block_max());
       if (!sent.ok()) throw BadJson(sent.error().text);
     } catch (const BadJson& error) {
-      finish(writer, *queue, under_way);  // the lines before it are good
+      finish(writer, *queue, under_way, options.topic);  // the lines before it are good
       throw Complaint("line " + std::to_string(number) + ": " + error.what());
     }
     ++under_way;
@@ -159,7 +170,7 @@ void produce(const ProduceOptions& options) {
   }
   if (std::ferror(file.get()) != 0 && !is_interrupted())
     throw Complaint("cannot read the input: " + std::string(std::strerror(errno)));
-  finish(writer, *queue, under_way);
+  finish(writer, *queue, under_way, options.topic);
   if (whole_size > 0 && !is_interrupted()) bar.show(whole_size, number, read_size);
 }
 

@@ -128,6 +128,20 @@ def test_a_signal_ends_the_wait_for_a_silent_node(silent_node, node):
     assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not be stored\n"
 
 
+def test_a_long_wait_is_explained(silent_node, node):
+    command = [OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as producing:
+        producing.stdin.write("6\n")
+        producing.stdin.flush()
+        time.sleep(1)
+        silent_node()
+        producing.stdin.write("7\n")
+        producing.stdin.close()
+        assert "`ottla topic describe silent` says why" in producing.stderr.readline()
+        node.process.send_signal(signal.SIGCONT)
+        assert producing.wait(timeout=20) == 0
+
+
 def test_a_record_without_an_answer_may_be_stored(silent_node, node):
     settings = ["--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000"]
     producing = subprocess.Popen([OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}", *settings], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

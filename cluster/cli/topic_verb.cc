@@ -96,14 +96,15 @@ bool is_in_sync(const PartitionFacts& partition, int32_t id) {
   return std::ranges::find(partition.in_sync, id) != partition.in_sync.end();
 }
 
-// "3 by 120", or "3 (unknown)" if its node does not tell. A copy in sync is only named if records are known to be
+// "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known to be
 // missing there.
 std::string behind_text(const PartitionFacts& partition) {
   std::string text;
   for (const int32_t id : partition.replicas) {
     const int64_t lag = partition.lag_of(id);
     if (id == partition.leader || (is_in_sync(partition, id) && lag <= 0)) continue;
-    text += (text.empty() ? "" : ", ") + std::to_string(id) + (lag < 0 ? " (unknown)" : " by " + std::to_string(lag));
+    text += (text.empty() ? "node " : ", node ") + std::to_string(id) +
+            (lag < 0 ? " (unknown)" : " by " + std::to_string(lag));
   }
   return text.empty() ? "-" : text;
 }

@@ -33,7 +33,7 @@ def test_three_nodes_and_the_loss_of_one(three):
     def tells_what_is_wrong():
         text = " ".join(said("topic", "describe", "orders", *at).split())
         refusal = "3 partitions (orders-0, orders-1, orders-2) refuse writes with acks=all"
-        return text.count(f" {gone} (unknown)") == 3 and f"Node {gone} is down" in text and refusal in text
+        return text.count(f"node {gone} (unknown)") == 3 and f"Node {gone} is down" in text and refusal in text
 
     assert eventually(tells_what_is_wrong)
     assert "Nothing is wrong." in said("topic", "describe", "single", *at)
@@ -50,7 +50,7 @@ def test_shows_how_far_copies_are_behind():
         broker.update(host="127.0.0.1", port=int(node.address.split(":")[1]))
     assert said("topic", "describe", "t", "--bootstrap", nodes[0].address) == (
         "PARTITION  LEADER  EPOCH  COPIES ON  IN SYNC  LOG END  BEHIND\n"
-        "t-0             1     -1  1, 2, 3    1, 2         500  3 by 120\n"
+        "t-0             1     -1  1, 2, 3    1, 2         500  node 3 by 120\n"
         "\n"
         "! Partition t-0 has a copy that is behind, on node 3.\n"
         "  Copies catch up by themselves while their node runs.\n"

@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-constexpr long kDay = 24 * 3600;
+constexpr long kDay = 24L * 3600;
 constexpr int kAuthorityDays = 100 * 365;
 constexpr int kNodeDays = 99 * 365;
 

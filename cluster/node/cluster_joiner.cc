@@ -39,7 +39,9 @@ void ClusterJoiner::tell_trouble() {
     why += (why.empty() ? "" : "; ") + place.address + ": " + (place.trouble.empty() ? "no answer yet" : place.trouble);
   }
   options_.sink->warn(
-      "waits for a node of the cluster that it is to join; is the address right, and does a node run there?",
+      twin_until_ != Instant::never()
+          ? "waits a moment, because its node.id is in use"
+          : "waits for a node of the cluster that it is to join; is the address right, and does a node run there?",
       {{"why", why}});
 }
 
@@ -71,10 +73,12 @@ void ClusterJoiner::hear(Place& place, const Introduction& said) {
     return;
   }
   if (!found_.cluster_id.empty() && node.cluster != found_.cluster_id) {
-    return fail(
-        "the node at " + address + " belongs to cluster " + node.cluster + ", and the data in " + options_.directory +
-        " to cluster " + found_.cluster_id +
-        ". To join that cluster, use another directory (log.dirs), or remove this one if nobody needs its data");
+    return fail("the node at " + address + " belongs to cluster " + node.cluster + ", and the data in " +
+                options_.directory + " to cluster " + found_.cluster_id +
+                ". If that node has lost its disk and founded a new cluster, keep this directory: stop that node, "
+                "start this one, and "
+                "replace that one with --join and its node.id. To join the other cluster instead, use another "
+                "directory (log.dirs)");
   }
   if (found_.id != kNoBroker && node.id == found_.id) return meet_twin(place, address);
   const auto twin = said.others.find(found_.id);

@@ -20,7 +20,7 @@
 
 namespace ottla {
 
-inline constexpr Duration kInvitationTime = Duration::from_s(30 * 60);
+inline constexpr Duration kInvitationTime = Duration::from_s(int64_t{30} * 60);
 // What the controller keeps of an invitation's secret.
 std::string hash_of_invitation(const std::string& secret);
 

@@ -37,8 +37,10 @@ std::optional<ListenerText> advertised(const SettingValues& node, std::string_vi
   return std::nullopt;
 }
 
-// Whether a cluster is to be joined on this machine. Then the default ports are those of the node that founds it.
-bool joins_here(const SettingValues& node) {
+// If a cluster is to be joined on this machine, the default ports are those of its first node, or of the node that replaces it.
+bool leaves_default_ports(const SettingValues& node) {
+  constexpr BrokerId kFirstNode(1);
+  if (chosen_id(node) == kFirstNode) return false;
   const std::vector<std::string> seeds = cluster_to_join(node);
   return std::any_of(seeds.begin(), seeds.end(),
                      [](const auto& seed) { return is_loopback(read_endpoint(seed)->host); });
@@ -65,7 +67,8 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
     endpoint.advertised_port = told.port;
     // Clients know the port of the first node, so it has that port or does not start.
     endpoint.may_move = is_default && (of_controller || !cluster_to_join(node).empty());
-    if (endpoint.may_move && joins_here(node)) endpoint.port = static_cast<uint16_t>(endpoint.port + kPortsApart);
+    if (endpoint.may_move && leaves_default_ports(node))
+      endpoint.port = static_cast<uint16_t>(endpoint.port + kPortsApart);
     if (endpoint.may_move && endpoint.advertised_port == told.port) endpoint.advertised_port = 0;
     if (listener_protocol(node, listener.name).starts_with("SASL_")) {
       SettingList mechanisms = node.get(settings::kSaslEnabledMechanisms, listener.name);
@@ -103,8 +106,10 @@ std::optional<std::string> find_foreign_voter(const SettingValues& node) {
   return "controller.quorum.voters: " + std::string(*only);
 }
 
-bool names_own_id(const SettingValues& node) {
-  return node.origin(settings::kNodeId.name) != SettingOrigin::default_value || node.get(settings::kBrokerId) != -1;
+BrokerId chosen_id(const SettingValues& node) {
+  const bool is_chosen =
+      node.origin(settings::kNodeId.name) != SettingOrigin::default_value || node.get(settings::kBrokerId) != -1;
+  return is_chosen ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker;
 }
 
 std::vector<std::string> cluster_to_join(const SettingValues& node) {

@@ -37,8 +37,8 @@ struct VoterAddress {
 // controller.quorum.bootstrap.servers. None if this node founds a cluster alone, or joins one. Blocks while names are
 // looked up.
 std::vector<VoterAddress> first_voters(const SettingValues& node);
-// Whether the settings choose the node's id. Otherwise a node that joins gets one from its cluster.
-bool names_own_id(const SettingValues& node);
+// The id that the settings choose for the node. kNoBroker: none, so a node that joins gets one from its cluster.
+BrokerId chosen_id(const SettingValues& node);
 // Where a node that joins a cluster asks for it, "host:port". None if the node founds one.
 std::vector<std::string> cluster_to_join(const SettingValues& node);
 

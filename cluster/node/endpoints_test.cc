@@ -50,14 +50,17 @@ TEST(Endpoints, depend_on_the_roles_of_the_node) {
 }
 
 TEST(Endpoints, leave_the_default_ports_to_the_node_that_founds_a_cluster_here) {
-  const auto ports = [](const char* join) {
+  const auto ports = [](const char* join, const char* id = nullptr) {
     SettingValues node(SettingScope::node, SettingProfile::node);
+    EXPECT_TRUE(id == nullptr || node.set("node.id", id, SettingOrigin::start).ok());
     EXPECT_TRUE(node.set("ottla.join", join, SettingOrigin::start).ok());
     const Endpoint client = client_endpoints(node)[0];
     EXPECT_TRUE(client.may_move);
     return std::pair(client.port, controller_endpoints(node)[0].port);
   };
   EXPECT_EQ(ports("localhost:9093"), (std::pair<uint16_t, uint16_t>(9094, 9095)));
+  EXPECT_EQ(ports("localhost:9093", "2"), (std::pair<uint16_t, uint16_t>(9094, 9095)));
+  EXPECT_EQ(ports("localhost:9095", "1"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
   EXPECT_EQ(ports("192.0.2.1:9093"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
   SettingValues founder(SettingScope::node, SettingProfile::node);
   EXPECT_FALSE(client_endpoints(founder)[0].may_move);

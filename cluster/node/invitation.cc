@@ -111,7 +111,7 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
   const Errand errand{
       .what = Errand::What::join,
       .secret = token.secret,
-      .id = names_own_id(node) ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker,
+      .id = chosen_id(node),
       .incarnation = incarnation,
       .address = address_text(entrance.advertised_host.empty() ? machine_name() : entrance.advertised_host,
                               entrance.advertised_port),

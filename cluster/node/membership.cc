@@ -14,7 +14,7 @@ const StartError stops_early{"the node stops before it has found its cluster"};
 
 // The id that the settings or the data directory name; kNoBroker if the node is new and the cluster chooses one.
 BrokerId known_id(const SettingValues& node, const std::optional<DirectoryOwner>& owner, bool joins) {
-  if (!names_own_id(node)) {
+  if (chosen_id(node) == kNoBroker) {
     if (owner.has_value()) return owner->node;
     if (joins) return kNoBroker;
   }

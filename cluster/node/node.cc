@@ -96,9 +96,11 @@ void Node::Parts::be_claimed(const PeerNode& stranger, const SettingValues& sett
   const std::string other = "node " + std::to_string(stranger.id.value()) + " at " + stranger.address;
   claimed = StartError{other + " belongs to cluster " + stranger.cluster + " and takes this node for node " + id +
                            " of it, but this node has founded a cluster of its own, " + broker->cluster_id() +
-                           ". To bring it back to the others, remove " +
-                           std::filesystem::absolute(disks.front()->name()).string() + " and start it with --join " +
-                           stranger.address + " --set node.id=" + id + ". To keep the new cluster, stop the other node",
+                           ". To bring it back to the others, move " +
+                           std::filesystem::absolute(disks.front()->name()).string() +
+                           " away and start it with --join " + stranger.address + " --set node.id=" + id +
+                           ". What clients wrote to the new cluster is only in that directory. To keep the new "
+                           "cluster, stop the other node",
                        ErrorCode::bad_setting};
 }
 
@@ -145,7 +147,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   if (!chooses) {
     OTTLA_TRY(parts->disks, open_disks(settings, options.open_disk));
   } else {
-    OTTLA_TRY(OwnDirectory left, find_left_directory(directory));
+    OTTLA_TRY(OwnDirectory left, find_left_directory(directory, chosen_id(settings)));
     if (left.disk != nullptr) parts->use(settings, std::move(left));
   }
 

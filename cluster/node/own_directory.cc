@@ -18,14 +18,16 @@ StartError cannot_use(const std::string& name, const IoError& error) {
   return {"log.dirs: " + describe(error, name), code_of(error)};
 }
 
-// Takes the directory if it is new, or was left by a node that had joined a cluster, whichever is wanted.
-Result<OwnDirectory, StartError> take(std::string name, std::unique_ptr<PosixDisk> disk, bool wants_new) {
+using Owner = std::optional<DirectoryOwner>;  // none: the directory is new
+
+// Takes the directory if no running node holds it, and its owner fits.
+template <class Fits>
+Result<OwnDirectory, StartError> take(std::string name, std::unique_ptr<PosixDisk> disk, Fits fits) {
   const IoResult<> claimed = disk->claim();
   if (!claimed.ok() && claimed.error() == IoError::locked) return OwnDirectory();
   if (!claimed.ok()) return Failure(cannot_use(name, claimed.error()));
-  OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_owner({disk.get()}));
-  const bool fits = wants_new ? !owner.has_value() : owner.has_value() && owner->joined;
-  if (!fits) return OwnDirectory();
+  OTTLA_TRY(const Owner owner, Broker::find_owner({disk.get()}));
+  if (!fits(owner)) return OwnDirectory();
   return OwnDirectory{.name = std::move(name), .disk = std::move(disk)};
 }
 
@@ -38,24 +40,28 @@ Result<OwnDirectory, StartError> claim_directory(const std::string& name) {
   return OwnDirectory{.name = name, .disk = std::move(*disk)};
 }
 
-Result<OwnDirectory, StartError> find_left_directory(const std::string& first) {
+Result<OwnDirectory, StartError> find_left_directory(const std::string& first, BrokerId node) {
+  const auto is_left = [&](const Owner& owner) {
+    return owner.has_value() && owner->joined && (node == kNoBroker || owner->node == node);
+  };
   for (int number = 1; number <= kDirectoriesMax; ++number) {
     std::string name = name_of(first, number);
     auto disk = PosixDisk::open(name);
     if (!disk.ok() && disk.error() == IoError::not_found) continue;
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
-    OTTLA_TRY(OwnDirectory found, take(std::move(name), std::move(*disk), false));
+    OTTLA_TRY(OwnDirectory found, take(std::move(name), std::move(*disk), is_left));
     if (found.disk != nullptr) return found;
   }
   return OwnDirectory();
 }
 
 Result<OwnDirectory, StartError> make_new_directory(const std::string& first) {
+  const auto is_new = [](const Owner& owner) { return !owner.has_value(); };
   for (int number = 1; number <= kDirectoriesMax; ++number) {
     std::string name = name_of(first, number);
     auto disk = PosixDisk::open_or_make(name);
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
-    OTTLA_TRY(OwnDirectory found, take(std::move(name), std::move(*disk), true));
+    OTTLA_TRY(OwnDirectory found, take(std::move(name), std::move(*disk), is_new));
     if (found.disk != nullptr) return found;
   }
   return Failure(StartError{"log.dirs: " + first + " and the next " + std::to_string(kDirectoriesMax - 1) +

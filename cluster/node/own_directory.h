@@ -11,6 +11,7 @@
 #include "core/base/result.h"
 #include "core/broker/start_error.h"
 #include "core/io/disk.h"
+#include "core/model/ids.h"
 
 namespace ottla {
 
@@ -20,8 +21,8 @@ struct OwnDirectory {
 };
 // This very one, which is created if need be.
 Result<OwnDirectory, StartError> claim_directory(const std::string& name);
-// One that a node of a cluster has left behind. `first` is the name of the first directory, and blocks.
-Result<OwnDirectory, StartError> find_left_directory(const std::string& first);
+// One that `node` has left behind; with kNoBroker, any node of a cluster. `first` is the name of the first directory. Blocks.
+Result<OwnDirectory, StartError> find_left_directory(const std::string& first, BrokerId node);
 // A new or empty one. It is created if need be.
 Result<OwnDirectory, StartError> make_new_directory(const std::string& first);
 

@@ -129,6 +129,7 @@ class Links : public PeerCarrier {
   virtual void guard_by(LinkGuard&) {}
   // Ends all connections to nodes that the guard does not know any more.
   virtual void drop_former_members() {}
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): links that run errands keep the callback
   virtual void run_errand(const std::string& /*address*/, const Errand&, Answered<ErrandAnswer>) {}
 };
 

@@ -199,8 +199,9 @@ ControllerRuntime::Decision ControllerRuntime::decide(const ControllerRequest& r
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr) its_context.rules = rules();
   Outcome outcome = perform(its_context, request);
-  if (outcome.missing)
+  if (forwarded != nullptr && outcome.missing) {
     refusals_.tell(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
+  }
   if (outcome.records.empty()) return {std::move(outcome.response), latest()->end()};
   auto end = append(outcome.records);
   if (!end.ok()) return {std::move(end).error()};
