@@ -93,7 +93,7 @@ void find_renumbered(const ClusterFacts& cluster, std::vector<Trouble>& found) {
       const std::string is = std::to_string(new_id);
       found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no copies.",
                        "If it is node " + was + " with an empty directory, stop it, say `ottla cluster remove " + is +
-                           "`, and start it with another empty directory and `--set node.id=" + was + "`."});
+                           "`, delete its directory, and start it with `--set node.id=" + was + "`."});
     }
   }
 }

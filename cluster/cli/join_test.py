@@ -124,7 +124,7 @@ def test_refuses_data_of_another_cluster(shell):
     joiner = shell.start("--join", f"localhost:{ports[1]}")
     assert joiner.wait(20) == 1
     assert re.search(r"the node at localhost:\d+ belongs to cluster \S+, and the data in ottla-data-2 to cluster", log_of(joiner))
-    assert "If that node has lost its disk and founded a new cluster, keep this directory" in log_of(joiner)
+    assert "find out which has your records before you remove anything" in log_of(joiner)
 
 
 def test_a_node_that_names_its_id_leaves_the_data_of_others_alone(shell):

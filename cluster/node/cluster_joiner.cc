@@ -75,10 +75,8 @@ void ClusterJoiner::hear(Place& place, const Introduction& said) {
   if (!found_.cluster_id.empty() && node.cluster != found_.cluster_id) {
     return fail("the node at " + address + " belongs to cluster " + node.cluster + ", and the data in " +
                 options_.directory + " to cluster " + found_.cluster_id +
-                ". If that node has lost its disk and founded a new cluster, keep this directory: stop that node, "
-                "start this one, and "
-                "replace that one with --join and its node.id. To join the other cluster instead, use another "
-                "directory (log.dirs)");
+                ". One of the two nodes may have lost its disk and founded a new cluster, so find out which has your "
+                "records before you remove anything. To join that cluster, use another directory (log.dirs)");
   }
   if (found_.id != kNoBroker && node.id == found_.id) return meet_twin(place, address);
   const auto twin = said.others.find(found_.id);

@@ -35,11 +35,14 @@ class WaitingForConfirmation final : public Parked {
   WaitingForConfirmation(Services& services, std::vector<LeadershipQuestion> questions, bool only_reads, Answer answer)
       : services_(services), questions_(std::move(questions)), only_reads_(only_reads), answer_(std::move(answer)) {}
 
+  // Each of thousands of logs may wake the request. So it goes on at the first question that is still open.
   bool wake(Wake why, LogNumber) override {
-    std::vector<StillLeads> heard;
-    for (const LeadershipQuestion& question : questions_) heard.push_back(look_at(question));
-    if (why == Wake::noticed && std::ranges::find(heard, StillLeads::unsure) != heard.end()) return false;
-    answer_(heard);
+    while (heard_.size() < questions_.size()) {
+      const StillLeads one = look_at(questions_[heard_.size()]);
+      if (one == StillLeads::unsure && why == Wake::noticed) return false;
+      heard_.push_back(one);
+    }
+    answer_(heard_);
     return true;
   }
   [[nodiscard]] bool only_reads() const override { return only_reads_; }
@@ -53,6 +56,7 @@ class WaitingForConfirmation final : public Parked {
 
   Services& services_;
   const std::vector<LeadershipQuestion> questions_;
+  std::vector<StillLeads> heard_;  // of the first questions
   const bool only_reads_;
   Answer answer_;
 };
@@ -63,9 +67,9 @@ void answer_when_confirmed(Services& services, std::vector<LeadershipQuestion> q
                            bool only_reads, Answer answer) {
   if (questions.empty()) return answer({});
   std::vector<LogNumber> logs;
-  for (const LeadershipQuestion& one : questions) {
-    if (std::ranges::find(logs, one.log) == logs.end()) logs.push_back(one.log);
-  }
+  for (const LeadershipQuestion& one : questions) logs.push_back(one.log);
+  std::sort(logs.begin(), logs.end());
+  logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   services.parking->park(
       std::make_unique<WaitingForConfirmation<Answer>>(services, std::move(questions), only_reads, std::move(answer)),
       services.now + at_most, logs);

@@ -3,6 +3,7 @@
 
 #include "core/broker/metrics.h"
 #include "core/broker/peers/other_node_testing.h"
+#include "core/wire/messages/21_delete_records.h"
 
 namespace ottla {
 namespace {
@@ -136,6 +137,29 @@ TEST_F(InSync, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_ti
   host.pass(Duration::from_ms(300));
   EXPECT_EQ(host.receive<wire::FetchResponse>(host.client).responses[0].partitions.size(), size_t{kPartitions});
   EXPECT_LT(host.broker().metrics().fetch_looks(), uint64_t{10 * kPartitions});
+}
+
+TEST_F(InSync, each_partition_of_a_request_hears_what_became_of_its_own_question) {
+  host.create_on("other", {1, 2});
+  follow(0);
+  using Asked = wire::DeleteRecordsRequest;
+  const Asked::Partition first{.partition_index = 0, .offset = 0};
+  std::vector<Asked::Topic> topics(3);
+  for (Asked::Topic& topic : topics) topic = {.name = "t", .partitions = std::span(&first, 1)};
+  topics[1].name = "other";  // which node 2 does not follow
+  Asked request;
+  request.topics = topics;
+  request.timeout_ms = 500;
+  host.send(host.client, request, 2);
+  host.settle();
+  confirm();
+  EXPECT_FALSE(host.has_answer(host.client));
+  host.pass(Duration::from_ms(600));
+  std::vector<ErrorCode> heard;
+  for (const auto& topic : host.receive<wire::DeleteRecordsResponse>(host.client).topics) {
+    heard.push_back(static_cast<ErrorCode>(topic.partitions[0].error_code));
+  }
+  EXPECT_EQ(heard, (std::vector{ErrorCode::none, ErrorCode::request_timed_out, ErrorCode::none}));
 }
 
 TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
