@@ -33,7 +33,7 @@ add_library(ottla_flags INTERFACE)
 target_include_directories(ottla_flags INTERFACE "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(ottla_flags INTERFACE OTTLA_VERSION="${PROJECT_VERSION}")
 target_compile_options(ottla_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion
-                                             -Wnon-virtual-dtor -Wimplicit-fallthrough -Wundef)
+                                             $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor> -Wimplicit-fallthrough -Wundef)
 if(OTTLA_UNITS)  # a local name may be that of a constant in another file
   target_compile_options(ottla_flags INTERFACE -Wno-shadow $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
 endif()
