@@ -106,51 +106,42 @@ def test_the_lines_before_a_bad_one_are_stored(ottla):
 
 
 @pytest.fixture
-def silent_node(ottla, node):
-    """It has the topic `silent`, and does not answer until the test ends."""
+def produce_to_silent_node(ottla, node):
+    """Starts `ottla produce` with two lines. The node stores the first, and then does not answer until the test ends."""
     ottla("produce", "silent", lines=["1"])
-    yield lambda: node.process.send_signal(signal.SIGSTOP)
+
+    def start(*arguments):
+        command = [OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}", *arguments]
+        producing = subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        producing.stdin.write("2\n")
+        producing.stdin.flush()
+        time.sleep(1)  # by now the record has arrived, and the program waits for the next line
+        node.process.send_signal(signal.SIGSTOP)
+        producing.stdin.write("3\n")
+        producing.stdin.close()
+        return producing
+
+    yield start
     node.process.send_signal(signal.SIGCONT)
 
 
-def test_a_signal_ends_the_wait_for_a_silent_node(silent_node, node):
-    command = [OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}"]
-    producing = subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    producing.stdin.write("2\n")
-    producing.stdin.flush()
-    time.sleep(1)  # by now the record has arrived, and the program waits for the next line
-    silent_node()
-    producing.stdin.write("3\n")
-    producing.stdin.close()
+def test_a_signal_ends_the_wait_for_a_silent_node(produce_to_silent_node):
+    producing = produce_to_silent_node()
     time.sleep(0.5)
     producing.send_signal(signal.SIGINT)
     assert producing.wait(timeout=20) == 1
     assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not be stored\n"
 
 
-def test_a_long_wait_is_explained(silent_node, node):
-    command = [OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as producing:
-        producing.stdin.write("6\n")
-        producing.stdin.flush()
-        time.sleep(1)
-        silent_node()
-        producing.stdin.write("7\n")
-        producing.stdin.close()
-        assert "`ottla topic describe silent` says why" in producing.stderr.readline()
-        node.process.send_signal(signal.SIGCONT)
-        assert producing.wait(timeout=20) == 0
+def test_a_long_wait_is_explained(produce_to_silent_node, node):
+    producing = produce_to_silent_node()
+    assert "`ottla topic describe silent` says why" in producing.stderr.readline()
+    node.process.send_signal(signal.SIGCONT)
+    assert producing.wait(timeout=20) == 0
 
 
-def test_a_record_without_an_answer_may_be_stored(silent_node, node):
-    settings = ["--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000"]
-    producing = subprocess.Popen([OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}", *settings], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    producing.stdin.write("4\n")
-    producing.stdin.flush()
-    time.sleep(1)
-    silent_node()
-    producing.stdin.write("5\n")
-    producing.stdin.close()
+def test_a_record_without_an_answer_may_be_stored(produce_to_silent_node):
+    producing = produce_to_silent_node("--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000")
     assert producing.wait(timeout=20) == 1
     assert "line 2 may not be stored: TIMED_OUT" in producing.stderr.read()
 
