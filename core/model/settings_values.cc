@@ -61,7 +61,7 @@ std::string_view origin_name(SettingOrigin origin) {
 std::map<std::string, std::string, std::less<>> SettingValues::said_by(SettingOrigin origin) const {
   std::map<std::string, std::string, std::less<>> said;
   for (const Entry& entry : entries_) {
-    if (entry.origin == origin) said.emplace(entry.name, entry.value);
+    if (entry.origin == origin) said.emplace(entry.name, *entry.value);
   }
   return said;
 }
@@ -81,8 +81,10 @@ const SettingValues::Entry* SettingValues::listener_entry_of(std::string_view li
   const auto same = [&](char a, char b) { return a == (b >= 'A' && b <= 'Z' ? b - 'A' + 'a' : b); };
   const auto found = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
     const std::string_view written = entry.name;
-    return written.size() == kPrefix.size() + listener.size() + 1 + name.size() && written.starts_with(kPrefix) &&
-           written.ends_with(name) && written[kPrefix.size() + listener.size()] == '.' &&
+    const size_t listener_end = kPrefix.size() + listener.size();
+    // A name with a mechanism sorts before the same one without, so it takes precedence.
+    return entry.setting->name == name && written.starts_with(kPrefix) && written.size() > listener_end &&
+           written[listener_end] == '.' &&
            std::equal(listener.begin(), listener.end(), written.begin() + kPrefix.size(),
                       [&](char a, char b) { return same(b, a); });
   });
@@ -110,9 +112,9 @@ Result<const Setting*, SettingError> SettingValues::set(std::string_view name, s
   auto at = entries_.begin() + (first_of(name) - entries_.begin());
   while (at != entries_.end() && at->name == name && at->origin < origin) ++at;
   if (at != entries_.end() && at->name == name && at->origin == origin) {
-    at->value = value;
+    if (*at->value != value) at->value = std::make_shared<const std::string>(value);
   } else {
-    entries_.insert(at, Entry{std::string(name), origin, &setting, std::string(value)});
+    entries_.insert(at, Entry{std::string(name), origin, &setting, std::make_shared<const std::string>(value)});
   }
   return &setting;
 }
@@ -165,16 +167,16 @@ std::optional<SettingValues::Found> SettingValues::look_up_default(const Setting
 std::optional<SettingValues::Found> SettingValues::look_up(const Setting& setting, std::string_view listener) const {
   if (!listener.empty()) {
     if (const Entry* entry = listener_entry_of(listener, setting.name)) {
-      return Found{entry->name, entry->value, 1, entry->origin};
+      return Found{entry->name, *entry->value, 1, entry->origin};
     }
   }
-  if (const Entry* entry = entry_of(setting.name)) return Found{setting.name, entry->value, 1, entry->origin};
+  if (const Entry* entry = entry_of(setting.name)) return Found{setting.name, *entry->value, 1, entry->origin};
   const SettingValues* node = scope_ == SettingScope::node ? this : node_;
   if (node != nullptr) {
     Names names(setting.fallbacks);
     for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
       if (const Entry* entry = node->entry_of(name)) {
-        return Found{entry->name, entry->value, factor_between(name, setting.name), entry->origin};
+        return Found{entry->name, *entry->value, factor_between(name, setting.name), entry->origin};
       }
     }
   }
@@ -191,7 +193,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
     return setting.is_sensitive() ? std::nullopt : std::optional(std::string(value));
   };
   for (auto at = first_of(setting.name); at != entries_.end() && at->name == setting.name; ++at) {
-    into.push_back({at->name, shown(at->value), at->origin});
+    into.push_back({at->name, shown(*at->value), at->origin});
   }
 }
 
@@ -203,6 +205,16 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
     if (!setting.is_sensitive()) {
       result.value = found->factor == 1 ? std::string(found->text) : std::to_string(*read<int64_t>(*found));
     }
+  }
+  if (scope_ != SettingScope::topic) return result;
+  // Tools such as MirrorMaker copy a topic's settings unless they are defaults or read-only, and Kafka refuses a topic
+  // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
+  const bool is_stored_default =
+      result.origin == SettingOrigin::all_brokers && result.value == setting.default_for(profile_).text();
+  if (setting.is_ours() && result.origin == SettingOrigin::topic) {
+    result.read_only = true;
+  } else if (setting.is_ours() || is_stored_default) {
+    result.origin = SettingOrigin::default_value;
   }
   return result;
 }

@@ -7,9 +7,13 @@
 //
 // set() checks values, so get() cannot fail. A look-up is a binary search and allocates nothing; code that runs for
 // every record keeps the number and looks it up again when settings change.
+//
+// A text or a list is returned as a view. It is valid until that same setting gets another value or is unset. Changes of
+// other settings do not touch it.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -104,7 +108,7 @@ class SettingValues {
     std::string name;  // as written, with its prefix
     SettingOrigin origin;
     const Setting* setting;
-    std::string value;
+    std::shared_ptr<const std::string> value;  // on the heap, so that views of it stay valid when entries move
   };
   // A value, and the factor that converts it to the unit of the setting that was asked for (hours to milliseconds).
   struct Found {

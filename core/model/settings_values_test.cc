@@ -34,6 +34,19 @@ TEST(SettingValues, defaults_depend_on_the_profile) {
   EXPECT_EQ(node.origin("listeners"), Origin::default_value);
 }
 
+// A short text lies inside its std::string, and would move with it.
+TEST(SettingValues, a_text_stays_valid_while_other_settings_change) {
+  SettingValues node(SettingScope::node, SettingProfile::node);
+  set(node, "ottla.metrics.listener", "127.0.0.1:9404");
+  const std::string_view before = *node.find(settings::kMetricsListener);
+  set(node, "node.id", "3");
+  set(node, "log.dirs", "data");
+  set(node, "ottla.metrics.listener", "127.0.0.1:9404");
+  ASSERT_TRUE(node.unset("node.id", Origin::start));
+  EXPECT_EQ(static_cast<const void*>(node.find(settings::kMetricsListener)->data()), before.data());
+  EXPECT_EQ(before, "127.0.0.1:9404");
+}
+
 // Users rely on this: by default, records on a node survive a power failure.
 TEST(SettingValues, records_are_persisted_on_nodes_and_replicated_in_embedded_clusters) {
   SettingValues node(SettingScope::node, SettingProfile::node);
