@@ -131,6 +131,7 @@ class LogDirectory final : public LogHost {
 
   // The contents of the checkpoints, by partition.
   using Origins = std::map<TopicPartition, LogOrigin>;
+  IoResult<> drop_own_files_after_kafka();
   IoResult<> read_checkpoints(Origins& origins);
   IoResult<> read_offsets(std::string_view file, Offset LogOrigin::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);

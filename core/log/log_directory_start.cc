@@ -4,6 +4,7 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/directory_jobs.h"
+#include "core/log/files/companions.h"
 #include "core/log/log_directory.h"
 #include "core/log/seal_job.h"
 #include "core/model/limits.h"
@@ -11,6 +12,9 @@
 namespace ottla {
 
 namespace {
+
+// Apache Kafka writes this file whenever it runs, and Ottla never does.
+constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 
 // Reads a whole file. None when it is missing, too large or shorter than it should be; only a failing disk is an error.
 IoResult<std::optional<Bytes>> read_if_sound(Disk& disk, std::string_view path) {
@@ -34,10 +38,31 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   directory->next_checkpoint_ = now + directory->options_.checkpoint_interval;
   directory->next_expiry_ = now + directory->options_.expiry_interval;
   Origins origins;
+  OTTLA_TRY_DONE(directory->drop_own_files_after_kafka());
   OTTLA_TRY_DONE(directory->read_checkpoints(origins));
   OTTLA_TRY_DONE(directory->add_dormant(origins));
   OTTLA_TRY_DONE(directory->forget_clean_stop());
   return directory;
+}
+
+// Kafka appends, compacts and deletes without updating Ottla's own files. They would call its changes damage, or take the
+// gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints count. Kafka's file
+// goes last: a crash in between repeats all this. Kafka does not need it, and works the high watermarks out again.
+IoResult<> LogDirectory::drop_own_files_after_kafka() {
+  if (!disk.status(kHighWatermarkFile).ok()) return {};
+  OTTLA_TRY(const auto entries, disk.list(""));
+  for (const DirectoryEntry& entry : entries) {
+    const std::string side_file = entry.name + "/" + std::string(kSideFile);
+    if (!entry.is_directory || !disk.status(side_file).ok()) continue;
+    OTTLA_TRY_DONE(disk.unlink(side_file));
+    OTTLA_TRY_DONE(disk.sync_directory(entry.name));
+  }
+  OTTLA_TRY_DONE(unlink_if_there(disk, std::string(kDirectoryCheckpointFile)));
+  OTTLA_TRY_DONE(disk.sync_directory(""));
+  OTTLA_TRY_DONE(disk.unlink(kHighWatermarkFile));
+  sink.info("Apache Kafka has used this data directory, so each log is read in full at its first use",
+            {{"directory", disk.name()}});
+  return disk.sync_directory("");
 }
 
 IoResult<> LogDirectory::read_checkpoints(Origins& origins) {

@@ -119,6 +119,18 @@ void Log::loaded(LoadJob& job) {
   const PlannedLoad plan = cut_.plan();
   take_up_segments(job);
   LoadJob::Output& output = job.output();
+  if (output.outgrew_checkpoint) {
+    host_.sink.warn(
+        "a log goes on beyond the checkpoint of the last clean stop, so its end was recovered",
+        {{"partition", partition_.text()}, {"checkpoint", log_end_.value()}, {"log_end", output.log_end.value()}});
+  }
+  for (const RecoveryCut& cut : output.cuts) {
+    host_.sink.warn("recovery cut a log", {{"partition", partition_.text()},
+                                           {"offset", cut.at.value()},
+                                           {"bytes", cut.size},
+                                           {"segments", cut.segment_count},
+                                           {"reason", cut.reason}});
+  }
   topic_id_ = output.topic_id;
   log_start_ = output.log_start;
   log_end_ = output.log_end;

@@ -1,5 +1,8 @@
 #include "core/log/log_settings.h"
 
+#include <algorithm>
+
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
@@ -42,7 +45,7 @@ LogSettings::LogSettings(const SettingValues& topic, const SettingValues& node)
       min_compaction_lag_ms(topic.get(settings::kMinCompactionLagMs)),
       max_compaction_lag_ms(topic.get(settings::kMaxCompactionLagMs)),
       min_cleanable_dirty_ratio(topic.get(settings::kMinCleanableDirtyRatio)),
-      batch_size_max(static_cast<size_t>(topic.get(settings::kMaxMessageBytes))),
+      batch_size_max(std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax)),
       producer_expiration(span(node, settings::kProducerIdExpirationMs)) {
   const CleanupPolicy cleanup = read_cleanup_policy(topic);
   deletes = cleanup.deletes;

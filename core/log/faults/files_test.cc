@@ -1,5 +1,5 @@
-// Damages every kind of file in a data directory: flips bits, zeroes pages, cuts the end off, or removes the file. All
-// records were acknowledged, so a start must serve all of them or name the damaged file.
+// Damages every kind of file in a data directory: flips bits, zeroes pages, cuts the end off, or removes the file. It also
+// puts old versions back. All records were acknowledged, so a start must serve all of them or name the damaged file.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -187,6 +187,108 @@ TEST_F(FaultFiles, after_a_clean_stop) {
 TEST_F(FaultFiles, after_a_crash) {
   life.checkpoint();
   damage_everything(life.image());
+}
+
+// A restore from a backup mixes files of different ages. The log only grows here, so nothing contradicts it.
+class OldFiles : public FaultFiles {
+ protected:
+  OldFiles() {
+    for (int round = 0; round < 6; ++round) {
+      remember_files();
+      life.world.epoch = life.world.epoch + round % 2;
+      for (int i = 0; i <= round; ++i) life.produce(1, {"round " + std::to_string(round)});
+      life.produce(2, {"in a transaction"}, true);
+      life.end_transaction(2, round % 2 == 0);
+    }
+    // The newest of the old files know the active segment, but not all of it.
+    const size_t segment_count = life.log().segment_count();
+    while (life.log().segment_count() == segment_count) life.append({"until it rolls"});
+    for (int round = 0; round < 2; ++round) {
+      remember_files();
+      life.produce(1, {"in the same segment"});
+    }
+    EXPECT_EQ(life.log().segment_count(), segment_count + 1);
+  }
+  // As they are while the directory runs, and after a clean stop.
+  void remember_files() {
+    life.checkpoint();
+    past_.push_back(life.image());
+    life.stop();
+    past_.push_back(life.image());
+    EXPECT_TRUE(life.world.start().ok());
+    life.world.ready();
+  }
+
+  // Each kind of file alone, and all of them together.
+  void put_back_everything(const DiskImage& image) {
+    for (size_t age = 0; age < past_.size(); ++age) {
+      DiskImage all = image;
+      for (const Kind& kind : kKinds) {
+        if (kind.suffix == kLogSuffix) continue;
+        DiskImage one = image;
+        for (const std::string& path : past_[age].paths(kind.prefix, kind.suffix)) {
+          all.files[path] = one.files[path] = past_[age].files.at(path);
+        }
+        expect_whole(one, std::string(kind.name) + " of moment " + std::to_string(age));
+      }
+      expect_whole(all, "all files of moment " + std::to_string(age));
+    }
+  }
+  void expect_whole(const DiskImage& image, const std::string& what) {
+    SCOPED_TRACE(what);
+    const Found found = life.start_on(image);
+    EXPECT_EQ(found.fate, Found::served) << found.trouble;
+    EXPECT_EQ(found.log_end, life.log_end());
+  }
+
+  std::vector<DiskImage> past_;
+};
+
+TEST_F(OldFiles, lose_nothing_after_a_clean_stop) {
+  life.stop();
+  put_back_everything(life.image());
+}
+
+TEST_F(OldFiles, lose_nothing_after_a_crash) {
+  life.checkpoint();
+  put_back_everything(life.image());
+}
+
+TEST_F(OldFiles, and_what_recovery_cuts_are_logged) {
+  life.stop();
+  DiskImage image = life.image();
+  EXPECT_EQ(life.start_on(image).lines.find("recover"), std::string::npos);
+  const std::string checkpoint(kDirectoryCheckpointFile);
+  image.files[checkpoint] = past_.back().files.at(checkpoint);
+  image.files[image.paths("t-0/", kLogSuffix).back()] += "torn";
+  const Found found = life.start_on(image);
+  EXPECT_EQ(found.log_end, life.log_end());
+  EXPECT_NE(found.lines.find("goes on beyond the checkpoint"), std::string::npos) << found.lines;
+  const std::string cut =
+      "recovery cut a log partition=t-0 offset=" + std::to_string(life.log_end().value()) + " bytes=4";
+  EXPECT_NE(found.lines.find(cut), std::string::npos) << found.lines;
+  EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
+}
+
+// Kafka's compaction removes the last batch of a segment, too. That looks like a tail that a crash has lost.
+TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
+  life.stop();
+  DiskImage image = life.image();
+  for (const std::string_view name : {kDirectoryCheckpointFile, kSideFile}) {
+    for (const std::string& path : past_[1].paths("", name)) image.files[path] = past_[1].files.at(path);
+  }
+  const std::vector<std::string> segments = image.paths("t-0/", kLogSuffix);
+  for (const std::string& path : {segments[1], segments[segments.size() - 2]}) {
+    const std::vector<size_t> bounds = batch_bounds(image.files[path]);
+    image.files[path].resize(bounds[bounds.size() - 2]);
+  }
+  image.files["replication-offset-checkpoint"] = "0\n0\n";
+  LogWorld again(7, settings());
+  image.put_on(again.disk);
+  ASSERT_TRUE(again.start().ok());
+  EXPECT_EQ(again.ready().log_end(), life.log_end());
+  again.crash();
+  EXPECT_EQ(again.ready().log_end(), life.log_end());
 }
 
 }  // namespace

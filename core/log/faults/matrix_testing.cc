@@ -277,9 +277,10 @@ Found WrittenLife::start_on(const DiskImage& image) {
     facts = LogFacts::of(again, log, moment->times);
     if (facts.has_value()) {
       EXPECT_EQ(*facts, moment->facts) << "\nfound   " << describe(*facts) << "\nwritten " << describe(moment->facts);
+      std::string lines = again.lines.text();
       expect_it_goes_on(again, facts->values);
       expect_sound(again);
-      return {Found::served, facts->log_end, ""};
+      return {Found::served, facts->log_end, "", std::move(lines)};
     }
   }
   EXPECT_EQ(text(log.state()), "quarantined") << log.trouble();

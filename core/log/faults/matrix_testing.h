@@ -54,6 +54,7 @@ struct Found {
   enum Fate : uint8_t { served, quarantined } fate;
   Offset log_end;       // if served
   std::string trouble;  // if quarantined
+  std::string lines{};  // that the start has logged, if served
 };
 
 // The life of the partition t-0. A second one, "sound-0", is never damaged.

@@ -10,6 +10,40 @@ namespace ottla {
 
 using Kind = FolderChange::Kind;
 
+namespace {
+
+std::string_view reason_of(SegmentScan::Stop stop) {
+  switch (stop) {
+    case SegmentScan::Stop::end:
+    case SegmentScan::Stop::bound: return "batches are missing before the next segment";
+    case SegmentScan::Stop::zeros: return "the file has zeros in place of a batch";
+    case SegmentScan::Stop::cut_off: return "the file ends inside a batch";
+    case SegmentScan::Stop::damaged: return "a batch has a wrong checksum or header";
+    case SegmentScan::Stop::back: return "the offset or the leader epoch of a batch goes back";
+  }
+  OTTLA_UNREACHABLE("a stop of no kind");
+}
+
+// The files that do not count any more: those below the first segment of the log, and all behind its last batch.
+std::vector<RecoveryCut> cuts_of(const FolderFiles& files, const LoadedLog& log, bool last_was_read) {
+  const SegmentContent& last = log.segments.back().content;
+  RecoveryCut front{.reason = "the segments are below the log start offset", .at = files.segments.front().base};
+  RecoveryCut tail{.reason = reason_of(log.stop), .at = last.end()};
+  for (const SegmentFile& file : files.segments) {
+    if (file.base == last.base() && last_was_read) tail.size += file.size - last.size();
+    if (file.base >= log.segments.front().content.base() && file.base <= last.base()) continue;
+    RecoveryCut& cut = file.base > last.base() ? tail : front;
+    cut.size += file.size;
+    ++cut.segment_count;
+  }
+  if (tail.segment_count == 0 && log.stop == SegmentScan::Stop::end) tail.reason = "an append has failed";
+  std::vector<RecoveryCut> cuts{front, tail};
+  std::erase_if(cuts, [](const RecoveryCut& cut) { return cut.size == 0; });
+  return cuts;
+}
+
+}  // namespace
+
 FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& files, Offset log_start, Marks& marks,
                                      ReadLog& read) {
   LoadedLog& log = read.log;
@@ -28,6 +62,8 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   const PlannedSegment& last = plan.segments[log.segments.size() - 1];
   const SegmentContent& content = log.segments.back().content;
   log.log_end = content.end();
+  log.cuts = cuts_of(files, log, last.read);
+  log.outgrew_checkpoint = plan.outgrew_checkpoint;
   if (last.read && last.file_size > content.size()) {
     changes.push_back({.kind = Kind::cut_file, .at = last.base, .size = content.size()});
     // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
@@ -42,7 +78,13 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   if (log_start > log.log_end) {
     // Everything below the log start was durably deleted, and the batches on the disk end before it.
     std::vector<Offset> rest;
-    for (const LoadedSegment& segment : log.segments) rest.push_back(segment.content.base());
+    RecoveryCut all{.reason = "the log ends below its log start offset", .at = log.segments.front().content.base()};
+    for (const LoadedSegment& segment : log.segments) {
+      rest.push_back(segment.content.base());
+      all.size += segment.content.size();
+      ++all.segment_count;
+    }
+    if (all.size > 0) log.cuts.push_back(all);
     for (FolderChange& change : begin_anew(log_start, rest, files, read)) changes.push_back(std::move(change));
     return changes;
   }
@@ -75,6 +117,7 @@ FolderChanges begin_anew(Offset start, const std::vector<Offset>& bases, const F
   read.unsynced.clear();
   LoadedLog anew;
   anew.topic_id = read.log.topic_id;
+  anew.cuts = std::move(read.log.cuts);
   anew.log_start = anew.log_end = start;
   anew.epochs_unsaved_from = start;
   anew.add_empty(start);

@@ -2,6 +2,7 @@
 #include "core/log/load/load_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/log/files/companions.h"
 #include "core/log/planted_bugs.h"
@@ -79,12 +80,22 @@ class RecoveryPlanner {
 
  private:
   // After a clean stop everything is written down, and nothing else needs to be read. Only the sizes are compared.
+  //
+  // The checkpoint may be older than the log: somebody has restored it from a backup. So if the files go on beyond its
+  // end, it is only a recovery point, and the rest is read as after a crash. After a sleep this process knows better:
+  // such bytes are left from an append that failed.
   void compare_with_clean_stop(const PartitionCheckpoint& exact) {
-    plan_.exact = !plan_.segments.empty() && plan_.segments.back().base == exact.active_base &&
-                  plan_.segments.back().file_size >= exact.active_size && side_file_ != nullptr;
+    if (!plan_.segments.empty()) {
+      const auto found = std::pair(plan_.segments.back().base, plan_.segments.back().file_size);
+      const auto written = std::pair(exact.active_base, exact.active_size);
+      plan_.outgrew_checkpoint = found > written && !known_.wakes;
+      plan_.exact =
+          found.first == written.first && found >= written && !plan_.outgrew_checkpoint && side_file_ != nullptr;
+    }
     plan_.believed_end = std::max(plan_.believed_end, exact.log_end);
     marks_.hit(plan_.exact ? Mark::clean_shutdown : Mark::size_differs_from_checkpoint);
   }
+  [[nodiscard]] bool ends_at_checkpoint() const { return known_.exact.has_value() && !plan_.outgrew_checkpoint; }
 
   void believe_epochs(const std::optional<LeaderEpochs>& written) {
     if (!written.has_value()) {
@@ -92,7 +103,7 @@ class RecoveryPlanner {
       return;
     }
     plan_.epochs = *written;
-    if (!known_.exact.has_value()) drop_epoch_lines_ahead_of_log();
+    if (!ends_at_checkpoint()) drop_epoch_lines_ahead_of_log();
   }
 
   // An epoch line is written when a leader begins, perhaps long before its first batch is durable. Say the log was cut
@@ -126,7 +137,7 @@ class RecoveryPlanner {
       if (summary.end > plan_.believed_end) continue;
       if (summary.size == 0 ? summary.end < known_.log_start : summary.end <= known_.log_start) continue;
       // If a crash interrupted a cut, an empty segment at the very end may be gone.
-      if (summary.size == 0 && summary.end == plan_.believed_end && !known_.exact.has_value()) continue;
+      if (summary.size == 0 && summary.end == plan_.believed_end && !ends_at_checkpoint()) continue;
       if (std::any_of(files_.segments.begin(), files_.segments.end(),
                       [&](const SegmentFile& file) { return file.base == summary.base; })) {
         continue;

@@ -96,6 +96,9 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
        after_clean_stop("40..55"),
        "read 0, read 20, read 40; producers from 0",
        {Offset(55)}},
+      {"The checkpoint is older than the log: the active segment is read to its end.",  //
+       "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_stop("40..50"),
+       "take 0, take 20, read 40; producers from 40"},
       {"After a sleep nobody else was here: a truncation left those bytes for a reader.",  //
        "0..20+5 20..40 40..55",
        "0..20 20..40 40..55",

@@ -78,6 +78,7 @@ LoadResult<bool> LogReplay::end_scan() {
                          .believed_size = believed_size_};
   OTTLA_TRY(const LogGoesOn goes_on, judge_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
   last_epoch_ = scan_->last_epoch();
+  log_.stop = read.stop;
   log_.add({.content = scan_->take_content(), .verified = true, .sealed = false}, false);
   scan_.reset();
   ended_ = goes_on == LogGoesOn::no;

@@ -23,6 +23,14 @@
 
 namespace ottla {
 
+// Bytes of segments that a recovery has removed.
+struct RecoveryCut {
+  std::string_view reason;
+  Offset at;  // where they began
+  int64_t size = 0;
+  size_t segment_count = 0;  // that went whole
+};
+
 // A log as a load found it.
 struct LoadedLog {
   TopicId topic_id;
@@ -35,6 +43,11 @@ struct LoadedLog {
   ProducerState producers;
   // The producers' windows in the side file, and the offset of their snapshot, where that has a file.
   std::optional<std::pair<Offset, Bytes>> windows;
+
+  // For the log lines of a recovery.
+  SegmentScan::Stop stop = SegmentScan::Stop::end;  // of the last segment that was read
+  std::vector<RecoveryCut> cuts;
+  bool outgrew_checkpoint = false;
 
   void add(LoadedSegment segment, bool is_kept) {
     segments.push_back(std::move(segment));
