@@ -116,7 +116,8 @@ ottla_planted_bugs(core/log log IN core/log core/cleanup)
 ottla_planted_bugs(core/raft simulator IN core/raft)
 ottla_planted_bugs(core/sim/world simulator IN core/raft ONLY commit_before_sync vote_not_saved acknowledges_unsynced)
 ottla_planted_bugs(core/controller unit IN core/controller ONLY lost_change_published new_disk_leads)
-ottla_planted_bugs(core/sim/world simulator IN core/controller ONLY producer_ids_given_again old_image_published preferred_leads_early)
+ottla_planted_bugs(core/sim/world simulator IN core/controller ONLY producer_ids_given_again old_image_published preferred_leads_early
+                   serves_before_voting)
 ottla_planted_bugs(core/sim/world simulator IN core/group core/transaction core/broker core/client)
 ottla_planted_bugs(core/sim/world simulator IN core/replica ONLY watermark_before_sync served_past_watermark log_start_not_written tombstones_missed
                    empty_epoch_kept turn_lost_with_link lost_answer_awaited)

@@ -71,7 +71,7 @@ def plain(output):
 def check(network, command, output):
     end = time.monotonic() + LONGEST_SECONDS
     while plain(said := network.run(command.split())) != plain(output) and time.monotonic() < end:
-        time.sleep(0.5)  # nodes get their votes after a while
+        time.sleep(0.1)  # the node that is asked may lag behind the controller
     assert plain(said) == plain(output)
 
 

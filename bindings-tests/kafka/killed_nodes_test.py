@@ -3,10 +3,12 @@ reordered, and a group's offset never goes back.
 
 Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was stored.
 OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_SILENCE_SECONDS how long the other accidents last.
+OTTLA_DISK_ROUNDS says how often each disk is replaced. OTTLA_PAUSE_MAX_MS limits the pauses in writes meanwhile, on an idle machine.
 """
 
 import contextlib
 import os
+import shutil
 import signal
 import time
 
@@ -14,10 +16,12 @@ import pytest
 
 from machines import machines
 from node import Nodes
-from writers import IMPATIENT, PATIENCE, Counter, JavaCounter, Topic, Transactor, others
+from writers import IMPATIENT, PATIENCE, Counter, JavaCounter, Ticker, Topic, Transactor, others
 
 SILENCE_SECONDS = float(os.environ.get("OTTLA_SILENCE_SECONDS", "3"))  # twice the session of a node
 ROUNDS = int(os.environ.get("OTTLA_KILL_ROUNDS", "1"))
+DISK_ROUNDS = int(os.environ.get("OTTLA_DISK_ROUNDS", "2"))
+PAUSE_MAX_MS = int(os.environ.get("OTTLA_PAUSE_MAX_MS", "10000"))
 
 
 @pytest.fixture
@@ -96,6 +100,36 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
                 time.sleep(SILENCE_SECONDS)
 
         write_through(confluent, nodes, tmp_path, [cut, cut_off, fill, wipe])
+
+
+def test_disks_are_replaced_in_turn(confluent, nodes):
+    """Each step waits only for what an operator sees: full ISRs in Metadata."""
+    topic = Topic(confluent, nodes)
+    with contextlib.ExitStack() as stack:
+        ticker = Ticker(confluent, nodes.address, 2)
+        writers = [Counter(confluent, nodes.address, 0, rest_seconds=0.005), Transactor(confluent, nodes.address, 1)]
+        for writer in (ticker, *writers):
+            stack.callback(writer.stopping.set)
+        ticker.await_more(20)
+        for step in range(3 * DISK_ROUNDS):
+            id = 3 - step % 3
+            topic.await_in_sync()
+            nodes.kill(id)
+            shutil.rmtree(nodes[id].data)
+            nodes.start(id)
+            if step % 4 == 1:  # while it catches up
+                nodes[id].restart(signal.SIGKILL)
+            if step % 4 == 3:
+                topic.await_in_sync()
+                nodes[others(id)[step // 4 % 2]].restart(signal.SIGKILL if step % 16 < 8 else signal.SIGTERM)
+        topic.await_in_sync()
+        ticker.await_more(20)
+        for writer in (ticker, *writers):
+            writer.stop()
+        pause = ticker.longest_gap_ms()
+        print(f"{3 * DISK_ROUNDS} disks, longest pause {pause:.0f} ms:", ", ".join(writer.check() for writer in writers))
+    assert pause <= PAUSE_MAX_MS
+    assert sum("data directory is missing" in line for line in nodes[3].output) <= 2 * DISK_ROUNDS, "one line a start, not one a partition"
 
 
 def test_a_node_that_starts_lists_the_fenced_ones(confluent, nodes):

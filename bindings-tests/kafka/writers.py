@@ -20,6 +20,21 @@ IMPATIENT = {
     "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
+HASTY = {
+    "acks": "all",
+    "enable.idempotence": True,
+    # If its only connection ends, librdkafka 2.16 opens another one at once, but may not ask for the leader until its next scan.
+    # Scans are a second apart, and that second would be measured instead of the cluster.
+    "enable.sparse.connections": False,
+    "linger.ms": 0,
+    "retry.backoff.ms": 10,
+    "retry.backoff.max.ms": 50,
+    "reconnect.backoff.ms": 10,
+    "reconnect.backoff.max.ms": 50,
+    "socket.timeout.ms": 1000,
+    "topic.metadata.refresh.fast.interval.ms": 50,
+    "topic.metadata.refresh.interval.ms": 500,
+}
 
 
 def await_true(what, condition):
@@ -43,13 +58,13 @@ class Topic:
             future.result(PATIENCE)
 
     def await_in_sync(self):
-        """The leader, as soon as all copies are in sync."""
+        """The leader, as soon as Metadata shows full ISRs for all topics."""
         deadline = time.monotonic() + PATIENCE
         while True:
             with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
-                partitions = self.admin.list_topics("t", timeout=1).topics["t"].partitions
-                if all(one.leader > 0 and len(one.isrs) == 3 for one in partitions.values()):
-                    return partitions[0].leader
+                topics = self.admin.list_topics(timeout=1).topics
+                if all(one.leader > 0 and len(one.isrs) == len(one.replicas) for topic in topics.values() for one in topic.partitions.values()):
+                    return topics["t"].partitions[0].leader
             assert time.monotonic() < deadline, "a copy does not come back into sync"
             time.sleep(0.05)
 
@@ -95,8 +110,9 @@ class Writer(threading.Thread):
 class Counter(Writer):
     """Writes 0, 1, 2 and so on, with five requests under way. Each number belongs at the offset of the same number."""
 
-    def __init__(self, *arguments):
+    def __init__(self, *arguments, rest_seconds=0):
         super().__init__(*arguments)
+        self.rest_seconds = rest_seconds  # after 256 records
         self.producer = self.confluent.Producer(
             {
                 **self.settings,
@@ -122,6 +138,7 @@ class Counter(Writer):
                 self.producer.produce("t", b"%d" % self.sent, partition=self.partition, on_delivery=self.delivered)
                 self.sent += 1
             self.producer.poll(0)
+            time.sleep(self.rest_seconds)
         except BufferError:
             self.producer.poll(0.01)
 
@@ -133,6 +150,39 @@ class Counter(Writer):
             assert int(record.value()) == record.offset() == count - 1
         assert count == self.sent
         return f"{count} records of confluent-kafka"
+
+
+class Ticker(Writer):
+    """Writes 0, 1, 2 and so on, and notes when each is acknowledged."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.producer = self.confluent.Producer(self.settings | HASTY)
+        self.sent, self.times = 0, []
+        self.start()
+
+    def delivered(self, error, _):
+        self.times.append(time.monotonic())
+        if error:
+            self.failures.append(str(error))
+
+    def step(self):
+        self.producer.produce("t", b"%d" % self.sent, partition=self.partition, on_delivery=self.delivered)
+        self.sent += 1
+        until = time.monotonic() + 0.005
+        while (left := until - time.monotonic()) > 0:
+            self.producer.poll(max(left, 0.001))
+
+    def await_more(self, count):
+        wanted, deadline = self.sent + count, time.monotonic() + PATIENCE
+        while len(self.times) < wanted:
+            assert time.monotonic() < deadline, "nothing is acknowledged any more"
+            time.sleep(0.05)
+
+    def longest_gap_ms(self):
+        assert self.producer.flush(PATIENCE) == 0 and not self.failures
+        assert [int(record.value()) for record in self.read_all()] == list(range(self.sent))
+        return 1000 * max(later - earlier for earlier, later in zip(self.times, self.times[1:]))
 
 
 class Transactor(Writer):

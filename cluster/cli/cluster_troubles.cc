@@ -57,10 +57,16 @@ void sort_offline(const ClusterFacts& cluster, ByNodes& by_down, ByNodes& by_dis
   }
 }
 
+// The node follows the metadata log with another directory than the one that votes.
+bool has_new_disk(const QuorumFacts& quorum, int32_t id) {
+  const QuorumMember* observer = quorum.find(id, false);
+  return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_heard(*observer);
+}
+
 void find_down(const ClusterFacts& cluster, const ByNodes& offline, std::vector<Trouble>& found) {
   Nodes down;
   for (const auto& [id, broker] : cluster.brokers) {
-    if (!broker.is_up) down.insert(id);
+    if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
   }
   if (down.empty()) return;
   const bool one = down.size() == 1;
@@ -141,7 +147,13 @@ void find_silent_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) 
   for (const QuorumMember& member : quorum.members) {
     if (!member.votes) continue;
     ++voter_count;
-    if (!quorum.is_heard(member)) silent.insert(member.id);
+    if (has_new_disk(quorum, member.id)) {
+      found.push_back({"Node " + std::to_string(member.id) + " runs with a new disk, and does not vote yet.",
+                       "It votes again as soon as it has caught up, if its process.roles has controller. Do not stop "
+                       "another node until then."});
+    } else if (!quorum.is_heard(member)) {
+      silent.insert(member.id);
+    }
   }
   if (silent.empty()) return;
   const bool one = silent.size() == 1;
@@ -173,18 +185,18 @@ void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
   const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
   if (voters.size() == 2) {
     found.push_back({"Two nodes vote: while either of them is down, " + std::string(kFrozen) + ".",
-                     others.empty() ? "Start a third node, which gets a vote when it has kept up for a while."
+                     others.empty() ? "Start a third node, which gets a vote as soon as it has caught up."
                                     : add + " gives a third node a vote."});
   }
   if (voters.size() != 1 || others.empty()) return;
   const std::string first = nodes_text(voters);
   if (others.size() == 1) {
     found.push_back({"There are two nodes, and " + first + " must stay up: without it, " + kFrozen + ".",
-                     "Start a third node. Some seconds later, any one of the three may stop."});
+                     "Start a third node. Once it is up, any one of the three may stop."});
   } else {
-    found.push_back({"Only " + first + " votes: without it, " + kFrozen + ".",
-                     "Others get a vote when they have kept up for a while. " + add +
-                         " asks for one, and says what is in the way."});
+    found.push_back(
+        {"Only " + first + " votes: without it, " + kFrozen + ".",
+         "Others get a vote when they have caught up. " + add + " asks for one, and says what is in the way."});
   }
 }
 

@@ -75,7 +75,8 @@ def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
         [(2, "ottla-data-3"), (3, "ottla-data-2")],
     )
     for joiner in joiners:
-        await_log(joiner, r'"has joined a cluster" cluster=\S+ node=\d voters=1 data=')
+        await_log(joiner, r'"has joined a cluster" cluster=\S+ node=\d voters=(1|"1, 2, 3") data=')
+    assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), "the last one is ready only when all three vote"
     # The same command brings a node back, also while the founder is away.
     founder.kill()
     founder.wait()

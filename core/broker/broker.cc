@@ -366,7 +366,10 @@ const ImagePtr& Broker::image() const { return parts_->services.image; }
 const std::string& Broker::cluster_id() const { return parts_->services.cluster_id; }
 const Metrics& Broker::metrics() const { return parts_->metrics; }
 const Incarnation& Broker::incarnation() const { return parts_->incarnation; }
-QuorumView Broker::quorum() const { return {.epoch = parts_->quorum->epoch(), .leader = parts_->quorum->leader()}; }
+QuorumView Broker::quorum() const {
+  const Quorum& quorum = *parts_->quorum;
+  return {.epoch = quorum.epoch(), .leader = quorum.leader(), .is_voter = quorum.is_voter()};
+}
 std::vector<BrokerId> Broker::voters() const {
   std::vector<BrokerId> ids;
   for (const Voter& voter : parts_->quorum->voters()) ids.push_back(voter.id);

@@ -85,6 +85,7 @@ struct BrokerOptions {
 struct QuorumView {
   LeaderEpoch epoch = kNoLeaderEpoch;
   BrokerId leader = kNoBroker;  // kNoBroker if it knows none
+  bool is_voter = false;        // with its present data directory
 };
 
 class Metrics;

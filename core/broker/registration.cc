@@ -80,6 +80,7 @@ void Registration::take_refusal(const ControllerResponse& response) {
       if (gives_up_ == Instant::never()) gives_up_ = now_ + times_.patience;
       if (now_ >= gives_up_) trouble_ = "node.id must be another one: " + response.message;
       break;
+    case ErrorCode::unsupported_version: trouble_ = response.message; break;
     case ErrorCode::broker_id_not_registered:  // somebody has removed it from the cluster, but it is still there
       epoch_ = -1;
       unfenced_ = false;
@@ -91,7 +92,7 @@ void Registration::take_refusal(const ControllerResponse& response) {
 bool Registration::answered(const ControllerAnswer& answer) {
   if (waits_for_ != answer.id) return false;
   waits_for_.reset();
-  next_ = now_ + (leaving_ ? kLeaveDelay : kRetryDelay);
+  next_ = now_ + (leaving_ ? kPollDelay : kRetryDelay);
   const ControllerResponse& response = answer.response;
   if (response.error != ErrorCode::none) {
     take_refusal(response);
@@ -103,7 +104,7 @@ bool Registration::answered(const ControllerAnswer& answer) {
   } else if (const auto* heartbeat = std::get_if<HeartbeatTaken>(&response.what)) {
     if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
-    if (is_in() && !leaving_) next_ = now_ + times_.heartbeat_interval;
+    next_ = now_ + (is_in() && !leaving_ ? times_.heartbeat_interval : kPollDelay);
   }
   if (leaving_) take_leave(response);
   return true;

@@ -1,5 +1,5 @@
 // Makes a broker part of its cluster. It registers with the controller at its start, and stays fenced until its own
-// image has the registration. From then on it sends a heartbeat every broker.heartbeat.interval.ms. A message that
+// image has the registration, and until it votes if it is going to. From then on it sends a heartbeat every broker.heartbeat.interval.ms. A message that
 // fails is repeated. Before the broker stops, it tells the controller, which gives its partitions to other leaders.
 //
 // Two nodes may have been given one id. The second is refused as long as the first is heard, and gives up after a time.
@@ -60,8 +60,8 @@ class Registration {
 
  private:
   static constexpr Duration kRetryDelay = Duration::from_ms(500);
-  static constexpr Duration kAloneMax = Duration::from_s(3);      // an election takes less
-  static constexpr Duration kLeaveDelay = Duration::from_ms(50);  // between two questions whether it may stop
+  static constexpr Duration kAloneMax = Duration::from_s(3);     // an election takes less
+  static constexpr Duration kPollDelay = Duration::from_ms(50);  // between heartbeats that ask to serve, or to stop
 
   // A node without directories is never unfenced.
   [[nodiscard]] bool is_in() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }

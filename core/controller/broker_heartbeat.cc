@@ -1,11 +1,15 @@
 // Handles a broker's heartbeat: how far it has read the metadata log, and whether it wants to be fenced or to stop. A
 // fenced broker is unfenced when it has read its own registration, because from then on it sees every leadership that
 // it gets.
+//
+// A node that is about to become a voter stays fenced until it is one. A fenced broker joins no ISR, so full ISRs tell
+// an operator that the metadata quorum, too, survives the loss of the next node.
 #include <algorithm>
 
 #include "core/controller/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/placement.h"
+#include "core/controller/planted_bugs.h"
 #include "core/wire/records/metadata_nodes.h"
 
 namespace ottla::operations {
@@ -20,6 +24,12 @@ wire::BrokerRegistrationChangeRecord change_of(const BrokerImage& broker) {
 }
 constexpr int8_t kFence = 1;
 constexpr int8_t kUnfence = -1;
+
+bool may_unfence(const Operation& operation, const BrokerImage& broker) {
+  if (broker.directories.empty()) return false;
+  if (is_planted(ControllerBug::serves_before_voting)) return true;
+  return operation.quorum == nullptr || !operation.quorum->is_becoming_voter(broker.id);
+}
 
 // A broker stops in steps. Others get its leaderships, learn of that from the log, and say so in their heartbeats. Then
 // the broker may go, and is fenced at once. If it is alone, it keeps its partitions: no other broker
@@ -66,7 +76,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
   } else if (request.wants_fence && !broker->fenced) {
     fence_broker(operation, request.id);
     taken.fenced = true;
-  } else if (!request.wants_fence && broker->fenced && taken.caught_up && !broker->directories.empty()) {
+  } else if (!request.wants_fence && broker->fenced && taken.caught_up && may_unfence(operation, *broker)) {
     change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
     wire::BrokerRegistrationChangeRecord change = change_of(*broker);
     change.fenced = kUnfence;

@@ -27,6 +27,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   uint64_t ask_whether_leading() override { return ++question_; }
   [[nodiscard]] uint64_t confirmed_question() const override { return leading_ && !is_cut_off_ ? question_ : 0; }
   [[nodiscard]] FormerLeader former_leader() const override { return former_; }
+  [[nodiscard]] bool is_becoming_voter(BrokerId) const override { return false; }
 
   // Appends the control batch that a new leader writes, then notifies the observer.
   void lead(LeaderEpoch epoch);

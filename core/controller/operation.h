@@ -16,6 +16,7 @@
 #include "core/base/entropy.h"
 #include "core/controller/broker_sessions.h"
 #include "core/controller/channel.h"
+#include "core/log/leadership_check.h"
 #include "core/metadata/image.h"
 #include "core/metadata/records.h"
 #include "core/model/settings_values.h"
@@ -38,6 +39,7 @@ struct Operation {
   // The client that asks. `rules` is null if nobody judges it.
   const AccessRules* rules = nullptr;
   const ForwardedRequest* client = nullptr;
+  const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
 
   RecordList records;
   std::optional<MissingRight> missing{};  // the log tells the first right that may() has refused
@@ -90,6 +92,7 @@ struct OperationContext {
   const BrokerSessions& sessions;
   Entropy& entropy;
   Offset next_offset;
+  const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
   const AccessRules* rules = nullptr;       // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
 };

@@ -85,6 +85,7 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
           .promises = TopicPromises(context.image, context.node),
           .rules = nullptr,
           .client = nullptr,
+          .quorum = context.quorum,
           .records = {}};
 }
 

@@ -14,6 +14,7 @@ enum class ControllerBug : uint8_t {
   old_image_published,       // a node follows the metadata that it had when it started, before it has the rest
   preferred_leads_early,     // the preferred replica leads again before it is in sync
   new_disk_leads,            // a broker leads a partition although it lacks the directory with its copy
+  serves_before_voting,      // a node with a new disk joins the ISRs before it is a voter again
 };
 
 #ifdef OTTLA_CONTROLLER_BUG

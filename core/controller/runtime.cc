@@ -77,9 +77,9 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
     return id;
   }
   Decision decision = decide(request);
-  if (decision.until == Offset(0)) {
-    // Nothing was decided. This node's broker could not register again if it had to wait for the first image, which has
-    // its registration.
+  if (decision.until == Offset(0) || (!complete_ && decision.response.error == ErrorCode::unsupported_version)) {
+    // Nothing was decided, or a broker lacks a feature. This node's broker would never hear that if it had to wait for
+    // the first image, which has its registration.
     answers_.push_back({id, std::move(decision.response)});
   } else {
     const BrokerId broker = hear(request, decision);
@@ -113,7 +113,7 @@ BrokerId ControllerRuntime::hear(const ControllerRequest& request, const Decisio
 }
 
 OperationContext ControllerRuntime::context() const {
-  return {*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end()};
+  return {*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
 }
 
 const AccessRules* ControllerRuntime::rules() {

@@ -1,6 +1,6 @@
 // How a leader finds out whether it still leads. Another node may have been elected while this one was cut off or stood
 // still. Then this one remembers old things, and must not tell anybody that a topic does not exist.
-// A new leader also learns here what has become of the one before it.
+// A leader also learns here what has become of the one before it, and which nodes are about to vote.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,9 @@ class LeadershipCheck {
   // The newest question that a majority has answered. This node led when that question began.
   [[nodiscard]] virtual uint64_t confirmed_question() const = 0;
   [[nodiscard]] virtual FormerLeader former_leader() const = 0;
+  // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change that
+  // makes it a voter is in the log, so whatever is appended then commits after that change.
+  [[nodiscard]] virtual bool is_becoming_voter(BrokerId node) const = 0;
 
  protected:
   ~LeadershipCheck() = default;

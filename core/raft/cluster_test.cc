@@ -151,8 +151,10 @@ TEST(Quorum, of_one_becomes_one_of_three_at_once) {
   ASSERT_TRUE(cluster.append("still alone"));
   cluster.run(Duration::from_s(1));
   EXPECT_EQ(cluster.committed.size(), 2U);
-  for (const size_t node : {1, 2, 3}) cluster.start(node);
-  cluster.run(Duration::from_s(3));
+  for (const size_t node : {1, 2}) cluster.start(node);
+  cluster.run(Duration::from_s(1));
+  cluster.start(3);
+  cluster.run(Duration::from_s(2));
   EXPECT_EQ(voters_of(cluster), (VoterSet{cluster[0].voter, cluster[1].voter, cluster[2].voter}));
   cluster.kill(0);
   ASSERT_TRUE(cluster.run_until_led());
@@ -168,9 +170,32 @@ TEST(Quorum, replaces_the_directory_of_a_voter_with_a_new_disk) {
   cluster.run(Duration::from_ms(100));
   ASSERT_TRUE(cluster.may_lose_disk());
   cluster.lose_disk(0);
-  cluster.run(Duration::from_s(5));
+  cluster.run(Duration::from_s(1));
   EXPECT_EQ(cluster.check_complete(), "");
   EXPECT_EQ(voters_of(cluster), (VoterSet{cluster[0].voter, cluster[1].voter, cluster[2].voter}));
+}
+
+// Five voters stay five. The leader ends between the two changes, so its successor must know whose vote is missing.
+TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leader) {
+  QuorumCluster cluster(7, 5);
+  ASSERT_TRUE(cluster.run_until_led());
+  cluster.run(Duration::from_ms(100));
+  const size_t leader = *cluster.leader();
+  const size_t wiped = (leader + 1) % 5;
+  cluster.lose_disk(wiped);
+  for (int i = 0; i < 2'000 && voters_of(cluster).count() == 5; ++i) cluster.run(Duration::from_ms(1));
+  ASSERT_EQ(voters_of(cluster).count(), 4U);
+  EXPECT_TRUE(cluster[leader].quorum->is_becoming_voter(cluster[wiped].voter.id));
+  cluster.kill(wiped);
+  cluster.run(Duration::from_ms(100));
+  ASSERT_EQ(voters_of(cluster).count(), 4U);
+  cluster.kill(leader);
+  cluster.start(wiped);
+  cluster.run(Duration::from_s(1));
+  ASSERT_TRUE(cluster.run_until_led());
+  EXPECT_EQ(voters_of(cluster).count(), 5U);
+  EXPECT_TRUE(voters_of(cluster).has(cluster[wiped].voter));
+  EXPECT_FALSE(cluster[*cluster.leader()].quorum->is_becoming_voter(cluster[wiped].voter.id));
 }
 
 TEST(Quorum, leaves_out_who_was_removed_until_somebody_adds_it) {

@@ -57,7 +57,6 @@ void QuorumCluster::start(size_t node) {
   options.self = machine.voter.id;
   options.directory = machine.voter.directory;
   options.voters_wanted = std::max<size_t>(3, voters_);
-  options.voter_delay = Duration::from_ms(400);
   options.segment_size_max = 2000;
   options.voters.emplace();
   // Who founded alone is started to join once others are there, as people have to do it.

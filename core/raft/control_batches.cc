@@ -24,9 +24,18 @@ void append_control(ControlRecordType type, const M& record, wire::Version versi
   builder.append({.timestamp = now, .key = BytesView(key), .value = value.view()});
 }
 
+using RemovedVoters = std::array<wire::VotersRecord::RemovedVoter, limits::kQuorumVotersMax>;
+std::span<wire::VotersRecord::RemovedVoter> list(const VoterSet& voters, RemovedVoters& into) {
+  size_t count = 0;
+  for (const Voter& voter : voters)
+    into[count++] = {.voter_id = voter.id.value(), .voter_directory_id = voter.directory};
+  return std::span(into).first(count);
+}
+
 void append_voters_record(const QuorumMembers& members, Timestamp now, BatchBuilder& builder) {
   std::array<wire::VotersRecord::Voter, limits::kQuorumVotersMax> voters;
-  std::array<wire::VotersRecord::RemovedVoter, limits::kQuorumVotersMax> removed;
+  RemovedVoters removed;
+  RemovedVoters replaced;
   size_t count = 0;
   for (const Voter& voter : members.voters) {
     wire::VotersRecord::Voter& one = voters[count++];
@@ -34,13 +43,10 @@ void append_voters_record(const QuorumMembers& members, Timestamp now, BatchBuil
     one.voter_directory_id = voter.directory;
     one.k_raft_version_feature = {.min_supported_version = 0, .max_supported_version = kVotersInTheLog};
   }
-  size_t removed_count = 0;
-  for (const Voter& voter : members.removed) {
-    removed[removed_count++] = {.voter_id = voter.id.value(), .voter_directory_id = voter.directory};
-  }
   wire::VotersRecord record;
   record.voters = std::span(voters).first(count);
-  record.ottla_removed_voters = std::span(removed).first(removed_count);
+  record.ottla_removed_voters = list(members.removed, removed);
+  record.ottla_replaced_voters = list(members.replaced, replaced);
   append_control(ControlRecordType::kraft_voters, record, 0, now, builder);
 }
 
@@ -54,10 +60,7 @@ void append_voters(const QuorumMembers& members, Timestamp now, BatchBuilder& bu
 using ChangeVoters = std::array<wire::LeaderChangeMessage::Voter, limits::kQuorumVotersMax>;
 std::span<wire::LeaderChangeMessage::Voter> list(const VoterSet& voters, ChangeVoters& into) {
   size_t count = 0;
-  for (const Voter& voter : voters) {
-    into[count].voter_id = voter.id.value();
-    into[count++].voter_directory_id = voter.directory;
-  }
+  for (const Voter& voter : voters) into[count++].voter_id = voter.id.value();
   return std::span(into).first(count);
 }
 
@@ -73,12 +76,12 @@ Bytes epoch_start_batch(const NewEpoch& start, LeaderEpoch epoch, Timestamp now,
   ChangeVoters all;
   ChangeVoters granted;
   wire::LeaderChangeMessage change;
-  change.version = 1;
+  change.version = 0;  // Kafka declares version 1, too, but reads every such record as version 0
   change.leader_id = start.leader.id.value();
   change.voters = list(start.voters, all);
   change.granting_voters = list(start.granted, granted);
   append_control(ControlRecordType::leader_change, change, change.version, now, builder);
-  if (start.with_voters) append_voters({.voters = start.voters, .removed = {}}, now, builder);
+  if (start.with_voters) append_voters({.voters = start.voters}, now, builder);
   builder.finish();
   return out.freeze();
 }
@@ -113,14 +116,15 @@ FormatResult<QuorumMembers> read_voters(BytesView value) {
   wire::Arena arena;
   wire::VotersRecord content;
   if (!wire::decode(value, 0, arena, content).ok()) return Failure(FormatFlaw::bad_text);
-  const auto is_too_long = [](const auto& list) { return list.size() > limits::kQuorumVotersMax; };
-  if (is_too_long(content.voters) || is_too_long(content.ottla_removed_voters)) return Failure(FormatFlaw::too_large);
+  const auto read = [](const auto& listed, VoterSet& into) {
+    if (listed.size() > limits::kQuorumVotersMax) return false;
+    for (const auto& voter : listed) into.put({.id = BrokerId(voter.voter_id), .directory = voter.voter_directory_id});
+    return true;
+  };
   QuorumMembers members;
-  for (const auto& voter : content.voters) {
-    members.voters.put({.id = BrokerId(voter.voter_id), .directory = voter.voter_directory_id});
-  }
-  for (const auto& voter : content.ottla_removed_voters) {
-    members.removed.put({.id = BrokerId(voter.voter_id), .directory = voter.voter_directory_id});
+  if (!read(content.voters, members.voters) || !read(content.ottla_removed_voters, members.removed) ||
+      !read(content.ottla_replaced_voters, members.replaced)) {
+    return Failure(FormatFlaw::too_large);
   }
   return members;
 }

@@ -175,7 +175,6 @@ void Quorum::step_down() {
   leads_ = false;
   epoch_begun_ = Offset(0);
   followers_.clear();
-  next_voters_ = {};
   resigns_until_ = now_;
   stream_ = 0;
   leader_committed_ = Offset(0);

@@ -40,7 +40,7 @@ void Quorum::begin_epoch() {
   }
   epoch_start_ = appended->first_offset;
   epoch_begun_ = appended->last_offset + 1;
-  if (founds) history_.add({.start = epoch_start_, .end = epoch_begun_, .members = {.voters = all, .removed = {}}});
+  if (founds) history_.add({.start = epoch_start_, .end = epoch_begun_, .members = {.voters = all}});
   for (const Voter& voter : all) {
     if (voter.id != options_.self) followers_.push_back({.node = voter, .heard = now_});
   }
@@ -186,6 +186,8 @@ void Quorum::hear(BrokerId from, const StreamRequest& request) {
   note_heard(follower);
   follower.may_vote = request.may_vote;
   follower.stream = continues ? ++streams_ : 0;
+  follower.goal = log->log_end();
+  follower.caught_up = now_;
   follower.sent_end = request.log.end;
   follower.sent_size = 0;
   follower.told_committed = Offset(0);
@@ -206,8 +208,10 @@ void Quorum::hear(BrokerId from, const Progress& progress) {
     follower.synced_end = std::max(follower.synced_end, progress.synced_end);
     follower.answered = std::max(follower.answered, progress.answered);
     // While the log grows, nobody ever has all of it. So what it had at the last announcement is enough.
-    const Offset all = follower.goal > Offset(0) ? follower.goal : log_end();
-    if (follower.synced_end >= all) follower.caught_up_at = wall_;
+    if (follower.synced_end >= follower.goal) {
+      follower.caught_up = now_;
+      follower.caught_up_at = wall_;
+    }
     if (progress.log_end == follower.sent_end) follower.sent_size = 0;
   }
 }

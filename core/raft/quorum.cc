@@ -115,6 +115,8 @@ bool Quorum::completed(JobId id, Job& result) {
 // A node that saves a vote hears nothing: who sent it asks again, and gets the answer of the new epoch.
 void Quorum::receive(BrokerId from, const QuorumMessage& message) {
   std::erase(gone_, from);
+  // It is back, and takes its own turn in elections. Two nodes with the same turn could split the vote for ever.
+  if (from == ended_) ended_ = kNoBroker;
   if (from == followed_) followed_heard_ = now_;
   if (step_ != Step::running || job_.has_value()) return;
   std::visit([&](const auto& what) { hear(from, what); }, message);

@@ -65,8 +65,7 @@ struct QuorumOptions {
   Duration snapshot_interval = Duration::from_s(3600);  // metadata.log.max.snapshot.interval.ms; 0: none
   bool may_vote = true;                                 // as process.roles says
   size_t push_size_max = 256 * limits::kKiB;            // of the batches in one message, unless one batch is larger
-  size_t voters_wanted = 3;  // up to which the leader makes nodes voters that have kept up for voter_delay
-  Duration voter_delay = Duration::from_s(10);
+  size_t voters_wanted = 3;  // up to which the leader makes nodes voters as soon as they have caught up
   Duration silence_max = Duration::from_ms(1500);  // after which a node does not count as there any more
 };
 
@@ -110,6 +109,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }  // that it takes part in; -1 before that
   [[nodiscard]] BrokerId leader() const;                      // kNoBroker if it knows none
   [[nodiscard]] const VoterSet& voters() const { return history_.latest().members.voters; }
+  [[nodiscard]] bool is_voter() const { return voters().has(self()); }
   [[nodiscard]] const Log* log() const { return log_; }  // null before it was created
 
   // --- ReplicatedLog. append() answers not_ready for a while after a failed sync.
@@ -132,6 +132,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   uint64_t ask_whether_leading() override;
   [[nodiscard]] uint64_t confirmed_question() const override;
   [[nodiscard]] FormerLeader former_leader() const override;
+  [[nodiscard]] bool is_becoming_voter(BrokerId node) const override;
 
  private:
   // What the start waits for; it is over with `running`.
@@ -155,8 +156,8 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
     Timestamp heard_at{};      // the same for people
     Timestamp caught_up_at{};  // for people, too
     bool may_vote = false;
-    Offset goal{0};  // it keeps up if it has this at the next announcement
-    Instant current_since = Instant::never();
+    Offset goal{0};       // it has caught up when it has this: the log end at the last announcement, or when it asked
+    Instant caught_up{};  // or began its stream
   };
 
   // A piece of a snapshot that is read for another node.
@@ -229,6 +230,8 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
 
   // voter_changes.cc
   void watch_followers();
+  [[nodiscard]] bool is_candidate(const Follower& follower) const;
+  [[nodiscard]] QuorumMembers planned_members(std::span<const Voter> candidates) const;
   [[nodiscard]] bool may_change_to(const VoterSet& next) const;
   void change_voters();
   bool write_members(QuorumMembers next);
@@ -324,7 +327,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   uint64_t streams_ = 0;
   Instant announce_at_;
   std::vector<SnapshotReading> reading_;
-  VoterSet next_voters_;  // that it wants; none: no change
+  std::vector<Voter> candidates_;  // memory for change_voters()
   Instant resigns_until_;
   Instant hand_over_at_;
 

@@ -75,7 +75,8 @@ ReplicatedLog::Snapshot some_snapshot() {
 
 QuorumMembers some_members() {
   return {.voters = {{.id = BrokerId(1), .directory = kDirectory}},
-          .removed = {{.id = BrokerId(7), .directory = kDirectory}, {.id = BrokerId(9), .directory = kDirectory}}};
+          .removed = {{.id = BrokerId(7), .directory = kDirectory}, {.id = BrokerId(9), .directory = kDirectory}},
+          .replaced = {{.id = BrokerId(8), .directory = kDirectory}}};
 }
 
 Bytes encoded(const ReplicatedLog::Snapshot& snapshot) {

@@ -141,7 +141,7 @@ void Quorum::read_voters() {
     scanned_end_ = *next_after((*records)->batches);  // note_voters() has read them
   }
   // The log of an old node, or of Kafka's with configured voters, has none. Such a node is alone.
-  if (voters().empty() && log->log_end() > Offset(0)) history_.begin(Offset(0), {.voters = {self()}, .removed = {}});
+  if (voters().empty() && log->log_end() > Offset(0)) history_.begin(Offset(0), {.voters = {self()}});
   if (!options_.voters.has_value() && !voters().empty() && !is_alone()) {
     return fail("the metadata log names voters other than this node");
   }

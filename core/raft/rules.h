@@ -113,7 +113,7 @@ Offset committed_end(const Leadership& leader, const VoterSet& voters, std::span
 // Whether the leader may write that `next` are the voters now.
 bool may_change_voters(const Leadership& leader, const VoterSet& next, std::span<const SyncedNode> nodes);
 // The voters that the leader should have next, of its own accord; the same ones if nothing is to change. `ready` has
-// the nodes that have kept up with it for a while, in the order of their ids. `wanted` is how many voters there should
+// the nodes that have caught up with it, in the order of their ids. `wanted` is how many voters there should
 // be.
 VoterSet next_voters(const VoterSet& now, std::span<const Voter> ready, size_t wanted);
 

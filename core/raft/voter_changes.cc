@@ -1,4 +1,4 @@
-// How the voters change while the cluster runs. The leader adds nodes that have kept up with it, as long as there are
+// How the voters change while the cluster runs. The leader adds nodes as soon as they have caught up, as long as there are
 // fewer voters than wanted, and replaces the directory of a voter that came back with a new disk. People may add and
 // remove voters (administration.h). rules.h has the conditions; each change is one batch of the log.
 #include <algorithm>
@@ -16,24 +16,53 @@ constexpr Duration kForgetAfter = Duration::from_s(300);  // as Kafka does
 
 }  // namespace
 
-// Called at every announcement. A follower keeps up if it always has what the leader had at the one before.
+// Called at every announcement.
 void Quorum::watch_followers() {
   // The leader calls nodes that it does not hear, because they may not know who leads. An observer that stays away for
   // long is forgotten: when it comes back, it looks for the leader itself.
   std::erase_if(followers_,
                 [&](const Follower& one) { return !voters().has(one.node) && now_ >= one.heard + kForgetAfter; });
-  std::vector<Voter> ready;
-  for (Follower& follower : followers_) {
-    // While nothing is written, a node that is silent has everything, too.
-    const bool keeps_up = is_there(follower) && follower.synced_end >= follower.goal && follower.goal > Offset(0);
-    follower.goal = log_end();
-    if (!keeps_up) follower.current_since = Instant::never();
-    if (keeps_up && follower.current_since == Instant::never()) follower.current_since = now_;
-    const bool may_vote = follower.may_vote && !history_.latest().members.removed.has(follower.node);
-    if (keeps_up && (may_vote || voters().has(follower.node)) && now_ >= follower.current_since + options_.voter_delay)
-      ready.push_back(follower.node);
+  for (Follower& follower : followers_) follower.goal = log_end();
+}
+
+// Whether the node follows this leader, has no vote, and may get one without being asked for.
+bool Quorum::is_candidate(const Follower& follower) const {
+  const QuorumMembers& members = history_.latest().members;
+  return !members.voters.has(follower.node) && follower.may_vote && is_there(follower) &&
+         !members.removed.has(follower.node);
+}
+
+// The next change that the leader makes for these candidates; the latest members if there is none.
+QuorumMembers Quorum::planned_members(std::span<const Voter> candidates) const {
+  const QuorumMembers& now = history_.latest().members;
+  QuorumMembers next = now;
+  // A node whose old directory was removed comes first, however many voters there are.
+  for (const Voter& node : candidates) {
+    if (now.replaced.find(node.id) == nullptr) continue;
+    next.voters = next_voters(now.voters, std::span(&node, 1), now.voters.count() + 1);
+    if (next.voters != now.voters) return next;
   }
-  next_voters_ = next_voters(voters(), ready, options_.voters_wanted);
+  next.voters = next_voters(now.voters, candidates, options_.voters_wanted);
+  if (next.voters.count() > now.voters.count()) next.replaced = {};  // others have taken their places
+  for (const Voter& voter : now.voters) {
+    if (next.voters.find(voter.id) == nullptr && !next.replaced.is_full()) next.replaced.put(voter);
+  }
+  return next;
+}
+
+// Another candidate counts while it catches up, because one voter becomes three only with two of them. One that lags
+// for long does not, or it would keep this node fenced.
+bool Quorum::is_becoming_voter(BrokerId node) const {
+  if (node == options_.self) return false;
+  const auto follower = std::ranges::find(followers_, node, [](const Follower& one) { return one.node.id; });
+  if (follower == followers_.end() || !is_there(*follower)) return true;  // its directory is not known yet
+  if (!is_candidate(*follower)) return false;
+  std::vector<Voter> candidates;
+  for (const Follower& one : followers_) {
+    const bool counts = one.node.id == node || now_ < one.caught_up + options_.silence_max;
+    if (counts && is_candidate(one)) candidates.push_back(one.node);
+  }
+  return planned_members(candidates).voters != voters();
 }
 
 bool Quorum::may_change_to(const VoterSet& next) const {
@@ -49,13 +78,22 @@ bool Quorum::may_change_to(const VoterSet& next) const {
 
 // The moment must be right: a majority of the next voters has the whole log.
 void Quorum::change_voters() {
-  if (!leads_ || next_voters_.empty() || next_voters_ == voters() || !may_change_to(next_voters_)) return;
-  (void)write_members({.voters = next_voters_, .removed = history_.latest().members.removed});
+  if (!leads_) return;
+  candidates_.clear();
+  for (const Follower& follower : followers_) {
+    if (follower.synced_end >= follower.goal && is_candidate(follower)) candidates_.push_back(follower.node);
+  }
+  if (candidates_.empty()) return;
+  const QuorumMembers next = planned_members(candidates_);
+  if (next.voters != voters() && may_change_to(next.voters)) (void)write_members(next);
 }
 
-// Who becomes a voter is not among those that were removed any more.
+// Who becomes a voter is not among those that were removed or replaced any more.
 bool Quorum::write_members(QuorumMembers next) {
-  for (const Voter& voter : next.voters) next.removed.remove(voter.id);
+  for (const Voter& voter : next.voters) {
+    next.removed.remove(voter.id);
+    next.replaced.remove(voter.id);
+  }
   Log* log = ready_log();
   if (log == nullptr) return false;
   const auto appended = log->append_as_leader({.batch = voters_batch(next, epoch_, wall_, builder_),
@@ -68,7 +106,6 @@ bool Quorum::write_members(QuorumMembers next) {
   for (const Voter& voter : next.voters) ids += (ids.empty() ? "" : ", ") + std::to_string(voter.id.value());
   sink_.info("changes the voters of the metadata quorum", {{"voters", ids}});
   history_.add({.start = appended->first_offset, .end = appended->last_offset + 1, .members = next});
-  next_voters_ = {};
   return true;
 }
 

@@ -85,7 +85,10 @@ class VoterSet {
 // What the log says of the nodes.
 struct QuorumMembers {
   VoterSet voters;
-  VoterSet removed;  // by people: each stays an observer until people add it again
+  VoterSet removed{};  // by people: each stays an observer until people add it again
+  // The old directories of voters that came back with new disks. The next change makes such a node a voter again, also
+  // if another leader writes it.
+  VoterSet replaced{};
 
   friend bool operator==(const QuorumMembers&, const QuorumMembers&) = default;
 };

@@ -136,7 +136,8 @@ class Replicas final : private Upkeep::Finder, private CopyTraffic::Finder {
   void adopt(size_t directory, Log& log);
   void set_aside(size_t directory, Log& log, std::string_view why);
   [[nodiscard]] bool is_another_topics(size_t directory, Log& log, const TopicId& topic);
-  void apply_partition(const TopicImage& topic, PartitionIndex index);
+  // False: the data directory that the metadata name for this broker's replica is missing.
+  bool apply_partition(const TopicImage& topic, PartitionIndex index);
   void remove(const TopicImage& topic, PartitionIndex index);
   void apply_settings(const MetadataDelta& delta);
   void take_topic_settings(const TopicImage& topic);
@@ -186,6 +187,7 @@ class Replicas final : private Upkeep::Finder, private CopyTraffic::Finder {
   // Partitions with copies whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_copy_;
   std::set<std::pair<TopicId, PartitionIndex>> lost_;  // partitions that nobody may lead any more
+  std::set<Uuid> missing_directories_;                 // that the log has told of
   std::pair<TopicId, PartitionIndex> told_lost_;       // the last that remains() told of
   // How far the walk that looks for idle logs has come, and when it goes on or begins anew.
   size_t rest_directory_ = 0;

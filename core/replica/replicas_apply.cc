@@ -1,5 +1,6 @@
 // How the partitions on this broker follow the metadata image.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "core/io/whole_file.h"
@@ -21,9 +22,24 @@ void Replicas::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
   apply_settings(delta);
   if (first) begin_following();
+  struct Missing {
+    size_t count = 0;
+    std::string first;
+  };
+  std::map<Uuid, Missing> missing;  // partitions by their directory
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) continue;
-    for (const PartitionIndex index : change.partitions) apply_partition(*change.after, index);
+    for (const PartitionIndex index : change.partitions) {
+      if (apply_partition(*change.after, index)) continue;
+      Missing& lost = missing[*change.after->find(index)->directory_of(options_.self)];
+      if (lost.count++ == 0) lost.first = TopicPartition{change.after->name, index}.text();
+    }
+  }
+  for (const auto& [directory, lost] : missing) {
+    if (!missing_directories_.insert(directory).second) continue;
+    sink_.warn(
+        "a data directory is missing. Its partitions are replicated again from other nodes, where these have them",
+        {{"directory", directory.text()}, {"partitions", lost.count}, {"first", lost.first}});
   }
 }
 
@@ -83,29 +99,29 @@ void Replicas::set_aside(size_t directory, Log& log, std::string_view why) {
   }
 }
 
-void Replicas::apply_partition(const TopicImage& topic, PartitionIndex index) {
+bool Replicas::apply_partition(const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& image = *topic.find(index);
-  if (!image.has_replica(options_.self)) return remove(topic, index);
+  if (!image.has_replica(options_.self)) {
+    remove(topic, index);
+    return true;
+  }
   has_lost_all(image) ? void(lost_.emplace(topic.id, index)) : void(lost_.erase({topic.id, index}));
   if (Replica** known = by_partition_.find({topic.id, index})) {
     (*known)->take_image(image, *settings_of(topic));
-    return;
+    return true;
   }
   if (place_of(topic, index).log == nullptr) {
     // Nothing changes that before the next image of the partition, so nobody tries again.
-    if (!choose_directory(image).has_value()) {
-      return sink_.warn("a partition's data directory is missing",
-                        {{"partition", TopicPartition{topic.name, index}.text()},
-                         {"directory", image.directory_of(options_.self)->text()}});
-    }
+    if (!choose_directory(image).has_value()) return false;
     if (made_in_turn_ == kMadeInTurnMax) {
       to_make_.emplace_back(topic.id, index);
-      return;
+      return true;
     }
     ++made_in_turn_;
     if (image.replicas().size() == 1) (void)make_log(topic, index);
   }
   if (image.replicas().size() > 1) begin_copying(topic, index);
+  return true;
 }
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other

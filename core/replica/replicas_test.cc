@@ -205,7 +205,7 @@ TEST(Replicas, make_no_log_for_a_partition_whose_directory_is_missing) {
   world.create_topic("t", 1, {}, Uuid{{7, 7}});
   EXPECT_EQ(world.directory(0).partition_count() + world.directory(1).partition_count(), 0U);
   EXPECT_EQ(world.find("t"), nullptr);
-  EXPECT_EQ(world.lines.count_of("a partition's data directory is missing"), 1U);
+  EXPECT_EQ(world.lines.count_of("a data directory is missing"), 1U);
 }
 
 TEST(Replicas, copy_a_partition_again_once_it_has_another_directory) {

@@ -37,14 +37,6 @@ void ClusterLife::rest() {
 
 void ClusterLife::check() {
   if (voter_keeper_.has_value() && !wait([&] { return voter_keeper_->check(); }, "nobody says who votes")) return;
-  // The voter with the lost disk goes by one change. With fewer than three left, it comes back by the next.
-  const uint64_t changes = world_.machine_count() > 3 ? 1 : 2;
-  const auto changed = [&] {
-    const auto counts = watch_.counts();
-    const auto found = counts.find("changes of voters");
-    return found != counts.end() && found->second >= changes;
-  };
-  if (lost_disk() && !wait(changed, "the new disk does not vote")) return;
   watch_.promises().check_at_the_end(*world_.machine().broker().image());
 }
 

@@ -87,9 +87,9 @@ std::string ClusterWatch::disagreement() {
   return {};
 }
 
-std::string ClusterWatch::missing_copy() const {
+std::string ClusterWatch::missing_copy(const MetadataImage& image) {
   std::string missing;
-  newest_->for_each_topic([&](const TopicImage& topic) {
+  image.for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const PartitionImage& one = topic.partitions[i];
       const bool moves = !one.adding().empty() || !one.removing().empty();

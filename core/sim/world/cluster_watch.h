@@ -30,7 +30,8 @@ class ClusterWatch {
   // last call.
   BrokerId take_tested_leader() { return std::exchange(tested_leader_, kNoBroker); }
   // What a partition still lacks: a leader, a copy that is in sync, or the end of a move. Empty if nothing.
-  [[nodiscard]] std::string missing_copy() const;
+  [[nodiscard]] std::string missing_copy() const { return missing_copy(*newest_); }
+  [[nodiscard]] static std::string missing_copy(const MetadataImage& image);
   // The partition, by the newest metadata that any node had; null if there is none.
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 

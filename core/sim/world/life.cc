@@ -58,7 +58,15 @@ WorldOptions with(WorldOptions world, const LifeOptions& life, uint64_t seed) {
   return world;
 }
 
+bool has_bad_disk(uint64_t seed, const LifeOptions& options) {
+  return options.copies > 1 && options.machine_count >= 3 && seed % 5 < 2;
+}
+
 }  // namespace
+
+bool replaces_disks_in_turn(uint64_t seed, const LifeOptions& options) {
+  return has_bad_disk(seed, options) && seed % 5 == 1;
+}
 
 Life::Life(uint64_t seed, const LifeOptions& options, WorldOptions world)
     : options_(options),
@@ -66,7 +74,8 @@ Life::Life(uint64_t seed, const LifeOptions& options, WorldOptions world)
       world_(prng_.next(), with(std::move(world), options, seed)),
       promises_(seed),
       watch_(world_, promises_),
-      has_bad_disk_(options.copies > 1 && options.machine_count >= 3 && seed % 5 < 2),
+      has_bad_disk_(has_bad_disk(seed, options)),
+      replaces_disks_(replaces_disks_in_turn(seed, options)),
       machines_(world_.machine_count()) {
   disk_trouble_ = options_.disk_trouble && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
@@ -182,6 +191,11 @@ void Life::befall() {
       }
     }
   }
+  if (replaces_disks_ && spares_a_disk()) {
+    // The other faults go on meanwhile, and may keep the ISRs from ever being full.
+    const Instant end = world_.clock().now() + Duration::from_s(15);
+    wait([&] { return disks_lost_ == kDisksInTurn || world_.clock().now() >= end; }, "time does not pass");
+  }
   wait([&] { return operations() >= options_.acknowledged_min && all_run(); }, "operations stopped");
 }
 
@@ -245,7 +259,7 @@ void Life::end_well() {
   bool is_well =
       wait([&] { return (why = watch_.disagreement()).empty(); }, "not all brokers are ready after the last start");
   // The only copy of a partition may have been on a disk that is lost.
-  if (is_well && is_cluster() && (!lost_disk_ || options_.copies > 1)) {
+  if (is_well && is_cluster() && (!lost_disk() || options_.copies > 1)) {
     is_well = wait([&] { return (why = watch_.missing_copy()).empty(); }, "a copy does not catch up");
   }
   if (is_well) {

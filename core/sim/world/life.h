@@ -47,6 +47,9 @@ struct LifeOutcome {
   [[nodiscard]] std::string text() const;
 };
 
+// Whether the nodes lose their disks one after the other, each as soon as Metadata shows full ISRs again.
+bool replaces_disks_in_turn(uint64_t seed, const LifeOptions& options);
+
 // With writers, readers, and clients that create and delete topics.
 LifeOutcome live(uint64_t seed, const LifeOptions& options = {});
 // With members of groups.

@@ -7,7 +7,14 @@ namespace ottla::sim {
 void Life::look(size_t node) {
   const bool is_new_epoch = watch_.look(node);
   const BrokerId leader = watch_.take_tested_leader();
+  SimMachine& machine = world_.machine(node);
+  if (machines_[node].has_new_disk && machine.ready() && !machine.broker().quorum().is_voter) {
+    promises_.broke("node " + std::to_string(node + 1) + " serves with a new disk before it votes again");
+  }
   if (!accidents_.has_value()) return;
+  if (replaces_disks_ && lost_disk() && node == last_wiped_) {
+    world_.clock().after(Duration(), [this] { lose_next_disk(); });
+  }
   const auto later = [&](size_t victim, int64_t longest_us, void (Life::*end)(size_t)) {
     world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, victim, end] {
       const bool can_end = world_.machine(victim).running() && !machines_[victim].is_doomed;
@@ -31,7 +38,7 @@ void Life::accident() {
   const BrokerId here = machine.options().node;
   const BrokerId there = world_.machine(other).options().node;
   const auto can_end = [&](size_t each) { return world_.machine(each).running() && !machines_[each].is_doomed; };
-  if (has_bad_disk_ && !lost_disk_ && prng_.chance(1, 2)) return lose_disk(node);
+  if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
   switch (prng_.below(13)) {
     case 0:
     case 1: return can_end(node) ? kill(node) : void();
@@ -52,7 +59,7 @@ void Life::accident() {
     case 8: cut_off(node); return mend_later();
     case 9: links.refuse(here, true); return mend_later();
     case 10: ++outcome_.done["links dropped"]; return links.drop(here, there);
-    case 11: return lose_disk(node);
+    case 11: return lose_first_disk(node);
     default: return links.mend();
   }
 }
@@ -71,12 +78,28 @@ void Life::cut_off(size_t node) {
   }
 }
 
-// Only one disk, and not before all nodes know the voters: the others must elect without the wiped one, until they have made
-// it a voter again. Lives with several copies have waited for that at their beginning.
-void Life::lose_disk(size_t node) {
-  if (!spares_a_disk() || lost_disk_ || machines_[node].is_doomed || !world_.machine(node).running()) return;
+// Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
+void Life::lose_first_disk(size_t node) {
+  if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
   if (options_.copies == 1 && !watch_.disagreement().empty()) return;
-  lost_disk_ = true;
+  lose_disk(node);
+}
+
+// It waits only for what an operator sees: the node with the new disk answers, and its Metadata shows full ISRs.
+void Life::lose_next_disk() {
+  SimMachine& last = world_.machine(last_wiped_);
+  if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
+  const size_t node = (last_wiped_ + 1) % world_.machine_count();
+  if (machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (!ClusterWatch::missing_copy(*last.broker().image()).empty()) return;
+  ++outcome_.done["disks replaced in turn"];
+  lose_disk(node);
+}
+
+void Life::lose_disk(size_t node) {
+  ++disks_lost_;
+  last_wiped_ = node;
+  machines_[node].has_new_disk = true;
   ++outcome_.done[promises_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
   world_.replace_disks(node);

@@ -69,7 +69,7 @@ class Life {
   uint64_t compacted_count(std::string_view topic);
 
   [[nodiscard]] bool is_cluster() const { return world_.machine_count() > 1; }
-  [[nodiscard]] bool lost_disk() const { return lost_disk_; }
+  [[nodiscard]] bool lost_disk() const { return disks_lost_ > 0; }
 
   // life_faults.cc
   void suffer(Fault fault, size_t node);
@@ -86,8 +86,11 @@ class Life {
   struct Machine {
     uint64_t power_cuts = 0;
     uint64_t failed_syncs_noted = 0;
+    bool has_new_disk = false;
     bool is_doomed = false;  // its power ends with the next changes on a disk
   };
+
+  static constexpr size_t kDisksInTurn = 4;  // so that one node of three loses two
 
   void befall();
   void calm();
@@ -115,16 +118,20 @@ class Life {
   void accident();
   void mend_later();
   void cut_off(size_t node);
+  void lose_first_disk(size_t node);
+  void lose_next_disk();
   void lose_disk(size_t node);
 
   // One of the first accidents takes a disk. Only in some lives, because after it a majority is harder to find.
   const bool has_bad_disk_;
+  const bool replaces_disks_;  // see replaces_disks_in_turn()
   LifeOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<Habit> nuisances_;
   std::optional<Habit> accidents_;  // of several machines
   std::optional<Habit> keeper_;     // of the coordinators
-  bool lost_disk_ = false;
+  size_t disks_lost_ = 0;
+  size_t last_wiped_ = 0;  // the node
 };
 
 template <class Request, class Response>

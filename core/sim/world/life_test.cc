@@ -22,6 +22,7 @@ constexpr const char* kMustHappen[] = {
     "one-way cuts",
     "disks lost",
     "disks with records lost",
+    "disks replaced in turn",
     "topics created",
     "deletions",
     "changes of in-sync sets",
@@ -45,25 +46,29 @@ uint64_t from_environment(const char* name, uint64_t otherwise) {
 }
 
 // `make sim` sets other seeds by OTTLA_SEEDS and OTTLA_FIRST_SEED. OTTLA_TRACE=1 prints all that happens.
+// OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
 TEST(Life, breaks_no_promise_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
   const uint64_t count = from_environment("OTTLA_SEEDS", kManySeeds);
   const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
   const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
   LifeOutcome all;
-  uint64_t seed = first;
-  for (; seed < first + count && !HasFailure(); ++seed) {
+  const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
+  uint64_t lived = 0;
+  for (uint64_t seed = first; lived < count && !HasFailure(); ++seed) {
     const KindOfLife& kind = kind_of(seed);
-    const LifeOutcome one =
-        kind.live(seed, {.machine_count = kind.machine_count, .copies = kind.copies, .trace = trace});
+    const LifeOptions options{.machine_count = kind.machine_count, .copies = kind.copies, .trace = trace};
+    if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
+    ++lived;
+    const LifeOutcome one = kind.live(seed, options);
     SCOPED_TRACE("To live it again: " + kind.command(seed) + "\nor in Python: " + kind.python(seed));
     EXPECT_EQ(one.broken, "") << "The end of its story:\n" << one.story;
     EXPECT_GE(one.operations, 500U);
     EXPECT_GE(one.faults(), 2U);
     all.add(one);
   }
-  std::printf("%lu lives: %s\n", static_cast<unsigned long>(seed - first), all.text().c_str());
-  if (count < kManySeeds || HasFailure()) return;
+  std::printf("%lu lives: %s\n", static_cast<unsigned long>(lived), all.text().c_str());
+  if (count < kManySeeds || only_disks || HasFailure()) return;
   for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
 }
 

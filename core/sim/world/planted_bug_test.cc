@@ -89,6 +89,7 @@ constexpr Expected kExpected[] = {
     {"old_offsets_told", 200, "offset regressed|not what was committed", live_in_groups, 3, 3},
     {"old_image_published", 200, "has set aside its copy of|a copy does not catch up", live, 3, 3},
     {"preferred_leads_early", 200, "is lost|was acknowledged where|was read where|the end fell", live, 3, 3},
+    {"serves_before_voting", 200, "serves with a new disk before it votes again", live_in_cluster, 3, 3},
     {"empty_epoch_kept", 200, "a copy does not catch up", live, 3, 3},
     {"turn_lost_with_link", 200, "a copy does not catch up", live, 3, 3},
     {"lost_answer_awaited", 200, "a copy does not catch up|a reader does not get the last records", live, 3, 3},

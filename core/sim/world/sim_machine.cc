@@ -114,8 +114,7 @@ void SimMachine::stop(Duration drain) {
 }
 
 void SimMachine::pause(Duration duration) {
-  if (options_.trace != nullptr && options_.trace->on())
-    trace("stands still for " + std::to_string(duration.ms()) + " ms");
+  if (options_.trace != nullptr && options_.trace->on()) trace("stands still " + pause_text(duration));
   asleep_until_ = clock_.now() + duration;
   if (turn_event_) clock_.cancel(*turn_event_);
   turn_event_.reset();

@@ -31,6 +31,12 @@
 
 namespace ottla::sim {
 
+// The length of a pause that only resume() ends.
+inline constexpr Duration kUntilResumed = Duration::from_s(int64_t{100} * 365 * 24 * 3600);
+inline std::string pause_text(Duration duration) {
+  return duration == kUntilResumed ? "until it is resumed" : "for " + std::to_string(duration.ms()) + " ms";
+}
+
 // A connection between a client and a broker. It lives until both sides have let go of it.
 struct SimLink {
   SimLink(SimClock& clock, Prng& prng, const SimPipe::Options& options)

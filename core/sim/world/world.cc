@@ -130,7 +130,7 @@ void SimClient::changed() {
 }
 
 void SimClient::pause(Duration duration) {
-  if (world_.trace().on()) world_.trace().tell(name_, "sleeps for " + std::to_string(duration.ms()) + " ms");
+  if (world_.trace().on()) world_.trace().tell(name_, "sleeps " + pause_text(duration));
   asleep_until_ = world_.clock().now() + duration;
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();

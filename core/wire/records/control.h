@@ -148,11 +148,15 @@ struct VotersRecord {
   int16_t version = 0;
   Array<Voter> voters;
   Array<RemovedVoter> ottla_removed_voters;  // by people, and not added again since
+  Array<RemovedVoter>
+      ottla_replaced_voters;  // directories that were removed so that their nodes can vote with new ones
 
   static constexpr auto fields() {
     using M = VotersRecord;
-    return wire::fields(
-        field<&M::version>(), field<&M::voters>(), field<&M::ottla_removed_voters>().tagged(kFirstOwnTag));
+    return wire::fields(field<&M::version>(),
+                        field<&M::voters>(),
+                        field<&M::ottla_removed_voters>().tagged(kFirstOwnTag),
+                        field<&M::ottla_replaced_voters>().tagged(kFirstOwnTag + 1));
   }
 };
 
