@@ -38,7 +38,7 @@ def clang(name):
     for candidate in (name, f"{name}-14"):
         if shutil.which(candidate):
             return candidate
-    pytest.skip("this machine cannot run clang: it is installed for `make lint` and `make fuzz`")
+    pytest.skip("clang is not installed")
 
 
 @pytest.mark.parametrize("compiler", ["gcc", "clang"])

@@ -18,13 +18,11 @@ SECONDS = 600  # Rust's client is compiled with all its dependencies
 
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory):
-    """The variables by which compilers and programs find the library."""
+    """The folders in which compilers and programs find the library, by the variable that lists such folders."""
     program = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/dev/bin/ottla")).resolve()
     prefix = tmp_path_factory.mktemp("installed")
     subprocess.run(["cmake", "--install", program.parents[1], "--prefix", prefix], check=True, capture_output=True)
-    folders = {name: str(next(prefix.rglob(file)).parent) for name, file in (("LD_LIBRARY_PATH", "libottla.so"), ("PKG_CONFIG_PATH", "ottla.pc"))}
-    folders["LD_LIBRARY_PATH"] += ":" + os.environ.get("LD_LIBRARY_PATH", "")
-    return folders
+    return {name: next(prefix.rglob(file)).parent for name, file in (("LD_LIBRARY_PATH", "libottla.so"), ("PKG_CONFIG_PATH", "ottla.pc"))}
 
 
 @pytest.fixture
@@ -35,7 +33,7 @@ def passes(installed, tmp_path):
         folder = tmp_path / name
         shutil.copytree(EXAMPLES / name, folder)
         try:
-            variables = environment() | installed
+            variables = languages.with_folders(environment(), installed)
             run(f"what examples/{name} needs", fetch, cwd=folder, env=variables)
         except Missing as missing:
             if "does not answer" in str(missing) or "this machine cannot" in str(missing):
@@ -46,6 +44,12 @@ def passes(installed, tmp_path):
         return done.stdout
 
     return check
+
+
+def test_an_example_keeps_the_libraries_of_an_unpacked_compiler(passes, installed):
+    """A machine with a Rust of its own does not need them, and so does not show this."""
+    said = passes("rust", lambda: os.environ | {"LD_LIBRARY_PATH": "/unpacked/lib"}, ["true"], ["printenv", "LD_LIBRARY_PATH"])
+    assert said == f"{installed['LD_LIBRARY_PATH']}:/unpacked/lib\n"
 
 
 def test_go(passes):

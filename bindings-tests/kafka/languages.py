@@ -91,12 +91,15 @@ def fetch(name):
     return folder
 
 
+def with_folders(variables, folders):
+    """Puts each folder in front of those that its variable lists already."""
+    return dict(variables) | {name: f"{folder}:{variables.get(name, '')}".rstrip(":") for name, folder in folders.items()}
+
+
 def environment(name):
     """The variables with which a program of this language is built and run. Raises Missing."""
     if is_on_the_machine(LANGUAGES[name]):
         return dict(os.environ)
     language, folder = LANGUAGES[name], fetch(name)
-    found = os.environ | {"PATH": f"{folder / language.programs}:{os.environ['PATH']}"}
-    if language.libraries:
-        found["LD_LIBRARY_PATH"] = f"{folder / language.libraries}:{os.environ.get('LD_LIBRARY_PATH', '')}".rstrip(":")
-    return found
+    libraries = {"LD_LIBRARY_PATH": folder / language.libraries} if language.libraries else {}
+    return with_folders(os.environ, {"PATH": folder / language.programs} | libraries)

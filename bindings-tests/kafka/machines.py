@@ -92,6 +92,8 @@ class Cut:
 @contextlib.contextmanager
 def machines(folder, count):
     """Number -> machine. Threads that begin within the block reach them by their addresses, as do clients of libraries."""
+    if shutil.which("ip") is None:
+        pytest.skip("ip is not installed")
     with contextlib.ExitStack() as stack:
         hub = Namespaces("ip link set lo up; ip link add hub type bridge; ip link set hub up; ip address add 10.117.0.254/24 dev hub", "--net")
         stack.callback(hub.close)
