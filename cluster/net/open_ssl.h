@@ -65,13 +65,18 @@ namespace ottla {
   USE(PKCS12_free)                       \
   USE(PKCS12_parse)                      \
   USE(RAND_bytes)                        \
+  USE(SSL_CIPHER_get_name)               \
+  USE(SSL_CIPHER_standard_name)          \
   USE(SSL_CTX_add_client_CA)             \
   USE(SSL_CTX_check_private_key)         \
   USE(SSL_CTX_ctrl)                      \
   USE(SSL_CTX_free)                      \
   USE(SSL_CTX_get_cert_store)            \
+  USE(SSL_CTX_get_ciphers)               \
   USE(SSL_CTX_new)                       \
   USE(SSL_CTX_set_cert_verify_callback)  \
+  USE(SSL_CTX_set_cipher_list)           \
+  USE(SSL_CTX_set_ciphersuites)          \
   USE(SSL_CTX_set_default_verify_paths)  \
   USE(SSL_CTX_set_num_tickets)           \
   USE(SSL_CTX_set_options)               \

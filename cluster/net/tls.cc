@@ -7,6 +7,7 @@
 
 #include "cluster/net/open_ssl.h"
 #include "core/base/assert.h"
+#include "core/model/quoted.h"
 #include "core/os/os_error.h"
 
 namespace ottla {
@@ -63,6 +64,46 @@ std::string trust(SSL_CTX* context, const std::string& pem) {
     ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(context), certificate.get());
   (void)take_error();
   return count == 0 ? "expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----" : "";
+}
+
+// OpenSSL's name for a cipher suite that it offers by default. These all encrypt and authenticate.
+std::optional<std::string> find_cipher_suite(const SSL_CTX* context, std::string_view iana_name) {
+  const OpenSsl& ssl = OpenSsl::get();
+  const auto* offered = reinterpret_cast<OPENSSL_STACK*>(ssl.SSL_CTX_get_ciphers(context));
+  for (int i = 0; i < ssl.OPENSSL_sk_num(offered); ++i) {
+    const auto* one = static_cast<const SSL_CIPHER*>(ssl.OPENSSL_sk_value(offered, i));
+    const char* name = ssl.SSL_CIPHER_standard_name(one);
+    if (name != nullptr && name == iana_name) return ssl.SSL_CIPHER_get_name(one);
+  }
+  return std::nullopt;
+}
+
+// Sets the versions of TLS and the cipher suites. Returns what is wrong.
+std::string use_protocols(SSL_CTX* context, bool knows_1_2, bool knows_1_3, const std::vector<std::string>& suites) {
+  const OpenSsl& ssl = OpenSsl::get();
+  if (!knows_1_2 && !knows_1_3) return "ssl.enabled.protocols: expects TLSv1.2, or TLSv1.3 if ssl.protocol allows it";
+  if (!suites.empty()) {
+    std::string of_1_2;
+    std::string of_1_3;
+    for (const std::string& suite : suites) {
+      if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;  // Java lists this signal among its suites
+      const auto name = find_cipher_suite(context, suite);
+      if (!name.has_value()) {
+        return "ssl.cipher.suites: " + ottla::quoted(suite) +
+               " is no cipher suite that OpenSSL offers here; expects IANA names, as TLS_AES_256_GCM_SHA384. "
+               "`openssl ciphers -stdname` lists them";
+      }
+      std::string& list = suite.find("_WITH_") == suite.npos ? of_1_3 : of_1_2;
+      list += (list.empty() ? "" : ":") + *name;
+    }
+    knows_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
+    knows_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
+    if (!knows_1_2 && !knows_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
+    ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_DH_AUTO, 1, nullptr);  // a server needs parameters for TLS_DHE_ suites
+  }
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, knows_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, knows_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr);
+  return "";
 }
 
 // Checks the whole chain as usual. Of the certificates that the server has sent, the one with the fingerprint is trusted.
@@ -140,13 +181,10 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   SSL_CTX* context = ssl.SSL_CTX_new(ssl.TLS_server_method());
   OTTLA_ASSERT(context != nullptr);
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, options.knows_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION,
-                   nullptr);
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, options.knows_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION,
-                   nullptr);
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  std::string wrong = use_certificates(context, options.certificates);
+  std::string wrong = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  if (wrong.empty()) wrong = use_certificates(context, options.certificates);
   if (wrong.empty()) wrong = use_key(context, options.key, options.key_password);
   if (wrong.empty() && options.trusted) {
     wrong = trust(context, *options.trusted);
@@ -183,10 +221,10 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   SSL_CTX* context = ssl.SSL_CTX_new(ssl.TLS_client_method());
   OTTLA_ASSERT(context != nullptr);
   std::shared_ptr<TlsClient> client(new TlsClient(context, options.checks_name));
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, nullptr);
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  std::string wrong;
+  std::string wrong = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  if (!wrong.empty()) return Failure(std::move(wrong));
   if (!options.pinned.empty()) {
     client->pinned_ = options.pinned;
     ssl.SSL_CTX_set_cert_verify_callback(context, &check_pinned, &client->pinned_);

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
@@ -74,6 +75,8 @@ class TlsServer {
     bool knows_1_3 = true;
     std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate for which one of these vouches
     bool needs_certificate = false;        // of every client
+    // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
+    std::vector<std::string> cipher_suites{};
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);
@@ -103,6 +106,9 @@ class TlsClient {
     std::optional<std::string> key_password{};
     // In place of `trusted`: the fingerprint of the only authority that counts. The server has to send that authority along.
     std::string pinned{};
+    bool knows_1_2 = true;  // these three as for a server
+    bool knows_1_3 = true;
+    std::vector<std::string> cipher_suites{};
   };
   static Result<std::shared_ptr<TlsClient>, std::string> make(const Options& options);
   ~TlsClient();

@@ -21,9 +21,8 @@ class KeyReader {
     TlsServer::Options options;
     const std::vector<std::string> versions = list(settings::kSslEnabledProtocols);
     options.knows_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
-    options.knows_1_3 = std::ranges::count(versions, "TLSv1.3") != 0;
-    if (!options.knows_1_2 && !options.knows_1_3)
-      return Failure(std::string("ssl.enabled.protocols: expects TLSv1.2, TLSv1.3 or both"));
+    options.knows_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
+    options.cipher_suites = list(settings::kSslCipherSuites);
     if (const auto password = node_.find(settings::kSslKeyPassword, keys_.listener)) options.key_password = *password;
     OTTLA_TRY(const std::string own,
               store(settings::kSslKeystoreLocation, settings::kSslKeystoreType, settings::kSslKeystorePassword));
@@ -114,7 +113,10 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
   if (listener_protocol(node, endpoint.name).ends_with("SSL")) {
     OTTLA_TRY(const TlsServer::Options options, reader.tls());
     auto server = TlsServer::make(options);
-    if (!server.ok()) return Failure("its key store or trust store: " + server.error());
+    if (!server.ok()) {
+      const bool names_setting = server.error().starts_with("ssl.");
+      return Failure((names_setting ? "" : "its key store or trust store: ") + server.error());
+    }
     keys.tls = std::move(*server);
   }
   if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {

@@ -31,6 +31,8 @@ StartError start_error(const DirectoryError& error) {
 Connections::Options connection_options(const SettingValues& node) {
   Connections::Options options{.frame_size_max = static_cast<size_t>(node.get(settings::kSocketRequestMaxBytes)),
                                .idle_max = milliseconds(node, settings::kConnectionsMaxIdleMs)};
+  options.frame_size_before_login_max = static_cast<size_t>(node.get(settings::kSaslServerMaxReceiveSize));
+  options.failed_login_delay = milliseconds(node, settings::kConnectionFailedAuthenticationDelayMs);
   if (*options.idle_max < Duration()) options.idle_max.reset();  // as in Kafka
   // With 0 a connection whose request waits would be due at every tick, and the loop would never rest.
   if (options.idle_max == Duration()) options.idle_max = Duration::from_ms(1);

@@ -18,6 +18,7 @@ BrokerHost::BrokerHost(Settings settings, uint64_t seed, Disk* disk, std::option
     : settings_text_(std::move(settings)), disk_(seed), other_disk_(disk), voters_(std::move(voters)), entropy_(seed) {
   settings_text_.try_emplace("node.id", "1");
   settings_text_.try_emplace("ottla.default.durability", "persisted");
+  settings_text_.try_emplace("connection.failed.authentication.delay.ms", "0");
   start();
 }
 

@@ -90,6 +90,10 @@ bool Connection::check_header_so_far(BytesView frame) {
 }
 
 bool Connection::begin_next() {
+  if (has_failed_login_) {
+    blocked_ = true;
+    return false;
+  }
   const auto size = wire::frame_size(receive_.view(), frame_size_max());
   if (!size.ok()) {
     fail("a frame of a size that is not allowed");
@@ -179,18 +183,23 @@ void Connection::log_out() {
 
 size_t Connection::frame_size_max() const {
   const size_t most = all_.options_.frame_size_max;
-  return login_ == nullptr ? most : std::min(most, limits::kFrameSizeBeforeLoginMax);
+  return login_ == nullptr ? most : std::min(most, all_.options_.frame_size_before_login_max);
 }
 
 void Connection::end_login(const LoginStep& step) {
   if (!open_) return;
-  const std::shared_ptr<ClientLogin> login = std::move(login_);
+  const std::shared_ptr<ClientLogin> login = login_;
   all_.login_ended(*this, *login, step);
   if (step.outcome == LoginStep::Outcome::done) {
     principal_ = {"User", std::string(login->user())};
     has_logged_in_ = true;
-  } else {
+    login_.reset();
+  } else if (all_.options_.failed_login_delay == Duration()) {
     close("a refused login");
+  } else {
+    // The connection stays in the lobby, so the limits for unknown clients hold for it meanwhile.
+    has_failed_login_ = true;
+    all_.failed_logins_.emplace_back(all_.now_ + std::min(all_.options_.failed_login_delay, Lobby::kStayMax), id_);
   }
 }
 

@@ -94,7 +94,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   Principal principal_;
   std::shared_ptr<ClientLogin> login_;  // while the client still has to log in
   bool has_logged_in_ = false;
-  bool is_logged_out_ = false;  // it gets the answer that it waits for, and is closed then
+  bool has_failed_login_ = false;  // it begins no request, and gets its answer only when it is closed
+  bool is_logged_out_ = false;     // it gets the answer that it waits for, and is closed then
   int16_t last_api_key_ = -1;
   bool open_ = true;
   bool closing_ = false;  // closed by the broker; the host hears it with this turn's effects

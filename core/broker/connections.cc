@@ -33,8 +33,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
 }
 
 void Connections::login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step) {
-  lobby_.leave(connection.id_);
-  if (step.outcome == LoginStep::Outcome::done) return;
+  if (step.outcome == LoginStep::Outcome::done) return lobby_.leave(connection.id_);
   if (!refused_logins_.may_tell(now_)) return;
   sink_.warn("refused a login", {{"user", login.user()},
                                  {"client", connection.host_},
@@ -106,7 +105,7 @@ void Connections::collect(Effects& effects) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
     if (connections_.find(connection.id_) == nullptr) continue;
-    connection.flush(effects);
+    if (!connection.has_failed_login_ || connection.closing_) connection.flush(effects);
     if (connection.closing_) {
       effects.close.push_back(connection.id_);
       unsent_ -= std::exchange(connection.unsent_, 0);
@@ -129,6 +128,9 @@ void Connections::collect(Effects& effects) {
 
 void Connections::tick(Instant now) {
   now_ = now;
+  for (; !failed_logins_.empty() && failed_logins_.front().first <= now; failed_logins_.pop_front()) {
+    if (const auto* found = connections_.find(failed_logins_.front().second)) (*found)->close("a refused login");
+  }
   while (idle_at() <= now) {
     Connection& connection = *oldest_;
     if (connection.in_flight() > 0) {  // the client waits for an answer
@@ -152,7 +154,8 @@ Instant Connections::idle_at() const {
 }
 
 Instant Connections::next_deadline() const {
-  return std::min({idle_at(), lobby_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  const Instant delay_end = failed_logins_.empty() ? Instant::never() : failed_logins_.front().first;
+  return std::min({idle_at(), delay_end, lobby_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
 void Connections::moved_now(Connection& connection) {

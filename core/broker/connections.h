@@ -2,6 +2,7 @@
 // idle.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -35,6 +36,8 @@ class Connections {
   struct Options {
     size_t frame_size_max = limits::kFrameSizeMax;
     std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
+    size_t frame_size_before_login_max = limits::kFrameSizeBeforeLoginMax;
+    Duration failed_login_delay{};  // until the client gets the answer, and its connection is closed
   };
 
   Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics)
@@ -51,7 +54,7 @@ class Connections {
   void sent(ConnectionId id, size_t size);
   void closed(ConnectionId id);
 
-  // Closes connections that were idle for too long.
+  // Closes connections that were idle for too long, and those whose login has failed.
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -107,6 +110,7 @@ class Connections {
   Connection* newest_ = nullptr;
   Lobby lobby_;
   RareLines refused_logins_;
+  std::deque<std::pair<Instant, ConnectionId>> failed_logins_;  // each with the end of its delay, the earliest first
   size_t in_flight_ = 0;
   size_t unsent_ = 0;
   size_t received_capacity_ = 0;  // bytes of all receive buffers

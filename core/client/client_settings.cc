@@ -166,6 +166,14 @@ void ClientSettings::secure(Client::Options& options) const {
   if (const std::string key = text(settings::kClientKeystoreKey); !key.empty()) tls.own.pem += "\n" + key;
   if (const auto password = producer_.find(settings::kClientKeyPassword)) tls.key_password = *password;
   tls.checks_name = !producer_.get(settings::kSslEndpointIdentificationAlgorithm).empty();
+  tls.knows_1_2 = tls.knows_1_3 = false;
+  for (SettingList versions = producer_.get(settings::kClientEnabledProtocols); const auto version = versions.next();) {
+    tls.knows_1_2 |= *version == "TLSv1.2";
+    tls.knows_1_3 |= *version == "TLSv1.3" && text(settings::kClientSslProtocol) != "TLSv1.2";
+  }
+  for (SettingList suites = producer_.get(settings::kClientCipherSuites); const auto suite = suites.next();) {
+    tls.cipher_suites.emplace_back(*suite);
+  }
 }
 
 Client::Options ClientSettings::client() const {

@@ -69,6 +69,9 @@ class ClientNetwork {
     Store own{};      // for brokers that ask who the client is
     std::optional<std::string> key_password{};
     bool checks_name = true;  // the certificate must be for the host that was called
+    bool knows_1_2 = true;    // the versions of TLS
+    bool knows_1_3 = true;
+    std::vector<std::string> cipher_suites{};  // empty: the usual ones
   };
   struct Options {
     std::vector<ClientEndpoint> bootstrap;

@@ -22,6 +22,9 @@ inline constexpr TextSetting kSaslMechanism{SettingScope::producer, "sasl.mechan
 inline constexpr TextSetting kSecurityProtocol{SettingScope::producer, "security.protocol"};
 inline constexpr TextSetting kSslEndpointIdentificationAlgorithm{SettingScope::producer,
                                                                  "ssl.endpoint.identification.algorithm"};
+inline constexpr ListSetting kClientCipherSuites{SettingScope::producer, "ssl.cipher.suites"};
+inline constexpr ListSetting kClientEnabledProtocols{SettingScope::producer, "ssl.enabled.protocols"};
+inline constexpr TextSetting kClientSslProtocol{SettingScope::producer, "ssl.protocol"};
 inline constexpr TextSetting kClientKeyPassword{SettingScope::producer, "ssl.key.password"};
 inline constexpr TextSetting kClientKeystoreCertificateChain{SettingScope::producer, "ssl.keystore.certificate.chain"};
 inline constexpr TextSetting kClientKeystoreKey{SettingScope::producer, "ssl.keystore.key"};

@@ -54,6 +54,8 @@ inline constexpr IntegerSetting kBrokerHeartbeatIntervalMs{SettingScope::node, "
 inline constexpr IntegerSetting kBrokerId{SettingScope::node, "broker.id"};
 inline constexpr TextSetting kBrokerRack{SettingScope::node, "broker.rack"};
 inline constexpr IntegerSetting kBrokerSessionTimeoutMs{SettingScope::node, "broker.session.timeout.ms"};
+inline constexpr IntegerSetting kConnectionFailedAuthenticationDelayMs{SettingScope::node,
+                                                                       "connection.failed.authentication.delay.ms"};
 inline constexpr IntegerSetting kConnectionsMaxIdleMs{SettingScope::node, "connections.max.idle.ms"};
 inline constexpr ListSetting kControllerListenerNames{SettingScope::node, "controller.listener.names"};
 inline constexpr ListSetting kControllerQuorumBootstrapServers{SettingScope::node,
@@ -99,7 +101,9 @@ inline constexpr IntegerSetting kProducerIdExpirationMs{SettingScope::node, "pro
 inline constexpr IntegerSetting kReplicaLagTimeMaxMs{SettingScope::node, "replica.lag.time.max.ms"};
 inline constexpr TextSetting kReplicaSelectorClass{SettingScope::node, "replica.selector.class"};
 inline constexpr ListSetting kSaslEnabledMechanisms{SettingScope::node, "sasl.enabled.mechanisms"};
+inline constexpr IntegerSetting kSaslServerMaxReceiveSize{SettingScope::node, "sasl.server.max.receive.size"};
 inline constexpr BooleanSetting kSecure{SettingScope::node, "ottla.secure"};
+inline constexpr ListSetting kSslCipherSuites{SettingScope::node, "ssl.cipher.suites"};
 inline constexpr TextSetting kSslClientAuth{SettingScope::node, "ssl.client.auth"};
 inline constexpr IntegerSetting kSocketRequestMaxBytes{SettingScope::node, "socket.request.max.bytes"};
 inline constexpr ListSetting kSslEnabledProtocols{SettingScope::node, "ssl.enabled.protocols"};
@@ -109,6 +113,7 @@ inline constexpr TextSetting kSslKeystoreKey{SettingScope::node, "ssl.keystore.k
 inline constexpr TextSetting kSslKeystoreLocation{SettingScope::node, "ssl.keystore.location"};
 inline constexpr TextSetting kSslKeystoreType{SettingScope::node, "ssl.keystore.type"};
 inline constexpr TextSetting kSslKeystorePassword{SettingScope::node, "ssl.keystore.password"};
+inline constexpr TextSetting kSslProtocol{SettingScope::node, "ssl.protocol"};
 inline constexpr TextSetting kSslTruststoreCertificates{SettingScope::node, "ssl.truststore.certificates"};
 inline constexpr TextSetting kSslTruststoreLocation{SettingScope::node, "ssl.truststore.location"};
 inline constexpr TextSetting kSslTruststorePassword{SettingScope::node, "ssl.truststore.password"};

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
+#include <algorithm>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -248,6 +249,25 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
   EXPECT_EQ(error_of(SettingScope::node, "ssl.client.auth", "none"), "");
   EXPECT_EQ(error_of(SettingScope::consumer, "security.protocol", "plaintext"), "");
   EXPECT_EQ(error_of(SettingScope::node, "delegation.token.secret.key", ""), "");
+}
+
+// SECURITY.md promises this.
+TEST(Settings, each_security_setting_of_a_node_is_supported_or_refused) {
+  constexpr std::string_view kWords[] = {"ssl.", "sasl.",       "secur", "auth",         "principal",
+                                         "acl",  "super.users", "token", "policy.class", "config.providers"};
+  size_t count = 0;
+  for (const Setting& setting : all_settings()) {
+    const auto is_in_name = [&](std::string_view word) { return setting.name.find(word) != std::string_view::npos; };
+    if (!setting.in(SettingScope::node) || std::ranges::none_of(kWords, is_in_name)) continue;
+    ++count;
+    EXPECT_TRUE(setting.support == SettingSupport::supported || setting.support == SettingSupport::refused)
+        << setting.name;
+    // Nothing takes a new value while the node runs.
+    if (setting.support == SettingSupport::supported) {
+      EXPECT_EQ(setting.mutability, SettingMutability::read_only) << setting.name;
+    }
+  }
+  EXPECT_GT(count, 80U);
 }
 
 TEST(Settings, errors_never_contain_a_password) {

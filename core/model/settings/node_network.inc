@@ -32,8 +32,8 @@ node("max.connection.creation.rate", int32, kUnlimited,
     .at_least(0).cluster_wide().any_listener(),
 node("connections.max.idle.ms", int64, "600000", "Time without requests after which a client connection is closed."),
 node("connection.failed.authentication.delay.ms", int32, "100",
-     "Pause before the answer to a failed login, to slow down guessing.").at_least(0)
-    .not_yet(kNoSaslToTune),
+     "Pause before the answer to a failed login, to slow down guessing. A login takes ten seconds at most.")
+    .at_least(0),
 node("num.network.threads", int32, "3", "Threads that read and write sockets.").at_least(1).cluster_wide()
     .any_listener().no_effect(kOneLoop),
 node("num.io.threads", int32, "8", "Threads that handle requests.").at_least(1).cluster_wide().no_effect(kOneLoop),

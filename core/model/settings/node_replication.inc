@@ -57,8 +57,7 @@ node("unclean.leader.election.interval.ms", int64, "300000", "Time between uncle
 node("security.inter.broker.protocol", string, "PLAINTEXT",
      "Security protocol between nodes, where inter.broker.listener.name is not set.")
     .one_of("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL")
-    .only("PLAINTEXT", kNoTls)
-    .not_yet(kOneNode),
+    .refused("`ottla node --secure` encrypts the links between nodes"),
 node("inter.broker.listener.name", string, nullptr,
      "The listener at which other nodes call this one, if its process.roles is only broker; by default the first. Others "
      "are called at the listener of controller.listener.names."),

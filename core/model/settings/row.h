@@ -34,16 +34,13 @@ inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use 
 inline constexpr std::string_view kNoClient = "our client does not use it yet";
 inline constexpr std::string_view kNoQuotas = "quotas are not enforced yet";
 
-// Only a part of security is built. Other values that look like protection are refused; those that only tune it are
-// `not_yet`.
+// Only a part of security is built. A node refuses the settings of the other parts.
 inline constexpr std::string_view kNoTls =
     "this part of TLS is not built yet; the value would promise a protection that there is not";
-inline constexpr std::string_view kNoTlsToTune = "this part of TLS is not built yet";
 inline constexpr std::string_view kNoSasl =
     "this part of SASL is not built yet; the value would promise a login that is never asked for";
 inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not built yet";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not built; nothing would check them";
-inline constexpr std::string_view kNoTokensToTune = "delegation tokens are not built yet";
 
 struct Row : Setting {
   constexpr Row at_least(int64_t n) const { return between(n, maximum); }

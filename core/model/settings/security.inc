@@ -1,5 +1,5 @@
 // TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, logins and
-// access rules. Values that seem to give other protection are refused; values that only tune it are `not_yet`.
+// access rules. Each setting of a node is supported or refused (SECURITY.md); only those of clients may be `not_yet`.
 
 node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what access rules (ACLs) allow.")
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
@@ -23,14 +23,15 @@ node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with a
 node("ssl.allow.san.changes", boolean, "false", "Accepts a new certificate with other host names.").any_listener()
     .refused(kNoTls),
 everywhere("ssl.protocol", string, "TLSv1.3", "Newest version of TLS to use.").one_of("TLSv1.3 TLSv1.2 TLS")
-    .per_broker().any_listener().not_yet(kNoTlsToTune),
+    .any_listener(),
 everywhere("ssl.provider", string, nullptr, "The Java provider of TLS.").per_broker().any_listener().refused(kNoJava),
 node("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use.")
     .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").any_listener().only("TLSv1.2 TLSv1.3", "older versions are broken"),
-clients("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use.")
-    .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").not_yet(kNoTlsToTune),
-everywhere("ssl.cipher.suites", list, "", "Ciphers to use.").per_broker().any_listener()
-    .not_yet(kNoTlsToTune),
+clients("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use. Those before 1.2 are never used.")
+    .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").built(),
+everywhere("ssl.cipher.suites", list, "",
+           "Cipher suites to use, by their IANA names: TLS_AES_256_GCM_SHA384. A version of TLS is off if none is for it. "
+           "Empty: those of OpenSSL.").any_listener(),
 node("ssl.keystore.type", string, "JKS", "Format of the key store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
 clients("ssl.keystore.type", string, "JKS", "Format of the key store.").no_effect("the file shows whether it is PEM or PKCS12"),
 everywhere("ssl.keystore.location", string, nullptr, "File with the private key and the certificates.").any_listener(),
@@ -45,15 +46,15 @@ everywhere("ssl.truststore.location", string, nullptr,
 everywhere("ssl.truststore.password", password, nullptr, "Password of the trust store.").any_listener(),
 everywhere("ssl.truststore.certificates", password, nullptr, "The trusted certificates themselves, as PEM.").any_listener(),
 everywhere("ssl.keymanager.algorithm", string, "SunX509", "Java's way to choose a key.").per_broker().any_listener()
-    .not_yet(kNoTlsToTune),
+    .refused(kNoJava),
 everywhere("ssl.trustmanager.algorithm", string, "PKIX", "Java's way to check a chain.").per_broker().any_listener()
-    .not_yet(kNoTlsToTune),
+    .refused(kNoJava),
 node("ssl.endpoint.identification.algorithm", string, "https",
      "How host names are compared with certificates; empty: not at all.").per_broker().any_listener().refused(kNoTls),
 clients("ssl.endpoint.identification.algorithm", string, "https",
         "How host names are compared with certificates; empty: not at all.").built(),
 everywhere("ssl.secure.random.implementation", string, nullptr, "Java's source of randomness.").per_broker()
-    .any_listener().no_effect(kNoJava),
+    .any_listener().refused(kNoJava),
 everywhere("ssl.engine.factory.class", class_name, nullptr, "A class that makes TLS engines.").per_broker()
     .any_listener().refused(kNoJava),
 
@@ -69,8 +70,8 @@ node("sasl.mechanism.controller.protocol", string, "GSSAPI", "Login mechanism fr
     .refused(kNoSasl),
 node("connections.max.reauth.ms", int64, "0", "How long a login is valid; 0: for ever.").any_listener()
     .refused(kNoSasl),
-node("sasl.server.max.receive.size", int32, "524288", "Largest message of a login.").at_least(1)
-    .not_yet(kNoSaslToTune),
+node("sasl.server.max.receive.size", int32, "524288", "Largest request before a client is authenticated.")
+    .between(1, limits::kFrameSizeBeforeLoginMax),
 node("sasl.jaas.config", password, nullptr, "The identity and the secret for logins.").per_broker().any_listener()
     .refused(kNoSasl),
 clients("sasl.jaas.config", password, nullptr,
@@ -86,35 +87,35 @@ everywhere("sasl.login.callback.handler.class", class_name, nullptr, "A class th
     .any_listener().refused(kNoJava),
 everywhere("sasl.login.refresh.window.factor", float64, "0.8",
            "Share of a token's life after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.window.jitter", float64, "0.05",
            "Random share of the time after which a token is renewed.").between_reals(0.0, 0.25).any_listener()
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.min.period.seconds", int16, "60", "Minimum time between two tokens.").between(0, 900)
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.buffer.seconds", int16, "300",
            "Remaining life of a token at which a new one is fetched at the latest.").between(0, 3600).any_listener()
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 everywhere("sasl.login.connect.timeout.ms", int32, nullptr, "How long a connection to the token's issuer may take.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.read.timeout.ms", int32, nullptr, "How long the answer of a token's issuer may take.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.retry.backoff.max.ms", int64, "10000",
-           "Longest pause between attempts to reach a token's issuer.").any_listener().not_yet(kNoSaslToTune),
+           "Longest pause between attempts to reach a token's issuer.").any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 
 everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").per_broker().any_listener()
     .refused(kNoSasl),
 everywhere("sasl.kerberos.kinit.cmd", string, "/usr/bin/kinit", "The program that fetches tickets.").per_broker()
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.window.factor", float64, "0.8",
-           "Share of a ticket's life after which it is renewed.").per_broker().any_listener().not_yet(kNoSaslToTune),
+           "Share of a ticket's life after which it is renewed.").per_broker().any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.jitter", float64, "0.05",
            "Random share of the time after which a ticket is renewed.").per_broker().any_listener()
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 everywhere("sasl.kerberos.min.time.before.relogin", int64, "60000", "Minimum time between two logins to Kerberos.")
-    .per_broker().any_listener().not_yet(kNoSaslToTune),
+    .per_broker().any_listener().refused(kNoSaslToTune),
 node("sasl.kerberos.principal.to.local.rules", list, "DEFAULT", "How a Kerberos name becomes a principal.").per_broker()
     .any_listener().refused(kNoSasl),
 
@@ -132,17 +133,17 @@ everywhere("sasl.oauthbearer.client.credentials.client.id", string, nullptr, "Cl
 everywhere("sasl.oauthbearer.client.credentials.client.secret", password, nullptr, "Client secret for token requests.")
     .any_listener().refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.algorithm", string, "RS256", "How the client's own assertion is signed.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.aud", string, nullptr, "The assertion's audience.").any_listener()
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.claim.exp.seconds", int32, "300", "The assertion's life.").between(0, 86400)
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.iss", string, nullptr, "The assertion's issuer.").any_listener()
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.claim.jti.include", boolean, "false", "The assertion carries an id.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.nbf.seconds", int32, "60", "How far back the assertion's life begins.")
-    .between(0, 3600).any_listener().not_yet(kNoSaslToTune),
+    .between(0, 3600).any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.sub", string, nullptr, "The assertion's subject.").any_listener()
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.file", string, nullptr, "File of a ready assertion.").any_listener()
@@ -154,7 +155,7 @@ everywhere("sasl.oauthbearer.assertion.private.key.passphrase", password, nullpt
 everywhere("sasl.oauthbearer.assertion.template.file", string, nullptr, "File of the assertion's fixed part.")
     .any_listener().refused(kNoSasl),
 everywhere("sasl.oauthbearer.scope.claim.name", string, "scope", "The claim that holds the scope.").any_listener()
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 node("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.").any_listener(),
 clients("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.")
     .not_yet(kNoSaslToTune),
@@ -164,11 +165,11 @@ node("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "The issuer's keys, 
 clients("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "Address of the issuer's keys.")
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000", "How often the issuer's keys are fetched.")
-    .any_listener().not_yet(kNoSaslToTune),
+    .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
-           "First pause after the issuer's keys could not be fetched.").any_listener().not_yet(kNoSaslToTune),
+           "First pause after the issuer's keys could not be fetched.").any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
-           "Longest pause after the issuer's keys could not be fetched.").any_listener().not_yet(kNoSaslToTune),
+           "Longest pause after the issuer's keys could not be fetched.").any_listener().refused(kNoSaslToTune),
 node("sasl.oauthbearer.clock.skew.seconds", int32, "30",
            "How far clocks may differ when a token's times are checked.").at_least(0).any_listener(),
 clients("sasl.oauthbearer.clock.skew.seconds", int32, "30",
@@ -190,8 +191,8 @@ clients("sasl.oauthbearer.header.urlencode", boolean, "false",
 node("delegation.token.secret.key", password, nullptr, "Secret for signing delegation tokens.")
     .refused(kNoTokens),
 node("delegation.token.max.lifetime.ms", int64, "604800000", "Longest life of a delegation token.").at_least(1)
-    .not_yet(kNoTokensToTune),
+    .refused(kNoTokens),
 node("delegation.token.expiry.time.ms", int64, "86400000", "Life of a delegation token that is not renewed.")
-    .at_least(1).not_yet(kNoTokensToTune),
+    .at_least(1).refused(kNoTokens),
 node("delegation.token.expiry.check.interval.ms", int64, "3600000", "How often expired delegation tokens are removed.")
-    .at_least(1).not_yet(kNoTokensToTune),
+    .at_least(1).refused(kNoTokens),
