@@ -1,4 +1,4 @@
-<!-- Apache Kafka's own tools, Streams and Connect, for the tests of this folder: fetched by Maven into the build folder, never shipped. -->
+<!-- Apache Kafka's own tools, Streams, Connect and MirrorMaker, for the tests of this folder: fetched by Maven into the build folder, never shipped. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla.test</groupId>
@@ -30,6 +30,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-file</artifactId>
+      <version>${kafka}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
       <version>${kafka}</version>
     </dependency>
     <!-- Says why a worker gives up; the tools are told to be silent. -->

@@ -1,6 +1,9 @@
 #include "core/broker/topic_rules.h"
 
+#include <algorithm>
+
 #include "core/broker/services.h"
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/record/compression.h"
 #include "core/replica/topic_settings.h"
@@ -24,7 +27,7 @@ std::optional<int32_t> compression_level(const SettingValues& topic, Compression
 
 TopicRules read_topic_rules(const SettingValues& topic) {
   TopicRules rules;
-  rules.batch_size_max = static_cast<size_t>(topic.get(settings::kMaxMessageBytes));
+  rules.batch_size_max = std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax);
   rules.timestamp_type = topic.get(settings::kMessageTimestampType) == "LogAppendTime" ? TimestampType::log_append_time
                                                                                        : TimestampType::create_time;
   rules.timestamp_before_max_ms = topic.get(settings::kMessageTimestampBeforeMaxMs);

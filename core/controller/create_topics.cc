@@ -261,7 +261,8 @@ class Creation {
     }
     std::vector<const Setting*> rows;
     for (const Setting& setting : all_settings()) {
-      if (setting.in(SettingScope::topic)) rows.push_back(&setting);
+      const bool is_hidden = setting.is_internal && !changes.contains(setting.name);
+      if (setting.in(SettingScope::topic) && !is_hidden) rows.push_back(&setting);
     }
     std::sort(rows.begin(), rows.end(), [](const Setting* a, const Setting* b) { return a->name < b->name; });
     const std::span<AnswerConfig> configs = operation_.arena.array<AnswerConfig>(rows.size());

@@ -116,6 +116,7 @@ struct Setting {
   std::string_view lower_limit = {};
   std::string_view upper_limit = {};
   bool per_listener = false;  // can also be set as listener.name.<listener>.<name>
+  bool is_internal = false;   // described only where it is set, as in Kafka
 
   [[nodiscard]] constexpr bool in(SettingScope scope) const {
     return (scopes & (1U << static_cast<unsigned>(scope))) != 0;

@@ -145,6 +145,7 @@ class Describer {
     for (const Setting& setting : all_settings()) {
       if (!filter.takes(setting)) continue;
       const SettingDescription description = values.describe(setting);
+      if (setting.is_internal && description.origin == SettingOrigin::default_value) continue;
       Response::Config& config = configs[count++];
       tell(setting, description.value, description.origin, config);
       if (is_planted(AccessBug::secrets_described) && setting.is_sensitive())
@@ -159,7 +160,7 @@ class Describer {
       }
       config.synonyms = synonyms;
     }
-    told.configs = configs;
+    told.configs = configs.first(count);
   }
 
   // Lists only the values that were set for the resource itself.

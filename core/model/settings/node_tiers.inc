@@ -46,9 +46,9 @@ node("remote.log.reader.max.pending.tasks", int32, "100",
      "Number of reads of remote segments that can wait for a thread.")
     .at_least(1).no_effect(kNoTiers),
 node("log.local.retention.ms", int64, "-2", "Age up to which tiered records also stay on local disks.").at_least(-2)
-    .cluster_wide().refused(kNoTiers),
+    .cluster_wide().no_effect(kNoTiers),
 node("log.local.retention.bytes", int64, "-2", "Size up to which tiered records also stay on local disks.").at_least(-2)
-    .cluster_wide().refused(kNoTiers),
+    .cluster_wide().no_effect(kNoTiers),
 node("log.remote.copy.lag.ms", int64, "0", "Age below which segments are not copied to remote storage.").at_least(-1)
     .cluster_wide().no_effect(kNoTiers),
 node("log.remote.copy.lag.bytes", int64, "-1", "Size below which segments are not copied to remote storage.")

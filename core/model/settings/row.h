@@ -130,6 +130,11 @@ struct Row : Setting {
     r.per_listener = true;
     return r;
   }
+  constexpr Row internal() const {
+    Row r = *this;
+    r.is_internal = true;
+    return r;
+  }
 };
 
 constexpr uint8_t bit(SettingScope scope) { return static_cast<uint8_t>(1U << static_cast<unsigned>(scope)); }

@@ -14,10 +14,10 @@ topic("flush.messages", int64, kNever,
 topic("flush.ms", int64, kNever, "Time after which new records of a partition are synced.").at_least(0)
     .falls_back_to("log.flush.interval.ms log.flush.scheduler.interval.ms"),
 topic("retention.bytes", int64, "-1", "Size of a partition from which its oldest segments are deleted; -1: never.")
-    .at_least(-1).falls_back_to("log.retention.bytes"),
+    .falls_back_to("log.retention.bytes"),
 topic("retention.ms", int64, "604800000", "Age from which records may be deleted; -1: never.").at_least(-1)
     .falls_back_to("log.retention.ms log.retention.minutes log.retention.hours"),
-topic("max.message.bytes", int32, "1048588", "Largest batch.").between(0, limits::kBatchSizeMax)
+topic("max.message.bytes", int32, "1048588", "Largest batch. It must fit a request, too.").at_least(0)
     .falls_back_to("message.max.bytes"),
 topic("index.interval.bytes", int32, "4096", "Number of bytes of records between two entries of an index.").at_least(0)
     .falls_back_to("log.index.interval.bytes"),
@@ -69,9 +69,9 @@ topic("follower.replication.throttled.replicas", list, "",
     .not_yet(kOneNode),
 topic("remote.storage.enable", boolean, "false", "Keeps old segments in remote storage.").refused(kNoTiers),
 topic("local.retention.ms", int64, "-2", "Age up to which tiered records also stay on local disks.").at_least(-2)
-    .falls_back_to("log.local.retention.ms").refused(kNoTiers),
+    .falls_back_to("log.local.retention.ms").no_effect(kNoTiers),
 topic("local.retention.bytes", int64, "-2", "Size up to which tiered records also stay on local disks.").at_least(-2)
-    .falls_back_to("log.local.retention.bytes").refused(kNoTiers),
+    .falls_back_to("log.local.retention.bytes").no_effect(kNoTiers),
 topic("remote.log.copy.disable", boolean, "false", "Stops copying to remote storage.").no_effect(kNoTiers),
 topic("remote.copy.lag.ms", int64, "0", "Age below which segments are not copied to remote storage.").at_least(-1)
     .falls_back_to("log.remote.copy.lag.ms").no_effect(kNoTiers),
@@ -83,4 +83,4 @@ topic("remote.log.delete.on.disable", boolean, "false",
 topic("errors.deadletterqueue.group.enable", boolean, "false",
       "Lets the topic receive records that a share group could not deliver.").refused(kNoShareGroups),
 topic("internal.segment.bytes", int32, nullptr, "Kafka's tests use it for smaller segments.")
-    .refused("it is for Kafka's own tests; use segment.bytes"),
+    .internal().no_effect("it is for Kafka's own tests; use segment.bytes"),
