@@ -4,6 +4,8 @@ OTTLA_PROGRAM names our program. Kafka's tool is fetched: fetched.py.
 """
 
 import base64
+import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -14,6 +16,7 @@ import subprocess
 import pytest
 
 import fetched
+from node import Nodes
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla")).resolve()
 LOG_TEST = PROGRAM.parents[1] / "test" / "core_log_test"
@@ -195,3 +198,31 @@ def test_kafkas_tool_would_have_complained(kafka_tool, written_by_us, tmp_path):
         with pytest.raises(AssertionError):
             kafka_says(run_kafka_tool(kafka_tool, [damaged]))
         shutil.copy(path, damaged)
+
+
+# --- the metadata log
+
+
+def test_kafkas_tool_reads_the_metadata_log_and_the_snapshots_of_a_cluster(kafka_tool, tmp_path):
+    with contextlib.closing(Nodes(tmp_path, {"metadata.log.max.record.bytes.between.snapshots": 1000})) as nodes:
+
+        def run(*words):
+            done = subprocess.run([PROGRAM, *words, "--bootstrap", nodes.address], capture_output=True, text=True, timeout=60)
+            assert done.returncode == 0, done.stderr
+
+        run("topic", "create", "orders", "--partitions", "30", "--set", "cleanup.policy=compact")
+        nodes.restart()  # so that there are several epochs
+        run("quorum", "remove", "3")
+        run("topic", "delete", "orders")
+    paths = [path for suffix in ("log", "checkpoint") for path in sorted(tmp_path.glob(f"*/__cluster_metadata-0/*.{suffix}"))]
+    done = subprocess.run([*kafka_tool, "--cluster-metadata-decoder", "--files", ",".join(map(str, paths))], capture_output=True, text=True, timeout=120)
+    assert (done.returncode, done.stderr) == (0, "")
+    records = [line for line in done.stdout.splitlines() if line.startswith("| offset: ")]
+    counts = [int(count) for count in re.findall(r"^baseOffset: .* count: (\d+) .* isvalid: true$", done.stdout, re.M)]
+    assert len(records) == sum(counts)
+    # It names the type of each record that it can decode.
+    types = [re.search(r'payload: \{"type":"(\w+)"| (LeaderChange|KRaftVersion|KRaftVoters|SnapshotHeader|SnapshotFooter):? \{', line) for line in records]
+    assert [line for line, found in zip(records, types) if not found] == []
+    seen = collections.Counter(found[1] or found[2] for found in types)
+    assert seen["LeaderChange"] > len(nodes.nodes)
+    assert {"KRaftVersion", "KRaftVoters", "SnapshotHeader", "SnapshotFooter", "PARTITION_CHANGE_RECORD", "REMOVE_TOPIC_RECORD"} <= set(seen)

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "core/broker/broker_parts.h"
+#include "core/broker/feature_check.h"
 #include "core/io/whole_file.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -72,6 +73,12 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   auto id = node.get(settings::kNodeId);
   if (id < 0) id = node.get(settings::kBrokerId);
   if (id < 0) return Failure(StartError{"node.id is not set", ErrorCode::bad_setting});
+  Disk& first = *options.disks.front();
+  if (const std::string features = find_unsupported_features(first); !features.empty()) {
+    return Failure(StartError{std::string(first.name()) + ": uses features that Ottla does not support: " + features +
+                                  ". Nothing was changed; kafka-features.sh changes them while Kafka runs on it",
+                              ErrorCode::unsupported_setting});
+  }
   auto parts = std::make_unique<Parts>(options, BrokerId(static_cast<int32_t>(id)), now, wall);
 
   DataDirectoryOptions directories;

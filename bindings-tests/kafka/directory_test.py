@@ -1,0 +1,56 @@
+"""A node on a data directory that Apache Kafka has used."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from apache import ApacheKafka
+from node import PROGRAM, READY_SECONDS
+
+LACKING = "eligible.leader.replicas.version=1, share.version=1, streams.version=1"
+
+
+@pytest.fixture(scope="module")
+def of_kafka(jars, tmp_path_factory):
+    """With Kafka's default features, which are in its log and in a snapshot."""
+    folder = tmp_path_factory.mktemp("apache")
+    kafka = ApacheKafka(jars, folder, {"metadata.log.max.record.bytes.between.snapshots": 1})
+    with kafka:
+        kafka.process.terminate()
+        kafka.process.wait(READY_SECONDS)
+    return folder / "data"
+
+
+@pytest.fixture
+def data(of_kafka, tmp_path):
+    return shutil.copytree(of_kafka, tmp_path / "data")
+
+
+def refusal(data):
+    command = [PROGRAM, "node", "--set", f"log.dirs={data}", "--set", "listeners=PLAINTEXT://127.0.0.1:0"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=READY_SECONDS / 2)
+    assert done.returncode > 0
+    return done.stderr
+
+
+def contents(folder):
+    return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in folder.rglob("*")}
+
+
+@pytest.mark.parametrize("has_snapshot", [True, False], ids=["snapshot", "log"])
+def test_features_that_we_lack_are_named_and_the_directory_stays_untouched(data, has_snapshot):
+    snapshots = list(data.glob("__cluster_metadata-0/*.checkpoint"))
+    assert snapshots
+    for snapshot in [] if has_snapshot else snapshots:
+        snapshot.unlink()
+    before = contents(data)
+    assert f"uses features that Ottla does not support: {LACKING}." in refusal(data)
+    assert contents(data) == before
+
+
+def test_a_node_stops_when_the_controller_refuses_it_for_a_feature(data):
+    """Without these files the start does not look for features itself."""
+    for name in ("bootstrap.checkpoint", "cleaner-offset-checkpoint"):
+        (data / name).unlink()
+    assert "does not support eligible.leader.replicas.version at level 1" in refusal(data)

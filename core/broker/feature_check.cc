@@ -1,0 +1,92 @@
+#include "core/broker/feature_check.h"
+
+#include <algorithm>
+#include <map>
+
+#include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
+#include "core/metadata/features.h"
+#include "core/model/limits.h"
+#include "core/model/topic_name.h"
+#include "core/raft/snapshot_file.h"
+#include "core/record/record_iterator.h"
+#include "core/wire/internal_records.h"
+
+namespace ottla {
+namespace {
+
+// Only Kafka writes these files: its brokers the first, and its storage tool the second. Without them the features are
+// our own, and the start need not read the metadata log twice.
+bool has_kafkas_files(Disk& disk) {
+  return disk.status("cleaner-offset-checkpoint").ok() || disk.status("bootstrap.checkpoint").ok();
+}
+
+// Takes the levels from the batches that end after `from`. Like recovery, it stops at a torn batch.
+void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
+  DecompressionScratch scratch;
+  wire::Arena arena;
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    if (!batch.ok() || !batch->crc_matches()) return;
+    batches = batches.from(batch->size());
+    if (batch->attributes().control() || batch->next_offset() <= from) continue;
+    RecordIterator records(*batch, scratch);
+    RecordView record;
+    for (auto more = records.next(record); more.ok() && *more; more = records.next(record)) {
+      const auto open = wire::open_record(wire::RecordFamily::metadata, record.value().value_or(BytesView()));
+      if (!open.ok() || open->message != &wire::message_of<wire::FeatureLevelRecord>()) continue;
+      wire::FeatureLevelRecord feature;
+      if (!wire::decode(open->body, open->version, arena, feature).ok()) continue;
+      levels[std::string(feature.name.view())] = feature.feature_level;
+    }
+  }
+}
+
+// By the newest snapshot and the log after it.
+IoResult<FeatureMap> read_finalized_features(Disk& disk) {
+  const std::string folder = TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text();
+  QuorumFilesRead files(disk, folder);
+  while (files.step() != Job::Step::done) {
+  }
+  if (files.error().has_value()) return Failure(*files.error());
+  FeatureMap levels;
+  const auto snapshot = files.take_snapshot();
+  if (snapshot.has_value()) read_feature_levels(snapshot->batches, Offset(0), levels);
+  const Offset covered_end = snapshot.has_value() ? snapshot->end : Offset(0);
+
+  OTTLA_TRY(const auto entries, disk.list(folder));
+  std::map<Offset, std::string> segments;
+  for (const DirectoryEntry& entry : entries) {
+    const auto name = parse_offset_file_name(entry.name);
+    if (name.has_value() && entry.name.ends_with(".log")) segments[name->base] = folder + "/" + entry.name;
+  }
+  auto segment = segments.upper_bound(covered_end);
+  if (segment != segments.begin()) --segment;
+  for (; segment != segments.end(); ++segment) {
+    OTTLA_TRY(const Bytes batches, read_whole_file(disk, segment->second, limits::kSegmentSizeMax));
+    read_feature_levels(batches, covered_end, levels);
+  }
+  return levels;
+}
+
+bool is_supported(std::string_view name, int16_t level) {
+  const auto covers = [&](const SupportedFeature& one) {
+    return one.name == name && one.first <= level && level <= one.last;
+  };
+  return level == 0 || name == kSecure || std::ranges::any_of(kSupportedFeatures, covers);
+}
+
+}  // namespace
+
+std::string find_unsupported_features(Disk& disk) {
+  if (!has_kafkas_files(disk)) return "";
+  const auto levels = read_finalized_features(disk);
+  if (!levels.ok()) return "";
+  std::string text;
+  for (const auto& [name, level] : *levels) {
+    if (!is_supported(name, level)) text += (text.empty() ? "" : ", ") + name + "=" + std::to_string(level);
+  }
+  return text;
+}
+
+}  // namespace ottla
