@@ -180,6 +180,17 @@ def test_a_new_group_never_falls_behind_its_first_transaction():
         assert sim.twice("invoices")["record"] == [], f"seed {seed}"
 
 
+def test_events_give_no_length_for_a_pause_that_waits_for_resume():
+    sim, _ = begin()
+    reader = sim.reader("orders", group="billing")
+    sim.run(ms=60)
+    sim.leader("orders").pause()
+    reader.pause()
+    sim.run(ms=10)
+    pauses = [what for what in sim.events()["what"] if what.startswith(("stands still", "sleeps"))]
+    assert pauses == ["stands still until it is resumed", "sleeps until it is resumed"]
+
+
 def test_a_life_of_the_simulators_tests_is_lived_again():
     life = ottla.Simulation(life="records", nodes=1, seed=1)
     assert life.explain().startswith("Every promise was kept: ")

@@ -42,7 +42,7 @@ void LabReader::leave() {
 }
 
 void LabReader::pause() {
-  client_.pause(LabWorld::kForever);
+  client_.pause(kUntilResumed);
   become(State::stands_still);
 }
 

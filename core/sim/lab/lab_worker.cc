@@ -74,8 +74,8 @@ void LabWorker::leave() {
 }
 
 void LabWorker::pause() {
-  now()->client->pause(LabWorld::kForever);
-  now()->writer->pause(LabWorld::kForever);
+  now()->client->pause(kUntilResumed);
+  now()->writer->pause(kUntilResumed);
   become(State::stands_still);
 }
 

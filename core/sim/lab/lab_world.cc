@@ -94,7 +94,7 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
     case NodeState::stands_still:
       if (is_dead) return refuse("does not run, so it cannot be paused; restart it first");
       if (one.state == next) return refuse("stands still already");
-      its.pause(kForever);
+      its.pause(kUntilResumed);
       break;
     case NodeState::was_killed:
       if (is_dead) return refuse("does not run already");

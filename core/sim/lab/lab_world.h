@@ -24,7 +24,6 @@ struct LabOptions {
 
 class LabWorld {
  public:
-  static constexpr Duration kForever = Duration::from_s(int64_t{100} * 365 * 24 * 3600);
   enum class NodeState : uint8_t { runs, stands_still, was_killed, lost_power };
 
   explicit LabWorld(const LabOptions& options);
