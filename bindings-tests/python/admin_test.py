@@ -1,5 +1,7 @@
 """What an administrator asks: partitions, groups and their members."""
 
+import time
+
 import ottla
 import pytest
 from conftest import GROUP_PROTOCOLS
@@ -42,3 +44,43 @@ def test_the_groups_of_all_nodes_are_listed():
                 consumer.assign([("some", 0)])
                 consumer.commit({("some", 0): 0})
         assert cluster.groups() == names
+
+
+def commit_in_groups(cluster):
+    """Returns the groups' names by the number of their coordinator."""
+    cluster.create_topic("some")
+    groups = {}
+    for name in (f"group-{number}" for number in range(6)):
+        with cluster.consumer(name) as consumer:
+            consumer.assign([("some", 0)])
+            consumer.commit({("some", 0): 0})
+        [found] = cluster.request("FindCoordinator", {"coordinatorKeys": [name]})["coordinators"]
+        groups.setdefault(found["nodeId"], []).append(name)
+    return groups
+
+
+@pytest.mark.parametrize(("fault", "reason"), [("pause", "does not answer"), ("kill", "is down")])
+def test_the_groups_of_the_other_nodes_are_listed_while_one_is_away(fault, reason):
+    """No other node takes its groups: they have one replica, and a paused node keeps its session."""
+    settings = {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 3, "broker.session.timeout.ms": 120_000}
+    with ottla.Cluster(nodes=3, settings=settings) as cluster:
+        groups = commit_in_groups(cluster)
+        quorum = cluster.request("DescribeQuorum", {"topics": [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]})
+        away = next(node for node in cluster.nodes if node.number != quorum["topics"][0]["partitions"][0]["leaderId"])
+        assert groups.pop(away.number)
+        others = [address for number, address in enumerate(cluster.bootstrap_servers.split(","), 1) if number != away.number]
+        getattr(away, fault)()
+        with ottla.connect(others[0]) as kafka, pytest.warns(RuntimeWarning, match=f"broker {away.number} {reason}"):
+            assert kafka.groups() == sorted(name for names in groups.values() for name in names)
+
+
+@pytest.mark.filterwarnings("error")
+def test_all_groups_are_listed_when_other_nodes_have_taken_those_of_a_dead_one():
+    with ottla.Cluster(nodes=3) as cluster:
+        groups = commit_in_groups(cluster)
+        cluster.wait()
+        dead = next(node for node in cluster.nodes if node.number in groups)
+        dead.kill()
+        began = time.monotonic()
+        assert cluster.groups() == sorted(name for names in groups.values() for name in names)
+        assert time.monotonic() - began < 10

@@ -74,7 +74,7 @@ void add(const AclOptions& options, AclPermission permission) {
   ClusterClient client(options);
   const AccessRule rule = read_rule(options, permission);
   create_rules(client, {rule});
-  std::printf("%s.\n", rule_text(rule).c_str());
+  print_message(options, rule_text(rule) + ".");
 }
 
 void remove(const AclOptions& options) {
@@ -82,7 +82,7 @@ void remove(const AclOptions& options) {
   const size_t count =
       delete_rules(client, {read_rule(options, AclPermission::allow), read_rule(options, AclPermission::deny)});
   if (count == 0) throw Complaint("there is no such rule. `ottla acl list` shows all that there are");
-  std::puts("The rule is gone.");
+  print_message(options, "The rule is gone.");
 }
 
 void list(const AclOptions& options) {
@@ -122,6 +122,15 @@ void explain(AclOptions options) {
   const AccessRules judge(rules);
   const auto verdict =
       judge.judge({wanted.principal, options.host}, wanted.operation, wanted.resource.type, wanted.resource.name);
+  if (options.json) {
+    std::string text;
+    JsonWriter json(text);
+    json.begin_object();
+    json.key("allowed"), json.boolean(verdict.allowed);
+    json.key("rule"), verdict.by == nullptr ? json.null() : json.string(rule_text(*verdict.by));
+    json.end_object();
+    return void(std::puts(text.c_str()));
+  }
   if (verdict.by != nullptr) {
     std::printf("%s, because of the rule \"%s\".\n", verdict.allowed ? "Yes" : "No", rule_text(*verdict.by).c_str());
     if (!verdict.allowed) std::puts("A rule that denies wins over all that allow. `ottla acl remove` takes it away.");

@@ -3,10 +3,12 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include "cluster/cli/verbs.h"
 #include "cluster/node/secure_folder.h"
+#include "core/base/json_writer.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 #include "core/os/named_file.h"
@@ -109,6 +111,15 @@ void add_cluster_options(CLI::App& verb, ClusterChoice& choice) {
       ->capture_default_str();
   add_config_option(verb, choice.config);
   verb.add_flag("--json", choice.json, "Print JSON, for programs: an object on each line.");
+}
+
+void print_message(const ClusterChoice& choice, const std::string& text) {
+  std::string object;
+  JsonWriter json(object);
+  json.begin_object();
+  json.key("message"), json.string(text);
+  json.end_object();
+  std::puts((choice.json ? object : text).c_str());
 }
 
 std::string refusal_text(int16_t error, const wire::Nullable<wire::String>& why) {

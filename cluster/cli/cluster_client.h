@@ -39,6 +39,8 @@ struct ClusterChoice {
   bool json = false;
 };
 void add_cluster_options(CLI::App& verb, ClusterChoice& choice);
+// Prints what a verb has done. With --json the text is the member "message" of an object.
+void print_message(const ClusterChoice& choice, const std::string& text);
 // Only --config, for verbs that have other options.
 void add_config_option(CLI::App& verb, std::string& file);
 

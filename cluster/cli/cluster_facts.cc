@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdio>
 #include <tuple>
 
 #include "cluster/cli/verbs.h"
@@ -146,6 +147,39 @@ std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden) {
   const QuorumMember* leader = facts.find(facts.leader, true);
   facts.now_ms = leader == nullptr || leader->caught_up_ms < 0 ? wall_now().ms() : leader->caught_up_ms;
   return facts;
+}
+
+void MissingNodes::report() const {
+  std::fflush(stdout);
+  if (!is_complete) throw Complaint("the list may be incomplete: " + text);
+  if (!text.empty()) std::fprintf(stderr, "ottla: %s\n", text.c_str());
+}
+
+MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask) {
+  MissingNodes missing;
+  const auto add = [&](const std::string& reason) { missing.text += (missing.text.empty() ? "" : "; ") + reason; };
+  // Metadata lists a fenced node for a while, so its partitions have to show that it is down.
+  std::set<int32_t> down;
+  std::set<int32_t> leaders;
+  for (const auto& one : ask_metadata(client, {}).topics) {
+    for (const auto& partition : one.partitions) {
+      down.insert(partition.offline_replicas.begin(), partition.offline_replicas.end());
+      leaders.insert(partition.leader_id);
+      if (partition.leader_id < 0 && one.name.or_empty().view() == topic) missing.is_complete = false;
+    }
+  }
+  std::erase_if(down, [&](int32_t node) { return leaders.contains(node); });
+  for (const int32_t node : down) add("node " + std::to_string(node) + " is down");
+  if (!missing.is_complete) add("a partition of " + std::string(topic) + " has no leader");
+  for (const BrokerId node : client.nodes()) {
+    try {
+      if (!down.contains(node.value())) ask(node);
+    } catch (const Complaint& complaint) {
+      add(complaint.what());
+      missing.is_complete = false;
+    }
+  }
+  return missing;
 }
 
 ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -75,6 +76,18 @@ struct ClusterFacts {
 std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden = nullptr);
 // With all topics, or only those that are named. Throws a Complaint if there is no such topic.
 ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics = {});
+
+// The nodes that gave nothing to a list of groups or transactions.
+struct MissingNodes {
+  std::string text;         // names each, with the reason; empty: there are none
+  bool is_complete = true;  // the list is, because other nodes have taken their places
+
+  // Throws a Complaint if the list may be incomplete. Otherwise it names the nodes on standard error.
+  void report() const;
+};
+// Calls `ask`, which may throw a Complaint, for each node that may lead a partition of the internal `topic`.
+MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask);
+
 // Asks each node where its copies end (log_ends.cc).
 void ask_log_ends(ClusterClient& client, ClusterFacts& facts);
 

@@ -117,7 +117,7 @@ void write_ids(JsonWriter& json, const std::vector<int32_t>& ids) {
 
 void print_for_programs(const ClusterFacts& facts) {
   std::string text;
-  JsonWriter json(text, JsonWriter::Style::indented);
+  JsonWriter json(text);
   json.begin_object();
   json.key("clusterId"), json.string(facts.id);
   json.key("controllerId"), json.number(facts.quorum.has_value() ? facts.quorum->leader : -1);
@@ -172,7 +172,7 @@ void remove(const ClusterOptions& options) {
   const auto response = client.ask<wire::UnregisterBrokerResponse>(request);
   if (!response.has_value()) throw Complaint("the cluster does not answer. It may still do it");
   if (response->error_code != 0) throw Complaint(refusal_text(response->error_code, response->error_message));
-  std::printf("The cluster has forgotten node %d.\n", options.node);
+  print_message(options, "The cluster has forgotten " + node + ".");
 }
 
 }  // namespace

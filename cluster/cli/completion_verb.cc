@@ -129,7 +129,7 @@ void add_names(const Line& line, bool of_groups, Candidates& candidates) {
   try {
     ClusterClient client({.bootstrap = line.bootstrap, .config = line.config});
     if (of_groups) {
-      for (const auto& [name, group] : ask_groups(client)) candidates.push_back({name, group.state});
+      for (const auto& [name, group] : ask_groups(client).groups) candidates.push_back({name, group.state});
       return;
     }
     std::set<std::string> topics;

@@ -21,7 +21,8 @@ def node(tmp_path):
 
 
 @pytest.fixture
-def three(tmp_path):
+def three(request, tmp_path):
+    """An indirect parameter gives them more settings."""
     controllers = [lasting_port() for _ in range(3)]
     voters = ",".join(f"{id}@127.0.0.1:{port}" for id, port in enumerate(controllers, 1))
 
@@ -35,6 +36,7 @@ def three(tmp_path):
             "controller.listener.names=CONTROLLER",
             f"controller.quorum.voters={voters}",
             "ottla.metrics.listener=127.0.0.1:0",
+            *getattr(request, "param", ()),
             listeners=f"PLAINTEXT://127.0.0.1:{lasting_port()},CONTROLLER://127.0.0.1:{controllers[id - 1]}",
         )
 

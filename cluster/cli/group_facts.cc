@@ -5,6 +5,7 @@
 #include "cluster/cli/cluster_facts.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/verbs.h"
+#include "core/model/topic_name.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/messages/09_offset_fetch.h"
 #include "core/wire/messages/15_describe_groups.h"
@@ -117,10 +118,10 @@ void ask_committed(ClusterClient& client, GroupFacts& facts) {
 
 }  // namespace
 
-std::map<std::string, GroupLine> ask_groups(ClusterClient& client) {
+GroupList ask_groups(ClusterClient& client) {
   using Response = wire::ListGroupsResponse;
   std::map<std::string, GroupLine> groups;
-  for (const BrokerId node : client.nodes()) {
+  MissingNodes missing = ask_coordinators(client, kOffsetsTopic, [&](BrokerId node) {
     const auto told = client.ask_at<Response>(node, wire::ListGroupsRequest(),
                                               [](const Response& response) { return response.error_code; });
     if (told.error_code != 0) {
@@ -130,8 +131,8 @@ std::map<std::string, GroupLine> ask_groups(ClusterClient& client) {
       groups[std::string(group.group_id.view())] = {lower_case(group.group_type.view()),
                                                     lower_case(group.group_state.view()), node.value()};
     }
-  }
-  return groups;
+  });
+  return {std::move(groups), std::move(missing)};
 }
 
 std::optional<GroupFacts> ask_members(ClusterClient& client, const std::string& group) {

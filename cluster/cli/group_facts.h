@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/cli/cluster_client.h"
+#include "cluster/cli/cluster_facts.h"
 
 namespace ottla::cli {
 
@@ -45,8 +46,11 @@ struct GroupLine {
   std::string state;
   int32_t coordinator = -1;
 };
-// All groups by their names.
-std::map<std::string, GroupLine> ask_groups(ClusterClient& client);
+struct GroupList {
+  std::map<std::string, GroupLine> groups;  // by their names
+  MissingNodes missing;
+};
+GroupList ask_groups(ClusterClient& client);
 
 // Members, and the partitions that they read. Nothing if there is no such group.
 std::optional<GroupFacts> ask_members(ClusterClient& client, const std::string& group);

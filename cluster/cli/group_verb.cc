@@ -43,9 +43,7 @@ void write_offset(JsonWriter& json, const char* name, const std::optional<Offset
 
 // ---- list
 
-void list(const GroupOptions& options) {
-  ClusterClient client(options);
-  const std::map<std::string, GroupLine> groups = ask_groups(client);
+void print_groups(const GroupOptions& options, const std::map<std::string, GroupLine>& groups) {
   if (options.json) {
     for (const auto& [name, group] : groups) {
       std::string text;
@@ -66,6 +64,13 @@ void list(const GroupOptions& options) {
     table.add({name, group.type, group.state, std::to_string(group.coordinator)});
   }
   std::printf("%s", table.text().c_str());
+}
+
+void list(const GroupOptions& options) {
+  ClusterClient client(options);
+  const auto [groups, missing] = ask_groups(client);
+  if (!groups.empty() || missing.is_complete) print_groups(options, groups);
+  missing.report();
 }
 
 // ---- describe

@@ -69,7 +69,7 @@ void print_for_people(const QuorumFacts& facts) {
 
 void print_for_programs(const QuorumFacts& facts) {
   std::string text;
-  JsonWriter json(text, JsonWriter::Style::indented);
+  JsonWriter json(text);
   json.begin_object();
   json.key("leaderId"), json.number(facts.leader);
   json.key("leaderEpoch"), json.number(facts.epoch);
@@ -96,13 +96,10 @@ void print_for_programs(const QuorumFacts& facts) {
 
 // Prints what the leader said of a change, or throws it.
 template <class Response>
-void tell(const std::optional<Response>& response, const std::string& done) {
+void tell(const QuorumOptions& options, const std::optional<Response>& response, const std::string& done) {
   if (!response.has_value()) throw Complaint("the leader of the quorum does not answer. It may still do it");
   const std::string why(response->error_message.or_empty().view());
-  if (response->error_code == 0) {
-    std::puts((why.empty() ? done : why).c_str());
-    return;
-  }
+  if (response->error_code == 0) return print_message(options, why.empty() ? done : why);
   throw Complaint(why.empty() ? std::string(error_info(error_from_wire(response->error_code)).meaning) : why);
 }
 
@@ -136,7 +133,7 @@ void add(const QuorumOptions& options) {
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
   request.listeners = listeners;
-  tell(client.ask<wire::AddRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
+  tell(options, client.ask<wire::AddRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
        "Node " + std::to_string(node.id) + " votes now.");
 }
 
@@ -148,7 +145,7 @@ void remove(const QuorumOptions& options) {
   request.cluster_id = wire::null;
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
-  tell(client.ask<wire::RemoveRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
+  tell(options, client.ask<wire::RemoveRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
        "Node " + std::to_string(node.id) + " does not vote any more.");
 }
 

@@ -7,6 +7,7 @@
 #include "cluster/cli/cluster_facts.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/verbs.h"
+#include "core/model/topic_name.h"
 #include "core/wire/messages/61_describe_producers.h"
 #include "core/wire/messages/65_describe_transactions.h"
 #include "core/wire/messages/66_list_transactions.h"
@@ -58,22 +59,22 @@ std::vector<TransactionFacts> ask_coordinator(ClusterClient& client, const Clien
 
 }  // namespace
 
-std::vector<TransactionFacts> ask_transactions(ClusterClient& client) {
+TransactionList ask_transactions(ClusterClient& client) {
   using Response = wire::ListTransactionsResponse;
   std::vector<TransactionFacts> all;
-  for (const BrokerId node : client.nodes()) {
+  MissingNodes missing = ask_coordinators(client, kTransactionsTopic, [&](BrokerId node) {
     const auto told = client.ask_at<Response>(node, wire::ListTransactionsRequest(),
                                               [](const Response& response) { return response.error_code; });
     if (told.error_code != 0) {
       throw Complaint("node " + std::to_string(node.value()) + ": " + refusal_text(told.error_code));
     }
-    if (told.transaction_states.empty()) continue;
+    if (told.transaction_states.empty()) return;
     const auto ids = client.arena().array<wire::String>(told.transaction_states.size());
     for (size_t i = 0; i < ids.size(); ++i) ids[i] = told.transaction_states[i].transactional_id;
     std::ranges::move(ask_coordinator(client, node, ids), std::back_inserter(all));
-  }
+  });
   std::ranges::sort(all, {}, &TransactionFacts::id);
-  return all;
+  return {std::move(all), std::move(missing)};
 }
 
 TransactionFacts ask_transaction(ClusterClient& client, const std::string& id) {
@@ -130,7 +131,9 @@ std::vector<OpenProducer> find_hanging(ClusterClient& client) {
   std::vector<OpenProducer> open = ask_open(client, {});
   if (open.empty()) return {};
   std::set<std::pair<int64_t, TopicPartition>> known;
-  for (const TransactionFacts& transaction : ask_transactions(client)) {
+  const auto [transactions, missing] = ask_transactions(client);
+  if (!missing.is_complete) throw Complaint("cannot tell which transactions hang: " + missing.text);
+  for (const TransactionFacts& transaction : transactions) {
     for (const TopicPartition& partition : transaction.partitions) known.emplace(transaction.producer, partition);
   }
   std::erase_if(open, [&](const OpenProducer& one) { return known.contains({one.producer, one.partition}); });

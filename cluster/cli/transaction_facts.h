@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/cli/cluster_client.h"
+#include "cluster/cli/cluster_facts.h"
 
 namespace ottla::cli {
 
@@ -33,15 +34,18 @@ struct OpenProducer {
   int64_t last_ms = 0;  // when it wrote its last record
 };
 
-// All transactional ids, in their order.
-std::vector<TransactionFacts> ask_transactions(ClusterClient& client);
+struct TransactionList {
+  std::vector<TransactionFacts> transactions;  // in the order of their ids
+  MissingNodes missing;
+};
+TransactionList ask_transactions(ClusterClient& client);
 // Throws a Complaint if there is no such id.
 TransactionFacts ask_transaction(ClusterClient& client, const std::string& id);
 
 // What is open in these partitions. Those that nobody leads are left out.
 std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<TopicPartition>& partitions);
 // Open transactions that no coordinator knows, so that nobody will end them. Readers of committed records wait there
-// for ever.
+// for ever. Throws a Complaint if a coordinator cannot be asked.
 std::vector<OpenProducer> find_hanging(ClusterClient& client);
 
 }  // namespace ottla::cli

@@ -68,10 +68,8 @@ void print_json(const OpenProducer& hanging) {
   std::puts(text.c_str());
 }
 
-void list(const TransactionOptions& options) {
-  ClusterClient client(options);
-  const std::vector<TransactionFacts> transactions = ask_transactions(client);
-  const std::vector<OpenProducer> hanging = find_hanging(client);
+void print_transactions(const TransactionOptions& options, const std::vector<TransactionFacts>& transactions,
+                        const std::vector<OpenProducer>& hanging) {
   if (options.json) {
     for (const TransactionFacts& facts : transactions) print_json(facts);
     for (const OpenProducer& one : hanging) print_json(one);
@@ -96,6 +94,17 @@ void list(const TransactionOptions& options) {
                         "`ottla transaction abort --partition " + partition + "` ends it."});
   }
   std::printf("%s", describe(troubles).c_str());
+}
+
+void list(const TransactionOptions& options) {
+  ClusterClient client(options);
+  const auto [transactions, missing] = ask_transactions(client);
+  if (missing.is_complete) {
+    print_transactions(options, transactions, find_hanging(client));
+  } else if (!transactions.empty()) {
+    print_transactions(options, transactions, {});
+  }
+  missing.report();
 }
 
 void describe_transaction(const TransactionOptions& options) {
@@ -184,7 +193,7 @@ void abort(const TransactionOptions& options) {
   ClusterClient client(options);
   options.id.empty() ? abort_in_partition(client, options.partition) : abort_known(client, options.id);
   const std::string where = options.id.empty() ? "in partition " + options.partition : "of " + options.id;
-  if (!options.json) std::printf("The transaction %s is aborted.\n", where.c_str());
+  print_message(options, "The transaction " + where + " is aborted.");
 }
 
 }  // namespace

@@ -163,11 +163,12 @@ void add(const UserOptions& options) {
     throw;
   }
   set_password(options, last, login.password);
-  std::printf("User %s can log in with %s (Java, Python, ottla)\nor %s (librdkafka, kcat).\n", options.name.c_str(),
-              path.c_str(), other.c_str());
-  if (login.trusted.empty()) return;
-  std::printf("%s %s by its path.\n", login.trusted_pem.empty() ? "Both name" : "The second names",
-              login.trusted.c_str());
+  std::string done = "User " + options.name + " can log in with " + path.string() + " (Java, Python, ottla)\nor " +
+                     other.string() + " (librdkafka, kcat).";
+  if (!login.trusted.empty()) {
+    done += (login.trusted_pem.empty() ? "\nBoth name " : "\nThe second names ") + login.trusted + " by its path.";
+  }
+  print_message(options, done);
 }
 
 void remove(const UserOptions& options) {
@@ -184,8 +185,8 @@ void remove(const UserOptions& options) {
     was_there |= change(options, request);
   }
   if (!was_there) throw Complaint("there is no user " + options.name + ". `ottla user list` shows all that there are");
-  std::printf("User %s cannot log in any more. Its access rules stay; `ottla acl list` shows them.\n",
-              options.name.c_str());
+  print_message(
+      options, "User " + options.name + " cannot log in any more. Its access rules stay; `ottla acl list` shows them.");
 }
 
 void list(const UserOptions& options) {
@@ -216,7 +217,8 @@ void list(const UserOptions& options) {
 }
 
 // The node must not run, or its next start would change the password behind the admin's back.
-void reset_admin(const std::string& directory) {
+void reset_admin(const UserOptions& options) {
+  const std::string& directory = options.data;
   const auto disk = PosixDisk::open(directory);
   if (!disk.ok() || !(*disk)->status(kSecureFolder).ok())
     throw Complaint(directory + " has no secure node's data; --data names the first directory of log.dirs");
@@ -234,8 +236,8 @@ void reset_admin(const std::string& directory) {
   }
   if (const auto renewed = SecureFiles::renew_password(folder, entropy); !renewed.ok())
     throw Complaint(renewed.error());
-  std::printf("The next start of the node gives the admin a new password, and writes it to %s/%s/admin.properties.\n",
-              directory.c_str(), std::string(kSecureFolder).c_str());
+  print_message(options, "The next start of the node gives the admin a new password, and writes it to " + directory +
+                             "/" + std::string(kSecureFolder) + "/admin.properties.");
 }
 
 }  // namespace
@@ -266,7 +268,7 @@ void add_user_verb(CLI::App& program) {
       "Gives the admin of a secure node a new password, while the node is stopped: for who has lost the old one.");
   reset_verb->add_option("NAME", options->name, "admin")->required()->check(CLI::IsMember({"admin"}));
   reset_verb->add_option("--data", options->data, "The node's first data directory.")->capture_default_str();
-  reset_verb->callback([options] { reset_admin(options->data); });
+  reset_verb->callback([options] { reset_admin(*options); });
   CLI::App* remove_verb = verb->add_subcommand("remove", "Lets a user log in no more.");
   remove_verb->fallthrough();
   remove_verb->add_option("NAME", options->name, "The user.")->required();

@@ -32,6 +32,7 @@ from ottla.waiting import blocking, finish
 
 T = TypeVar("T")
 V = TypeVar("V")
+LIST_SECONDS = 6  # time enough for a silent broker to be fenced, and for a second attempt
 
 _open: weakref.WeakSet[Connection] = weakref.WeakSet()
 
@@ -118,19 +119,17 @@ class Topics(Guessed):
 
     @blocking
     async def groups(self) -> list[str]:
-        """The names of all groups, sorted."""
+        """The names of all groups, sorted. If some may be missing because a broker is away, a RuntimeWarning names it."""
         connection = self._connect()
-
-        async def ask() -> list[str]:
-            names: set[str] = set()
-            for broker in (await connection._request("Metadata", {"topics": []}))["brokers"]:  # each knows those that it coordinates
-                to = f"broker {broker['nodeId']}"
-                told = await connection._request("ListGroups", None, to)
-                connection._check(told["errorCode"], to)
-                names.update(group["groupId"] for group in told["groups"])
-            return sorted(names)
-
-        return await connection._insist(ask)
+        end = time.monotonic() + LIST_SECONDS  # until then another broker may take its groups
+        while True:
+            names, missing = await connection._insist(connection._list_groups)
+            if not missing or time.monotonic() >= end:
+                break
+            await connection._pause(0.1)
+        if missing:
+            warnings.warn(f"the list of groups may be incomplete: {'; '.join(missing)}", RuntimeWarning, stacklevel=1)
+        return sorted(names)
 
     def group(self, name: str) -> Group:
         """Returns a consumer group, to ask how far it has read."""
@@ -303,6 +302,28 @@ class Connection(Topics, Shown):
     def _check(self, code: int, about: str, text: Optional[str] = None) -> None:
         if code:
             raise error_with(code, f"{about}: {text or _meanings()[code]}")
+
+    async def _list_groups(self) -> tuple[set[str], list[str]]:
+        """The groups that brokers coordinate, and why others may be missing."""
+        metadata = await self._request("Metadata", {"topics": [{"name": "__consumer_offsets"}], "allowAutoTopicCreation": False})
+        partitions = metadata["topics"][0]["partitions"]
+        down = {number for partition in partitions if partition["leaderId"] < 0 for number in partition["offlineReplicas"]}
+        missing = [f"broker {number} is down" for number in sorted(down)]
+        # A fenced broker is listed for a while, so only the leaders are asked, unless the user may not see them.
+        leaders = {partition["leaderId"] for partition in partitions} - {-1}
+        names: set[str] = set()
+        for number in sorted(leaders if partitions else (broker["nodeId"] for broker in metadata["brokers"])):
+            to = f"broker {number}"
+            try:
+                told = await self._request("ListGroups", None, to, LIST_SECONDS * 2 / 3)
+            except Error as error:
+                if not error.retriable:
+                    raise
+                missing.append(f"{to} does not answer")
+                continue
+            self._check(told["errorCode"], to)
+            names.update(group["groupId"] for group in told["groups"])
+        return names, missing
 
     async def _describe(self, topic: str) -> Any:
         told = (await self._request("Metadata", {"topics": [{"name": topic}], "allowAutoTopicCreation": False}))["topics"][0]
