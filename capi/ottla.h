@@ -411,7 +411,7 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_open(ottla_client* client,
                                                            ottla_producer** producer) OTTLA_NOEXCEPT;
 
 /* Writes a record, which is copied. Its result is an event with the tag. A `partition` of -1 leaves the choice to the
- * key, as Kafka's own clients do. A `timestamp` of -1 means now.
+ * key, as Kafka's own clients do. A `timestamp` of -1 means now, and a lower one is an INVALID_ARGUMENT.
  *
  * Fails with QUEUE_FULL if there is no room for the record, or its topic is not known yet, after `wait_ms`; the setting
  * buffer.memory has the room. Then nothing was written and no event follows: take events, and try again. (since 0.1) */
@@ -452,7 +452,8 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_table_open(struct ArrowArrayStream*
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
 
 /* Writes the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags are
- * those of ottla_producer_send_many. (since 0.1) */
+ * those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp before 1970
+ * is an INVALID_ARGUMENT, after the rows before it were written. Timestamps are rounded down to milliseconds. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
                                                                  ottla_table* table, int64_t wait_ms,
                                                                  uint64_t first_tag, size_t* sent_count) OTTLA_NOEXCEPT;
@@ -539,7 +540,8 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_open(ottla_client* client,
 /* Takes the next records, and waits for them up to `wait_ms`. `batch` is NULL if none came in time, or when everything is
  * read: then `is_done` is true. A partition goes to another member when all records that were taken of it are dealt with.
  * Whoever neither takes records nor deals with any for max.poll.interval.ms holds up the group: the member then leaves
- * it, says so in the client's log, and joins again at the next call. (since 0.1) */
+ * it, says so in the client's log, and joins again at the next call. A batch has at most max.poll.records records, if that
+ * is set. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_take(ottla_consumer* consumer, int64_t wait_ms,
                                                            ottla_batch** batch, bool* is_done) OTTLA_NOEXCEPT;
 

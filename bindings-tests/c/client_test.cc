@@ -47,6 +47,12 @@ class CClient : public testing::Test {
   ottla::Queue queue{1000};
 };
 
+TEST_F(CClient, refuses_a_timestamp_before_1970) {
+  const ottla::Producer producer(client, queue);
+  EXPECT_THAT([&] { producer.send("t", {.timestamp = -2}, 1); },
+              testing::ThrowsMessage<ottla::Error>(HasSubstr("expects milliseconds since 1970")));
+}
+
 TEST_F(CClient, reads_what_it_has_written) {
   const ottla::Producer producer(client, queue);
   producer.send("t", {.key = "eu", .value = "one", .headers = {{"h", "x"}, {"null", std::nullopt}}}, 1);

@@ -69,7 +69,7 @@ def test_every_kind_of_column_becomes_json(orders):
             "text": ['say "hi"\n', "\u00e4\u20ac long enough for a view", None],
             "number": [1, -2, None],
             "small": polars.Series([1, 2, 255], dtype=polars.UInt8),
-            "real": [0.5, 1.0, float("nan")],
+            "real": [0.5, 1.0, None],
             "yes": [True, None, False],
             "day": [moment.date(), None, datetime.date(1969, 12, 31)],
             "at": [moment, None, moment.replace(microsecond=0)],

@@ -17,6 +17,8 @@ __extension__ using Int128 = __int128;
 __extension__ using UInt128 = unsigned __int128;
 
 constexpr int64_t kRowsMax = 1024;  // that are turned into text at once
+// Stands in the text for a value that JSON cannot express. No JSON has this byte, and the text is never sent.
+constexpr char kUnprintable = '\0';
 
 void print_text(std::string_view text, std::string& out) {
   out += '"';
@@ -48,7 +50,7 @@ void print_number(Number number, std::string& out) {
 
 void print_real(double number, std::string& out) {
   if (!std::isfinite(number)) {
-    out += "null";
+    out += kUnprintable;
     return;
   }
   const size_t start = out.size();
@@ -70,10 +72,15 @@ struct Moment {
 
 Moment split(int64_t count, int64_t per_second) {
   const int64_t fraction = (count % per_second + per_second) % per_second;
-  return {(count - fraction) / per_second, fraction};
+  return {count / per_second - (count % per_second < 0 ? 1 : 0), fraction};
 }
 
 void print_date(int64_t days, std::string& out) {
+  constexpr int64_t kFirst = -719'528, kLast = 2'932'896;  // 0000-01-01 and 9999-12-31
+  if (days < kFirst || days > kLast) {
+    out += kUnprintable;
+    return;
+  }
   const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days))};
   print_padded(static_cast<int>(date.year()), 4, out);
   out += '-';
@@ -285,6 +292,15 @@ const JsonCell* JsonCell::find(std::string_view name) const {
   return found == parts_.end() ? nullptr : &*found;
 }
 
+std::string JsonCell::unprintable_field(int64_t row) const {
+  for (const JsonCell& field : parts_) {
+    std::string text;
+    field.print(row + array_->offset, text);
+    if (text.find(kUnprintable) != text.npos) return field.name_.substr(1, field.name_.size() - 3);
+  }
+  return {};
+}
+
 bool JsonCell::is_null(int64_t at) const {
   if (array_->null_count == 0 || array_->n_buffers == 0 || array_->buffers[0] == nullptr) return false;
   return (value<uint8_t>(at / 8, 0) >> at % 8 & 1) == 0;
@@ -403,16 +419,33 @@ Result<std::span<const RecordToAppend>, ClientError> JsonRows::next() {
     if (batch_.release == nullptr) return std::span<const RecordToAppend>();
     table_->bind(batch_);
   }
-  print_some();
+  OTTLA_TRY_DONE(print_some());
   return std::span<const RecordToAppend>(rows_);
 }
 
-void JsonRows::print_some() {
+// Why a row with this text cannot become a record; empty if it can.
+std::string JsonRows::flaw_of(int64_t row, std::string_view text) const {
+  if (text.find(kUnprintable) != text.npos) {
+    return "column " + table_->unprintable_field(row) +
+           " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null";
+  }
+  const auto moment = moment_ == nullptr ? std::nullopt : moment_->moment(row + batch_.offset);
+  return moment && moment->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
+}
+
+Result<void, ClientError> JsonRows::print_some() {
   const int64_t end = std::min(batch_.length, row_ + kRowsMax);
   text_.clear();
   ends_.clear();
   for (int64_t row = row_; row < end; ++row) {
+    const size_t start = text_.size();
     table_->print(row, text_);
+    if (const std::string flaw = flaw_of(row, std::string_view(text_).substr(start)); !flaw.empty()) {
+      if (row > row_) break;
+      return Failure(ClientError{ErrorCode::invalid_argument, "row " + std::to_string(printed_count_) + ": " + flaw +
+                                                                  ". Only the rows before it were sent"});
+    }
+    ++printed_count_;
     ends_.push_back(text_.size());
   }
   const Timestamp now = wall_now();
@@ -428,7 +461,7 @@ void JsonRows::print_some() {
     if (moment_ != nullptr) record.timestamp = moment_->moment(row_ + batch_.offset).value_or(now);
     ++row_;
   }
-  row_ = end;
+  return {};
 }
 
 }  // namespace ottla::capi

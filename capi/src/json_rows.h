@@ -1,7 +1,8 @@
 // The rows of a table as records: each is a JSON object with the columns as its fields. The table comes through Arrow's
 // C interface, which every data frame speaks, so nothing of Arrow's libraries is needed.
 //
-// Moments become ISO 8601, and those with a time zone are told in UTC. Floats that are no numbers become null.
+// Moments become ISO 8601, and those with a time zone are told in UTC. A row with NaN, an infinity or a date
+// outside the years 0 to 9999 is an error.
 #pragma once
 
 #include <memory>
@@ -31,6 +32,8 @@ class JsonCell {
   // The moment of a row, or nothing for a null. Only for columns of moments.
   [[nodiscard]] std::optional<Timestamp> moment(int64_t row) const;
   [[nodiscard]] bool is_moment() const;
+  // Of a struct: the name of the first field whose value in this row cannot become JSON.
+  [[nodiscard]] std::string unprintable_field(int64_t row) const;
   // A field of a struct; null if there is none of this name.
   [[nodiscard]] const JsonCell* find(std::string_view name) const;
 
@@ -71,13 +74,15 @@ class JsonRows {
   JsonRows(const JsonRows&) = delete;
   JsonRows& operator=(const JsonRows&) = delete;
 
-  // The next rows; none at the end. The same ones come again until they are taken.
+  // The next rows; none at the end. The same ones come again until they are taken. A row that cannot become a record is
+  // an error when all rows before it are taken.
   Result<std::span<const RecordToAppend>, ClientError> next();
   void take(size_t count) { taken_ += count; }
 
  private:
   explicit JsonRows(ArrowArrayStream& stream);
-  void print_some();
+  Result<void, ClientError> print_some();
+  [[nodiscard]] std::string flaw_of(int64_t row, std::string_view text) const;
   ClientError trouble();
 
   ArrowArrayStream stream_;
@@ -85,7 +90,8 @@ class JsonRows {
   const JsonCell* key_ = nullptr;  // their columns, if there are any
   const JsonCell* moment_ = nullptr;
   ArrowArray batch_{};
-  int64_t row_ = 0;  // of the batch, the next one
+  int64_t row_ = 0;            // of the batch, the next one
+  int64_t printed_count_ = 0;  // rows of all batches
   std::string text_;
   std::vector<size_t> ends_;
   std::vector<RecordToAppend> rows_;

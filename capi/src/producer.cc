@@ -62,6 +62,9 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   if (transactional_id == nullptr || *transactional_id == 0) return missing(__func__, "the transactional id");
+  if (!client->settings.producer().idempotent) {
+    return fail(ErrorCode::bad_setting, "transactions need acks=all and enable.idempotence=true");
+  }
   auto opened = std::make_unique<ottla_producer>(*client, *queue, transactional_id);
   const auto announced = opened->writer.announce(tag);
   if (!announced.ok()) return fail(announced.error());
@@ -121,6 +124,10 @@ ottla_error* ottla_producer_send_with_headers(ottla_producer* producer, const ch
     return missing(__func__, "one of the headers' arrays");
   }
   if (partition < -1) return refuse_partition(__func__, partition);
+  if (timestamp < -1) {
+    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the timestamp is " + std::to_string(timestamp) +
+                                                 "; expects milliseconds since 1970, or -1 for now");
+  }
   std::vector<HeaderView> headers;
   for (size_t at = 0; at < header_count; ++at) {
     if (header_names[at] == nullptr) return missing(__func__, "the name of a header");

@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
+import datetime
 import functools
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
@@ -39,6 +40,13 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 _TURN = 1000  # records that send_many() sends before others have their turn
+
+
+def _time_of_row(moment: Any) -> Any:
+    """As `ottla.Topic.send_many` reads the column of a table: in whole milliseconds, and in UTC if it has no time zone."""
+    if not isinstance(moment, datetime.datetime):
+        return moment
+    return moment.replace(microsecond=moment.microsecond // 1000 * 1000, tzinfo=moment.tzinfo or datetime.timezone.utc)
 
 
 class Delivery:
@@ -236,7 +244,7 @@ class Topic(Generic[K, V]):
         """
         connection = self.connection._plain
         delivery = Delivery(connection, self.name)
-        send = functools.partial(self._plain.send, value, key=key, headers=headers, partition=partition, timestamp=timestamp)
+        send = self._plain._prepare(value, key, headers, partition, timestamp)
         connection.send(self._plain.connection._live_outbox or self._plain.connection._outbox, send, delivery._take)
         return delivery
 
@@ -271,7 +279,7 @@ class Topic(Generic[K, V]):
                 settled += 1
 
         for count, value in enumerate(_rows_of(values), 1):
-            send = functools.partial(self._plain.send, value, key=key_of(value), timestamp=None if timestamp is None else value[timestamp])
+            send = self._plain._prepare(value, key_of(value), None, None, None if timestamp is None else _time_of_row(value[timestamp]))
             connection.send(outbox, send, take)
             if count % _TURN == 0 or connection.is_full():
                 await connection.has_room()

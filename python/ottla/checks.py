@@ -21,6 +21,8 @@ def check_whole(what: str, value: Any, least: int) -> None:
 def check_name(what: str, name: Any) -> None:
     if not isinstance(name, str) or not name:
         raise (ValueError if name == "" else TypeError)(f"{what}: expects its name, not {name!r}")
+    if "\0" in name:  # the library would take it for the end
+        raise ValueError(f"{what}: a name cannot have a null character, as {name!r} has")
 
 
 def header_list(headers: Any) -> list[tuple[str, Optional[bytes]]]:
@@ -28,14 +30,18 @@ def header_list(headers: Any) -> list[tuple[str, Optional[bytes]]]:
     for one in found:
         if not (isinstance(one, tuple) and len(one) == 2 and isinstance(one[0], str) and (one[1] is None or isinstance(one[1], bytes))):
             raise TypeError(f'headers: expects a dictionary or pairs of a name and bytes, as in {{"source": b"shop"}}, not {one!r}')
+        if one[0]:
+            check_name("headers", one[0])
     return found
 
 
 def check_values(values: Any) -> None:
-    if isinstance(values, (str, bytes, Mapping)):
+    if isinstance(values, (str, bytes, bytearray, memoryview, Mapping)):
         raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
     if type(values).__name__ == "LazyFrame":
         raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")
+    if hasattr(values, "columns") and hasattr(values, "iloc") and not hasattr(values, "__arrow_c_stream__"):  # pandas before 2.2
+        raise TypeError('send_many expects rows, and a loop over this data frame gives the names of its columns; to_dict("records") has the rows')
 
 
 def check_key(key: Any) -> None:

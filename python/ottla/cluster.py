@@ -156,6 +156,7 @@ class Cluster(Topics, Shown):
             raise InUseError(error.code, f"{', '.join(sorted(self._folders))} is in use: {advice}") from None
         self._closed = False
         self._connection: Connection | None = None
+        self._connections: dict[int, Connection] = {}  # the same, for an atomic setdefault()
         _open.add(self)
 
     @property
@@ -216,7 +217,11 @@ class Cluster(Topics, Shown):
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
-            self._connection = connect(self.bootstrap_servers, config=self.config)
+            made = connect(self.bootstrap_servers, config=self.config)
+            # Another thread may have connected meanwhile. close() flushes one connection, so all must use that one.
+            self._connection = self._connections.setdefault(0, made)
+            if self._connection is not made:
+                made.close()
         return self._connection
 
     def close(self) -> None:
@@ -232,6 +237,7 @@ class Cluster(Topics, Shown):
         if self._connection is not None:
             self._connection.close()
             self._connection = None
+            self._connections.clear()
         self._closed = True
         _open.discard(self)
         try:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import datetime
 import decimal
 import json
+import operator
+import re
 import struct
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, Union
@@ -23,24 +25,57 @@ class Codec(NamedTuple):
     failures: tuple[type[Exception], ...] = (ValueError, struct.error, RecursionError)
 
 
-def _json_bytes(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_plain).encode()
-
-
 # Java's Long and Double: eight bytes, the highest first.
 _long, _double = struct.Struct(">q"), struct.Struct(">d")
+
+
+class _HasDecimal(Exception):
+    """The module json cannot write all digits of a Decimal."""
 
 
 def _plain(value: Any) -> Any:
     """What JSON has no form for, in the form that `Topic.send_many` gives to the columns of a table."""
     if isinstance(value, datetime.datetime):
+        if value != value:
+            raise ValueError(f"JSON has no form for {value!r}; None becomes null")
         utc = value if value.tzinfo is None else value.astimezone(datetime.timezone.utc).replace(tzinfo=None)
-        return utc.isoformat(timespec="auto" if value.microsecond % 1000 else "milliseconds" if value.microsecond else "seconds") + ("" if value.tzinfo is None else "Z")
+        is_fine = value.microsecond % 1000 or getattr(value, "nanosecond", 0)  # pandas has nanoseconds
+        return utc.isoformat(timespec="auto" if is_fine else "milliseconds" if value.microsecond else "seconds") + ("" if value.tzinfo is None else "Z")
     if isinstance(value, (datetime.date, datetime.time)):
         return value.isoformat()
     if isinstance(value, decimal.Decimal):
-        return float(value)
+        raise _HasDecimal
     raise TypeError(f"JSON has no form for {value!r:.50}, which is a {type(value).__name__}")
+
+
+_json_text = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_plain).encode
+# The module json turns keys that are numbers, booleans or None into text. Without a match it has not done so.
+_find_changed_key = re.compile(r'"(?:[-0-9][-+.e0-9]*|true|false|null)":').search
+
+
+def _exact_text(value: Any) -> str:
+    if isinstance(value, decimal.Decimal):
+        if not value.is_finite():
+            raise ValueError(f"JSON has no form for {value!r}; None becomes null")
+        return str(value)
+    if isinstance(value, dict):
+        for name in value:
+            if not isinstance(name, str):
+                raise TypeError(f"JSON has no form for the key {name!r:.50}, which is a {type(name).__name__}; its keys are str")
+        return "{" + ",".join(f"{_json_text(name)}:{_exact_text(part)}" for name, part in value.items()) + "}"
+    if isinstance(value, (list, tuple)):
+        return "[" + ",".join(map(_exact_text, value)) + "]"
+    return _json_text(value)
+
+
+def _json_bytes(value: Any) -> bytes:
+    try:
+        text = _json_text(value)
+        if not _find_changed_key(text):
+            return text.encode()
+    except _HasDecimal:
+        pass
+    return _exact_text(value).encode()
 
 
 def _codecs(what: str) -> dict[str, Codec]:
@@ -67,12 +102,22 @@ def _codecs(what: str) -> dict[str, Codec]:
 
         return pack
 
+    pack_double = packed(_double, "a float")
+
+    def double_bytes(value: Any) -> bytes:
+        data = pack_double(value)
+        if not isinstance(value, float):
+            stored, given = _double.unpack(data)[0], operator.index(value) if hasattr(value, "__index__") else value
+            if stored != given and stored == stored:
+                raise ValueError(f"{what}: a float cannot hold {value!r:.50} exactly; float(...) rounds it")
+        return data
+
     codecs = (
         Codec("bytes", bytes_of, bytes),
         Codec("str", text_bytes, bytes.decode),
         Codec("json", _json_bytes, json.loads),
         Codec("int", packed(_long, "an int of at most 8 bytes"), lambda data: _long.unpack(data)[0]),
-        Codec("float", packed(_double, "a float"), lambda data: _double.unpack(data)[0]),
+        Codec("float", double_bytes, lambda data: _double.unpack(data)[0]),
     )
     return {codec.name: codec for codec in codecs}
 

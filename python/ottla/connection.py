@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import json
 import os
+import threading
 import time
 import warnings
 import weakref
@@ -20,6 +21,7 @@ from ottla.consumer import Consumer
 from ottla.consuming import tell_of_late
 from ottla.delivery import QUIET_SECONDS, Outbox, tell_of_slow_close
 from ottla.display import Page, Shown
+from ottla.ending import flush_when_child_ends
 from ottla.errors import ClosedError, Error, NotConnectedError, TopicExistsError, UnknownTopicError, error_with
 from ottla.group import Group
 from ottla.guesses import Guessed, guessed
@@ -35,6 +37,8 @@ V = TypeVar("V")
 LIST_SECONDS = 6  # time enough for a silent broker to be fenced, and for a second attempt
 
 _open: weakref.WeakSet[Connection] = weakref.WeakSet()
+_opening = threading.RLock()  # two threads must not each make what a connection has once: only one would be flushed
+_is_ending = False  # the interpreter has closed the connections, and will not do that again
 
 
 class Topics(Guessed):
@@ -183,6 +187,10 @@ class Connection(Topics, Shown):
     """A connection to a cluster; `ottla.connect` makes it. Any thread may use it.
 
     A forked child gets a connection of its own when it uses this one. Records that were under way stay with the parent.
+
+    Records that are under way are sent when the interpreter or a child of `multiprocessing` ends, and a failure is logged then. A child
+    that is terminated, as `with Pool()` does it, goes on sending for up to five seconds, unless it handles SIGTERM itself. Nothing is
+    sent or logged after `os._exit`, or another signal that ends the process: call `flush()` before.
     """
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
@@ -192,7 +200,8 @@ class Connection(Topics, Shown):
         self._producers: weakref.WeakSet[TransactionalProducer] = weakref.WeakSet()
         self._closed = False
         self._open()
-        _open.add(self)
+        with _opening:
+            _open.add(self)
 
     def _open(self) -> None:
         self._native: Any = _native.Client(self._settings, tell_of_late)
@@ -208,17 +217,21 @@ class Connection(Topics, Shown):
         if self._closed:
             raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
         if self._process != os.getpid():
-            _inherited.append((self._native, self._made_outbox))  # the threads behind them are the parent's
-            self._open()
+            with _opening:
+                if self._process != os.getpid():
+                    _inherited.append((self._native, self._made_outbox))  # the threads behind them are the parent's
+                    self._open()
         return self._native
 
     @property
     def _outbox(self) -> Outbox:
-        _ = self._client  # raises if it is closed, and opens another one in a forked child
-        if self._made_outbox is None:
-            self._made_outbox = Outbox(self)
-        self._live_outbox = self._made_outbox
-        return self._made_outbox
+        with _opening:
+            _ = self._client  # raises if it is closed, and opens another one in a forked child
+            flush_when_child_ends(_flush_connections)
+            if self._made_outbox is None:
+                self._made_outbox = Outbox(self)
+            self._live_outbox = self._made_outbox
+            return self._made_outbox
 
     def flush(self, timeout: Optional[float] = None) -> None:
         """Waits until all records that were sent are stored. Raises a DeliveryError if some are not and nobody has looked at them."""
@@ -236,8 +249,18 @@ class Connection(Topics, Shown):
             if timeout is None and self._live_outbox is not None and not self._live_outbox.empties_within(QUIET_SECONDS):
                 tell_of_slow_close()
             self.flush(timeout)
+            with _opening:
+                self._closed = True
+                outbox, self._live_outbox = self._live_outbox, None
+            if outbox is not None:
+                outbox.flush(timeout)  # what callbacks and other threads have sent meanwhile
         finally:
             self._end()
+
+    def _flush_last(self, timeout: Optional[float]) -> None:
+        """For the end of a process, from any thread."""
+        if self._made_outbox is not None:
+            self._made_outbox.drain(timeout)
 
     def _end(self) -> None:
         _open.discard(self)
@@ -255,6 +278,8 @@ class Connection(Topics, Shown):
         # An object without _closed never opened a connection.
         if getattr(self, "_closed", True) or self._process != os.getpid():
             return
+        if _is_ending:
+            self._flush_last(None)
         warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
         _orphans[:] = [outbox for outbox in _orphans if outbox.is_busy()]
         if self._made_outbox is not None and self._made_outbox.is_busy():
@@ -337,7 +362,9 @@ class Connection(Topics, Shown):
         try:
             await self._describe(topic)
         except UnknownTopicError:
-            await self._request("Metadata", {"topics": [{"name": topic}], "allowAutoTopicCreation": True})
+            told = (await self._request("Metadata", {"topics": [{"name": topic}], "allowAutoTopicCreation": True}))["topics"][0]
+            if told["errorCode"] == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                raise error_with(told["errorCode"], f"there is no topic {topic}, and this user may not create it") from None
             await self._see(topic, True, 2)
             await self._describe(topic)
 
@@ -416,20 +443,29 @@ def connect(
 @atexit.register
 def close_connections() -> None:
     """Sends what waits when the interpreter ends."""
+    global _is_ending
+    _is_ending = True
     for connection in list(_open):
         if connection._process == os.getpid():
             try:
                 connection.close()
             except Error:
                 pass  # it was logged
-    for outbox in _orphans:
-        try:
-            outbox.flush()
-        except Error:
-            pass
+    _flush_connections(None)
+
+
+def _flush_connections(timeout: Optional[float]) -> None:
+    """Waits for the records of all connections. Failures are logged."""
+    end = time.monotonic() + (timeout or 0)
+    with _opening:
+        flushes = [connection._flush_last for connection in list(_open) if connection._process == os.getpid()]
+    for flush in (*flushes, *(outbox.drain for outbox in _orphans)):
+        flush(None if timeout is None else max(0, end - time.monotonic()))
 
 
 def _in_child() -> None:
+    global _opening
+    _opening = threading.RLock()  # a thread of the parent may have held it
     for connection in _open:
         connection._live_outbox = None
     _inherited.extend(_orphans)

@@ -142,6 +142,15 @@ class Outbox:
             code = ErrorCode(unread[0]._code or 0)
             raise DeliveryError(code, f"{len(unread)} records are not stored; the first was for topic {unread[0].topic}: {code.name}")
 
+    def drain(self, timeout: Optional[float]) -> None:
+        """Waits for all records, because the process ends. Nobody could catch an error, so it is logged."""
+        if not self.empties_within(QUIET_SECONDS if timeout is None else timeout):
+            if timeout is not None:
+                _log.error("the process is terminated with records that are not acknowledged; they may not be stored")
+                return
+            tell_of_slow_close()
+            self._native.wait(None, -1)
+
     def failed(self, delivery: Delivery) -> None:
         self._failed.append(delivery)
         _log.error("a record for topic %s is not stored: %s", delivery.topic, ErrorCode(delivery._code or 0).name)

@@ -27,6 +27,7 @@ from ottla.transactions import TransactionalProducer, TransactionOutbox
 _log = logging.getLogger("ottla")
 _AGAIN_S = 0.005  # until it tries again where the loop has ended
 _LOOK_S = 0.1
+_with_line: set[LoopConnection] = set()  # they must not be collected while records wait in their line
 
 
 class LoopOutbox(Outbox):
@@ -127,6 +128,7 @@ class LoopConnection(Connection):
             except TimedOutError:
                 self._advance_with_room(outbox, end)
         self._line.append((outbox, send, take, end))
+        _with_line.add(self)
 
     def _advance_with_room(self, outbox: Outbox, end: float) -> None:
         """Goes on when there is room, and at `end` in any case."""
@@ -153,9 +155,13 @@ class LoopConnection(Connection):
                     self._advance_with_room(outbox, end)
                     break
                 why = error
+            except Exception as error:  # it must not stop the records behind this one
+                why = Error(ErrorCode.INVALID_ARGUMENT, f"the record is not stored: {error}")
             self._line.popleft()
             self._passed += 1
             take(delivery, why)
+        if not self._line:
+            _with_line.discard(self)
         self.tell_news()
 
     def failed(self, error: Error) -> None:
@@ -212,20 +218,30 @@ class LoopConnection(Connection):
 
     def flush(self, timeout: Optional[float] = None) -> None:
         """Sends the records that still wait when the interpreter exits. The event loop has ended by then."""
+        self._send_line()
+        super().flush(timeout)
+
+    def _flush_last(self, timeout: Optional[float]) -> None:
+        if timeout is None and not self.loop.is_running():
+            self._send_line()
+        elif self._line:  # it belongs to the thread of the event loop
+            _log.error("the process ends with %d records that are not sent yet; they may not be stored", len(self._line))
+        super()._flush_last(timeout)
+
+    def _send_line(self) -> None:
         end = time.monotonic() + self._patience_s
         while self._line:
             try:
                 self._line[0][1]()
-            except TimedOutError:
-                if time.monotonic() < end:
+            except Exception as error:
+                if isinstance(error, TimedOutError) and time.monotonic() < end:
                     time.sleep(_AGAIN_S)
                     continue
-            except Error as error:
                 _log.error("%s", error)
             self._line.popleft()
-        super().flush(timeout)
 
     def _end(self) -> None:
+        _with_line.discard(self)
         if not self.loop.is_closed():
             for outbox in list(self._outboxes):
                 self.forget_outbox(outbox)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 import heapq
 import re
+import warnings
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Generic, Optional, TypeVar, Union
 
@@ -26,8 +27,12 @@ _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks
 
 
 def timestamp_of(place: Place, what: str) -> int:
-    """Turns a moment into milliseconds since 1970: a datetime, a timedelta or "-1h" from now, or "2026-01-31T12:00:00+00:00"."""
-    number = "milliseconds" if what == "timestamp" else "an offset"
+    """Turns a moment into milliseconds since 1970: a datetime, a timedelta or "-1h" from now, or "2026-01-31T12:00:00+00:00".
+
+    No record is older than 1970, and ListOffsets gives negative numbers other meanings. So a place to read from is at least 0.
+    """
+    is_stored = what == "timestamp"
+    number = "milliseconds" if is_stored else "an offset"
     if isinstance(place, str):
         ago = re.fullmatch(r"-(\d+)([smhdw])", place)
         if ago:
@@ -39,8 +44,11 @@ def timestamp_of(place: Place, what: str) -> int:
                 raise ValueError(f'{what}: expects {number}, a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00", not {place!r}') from None
     if isinstance(place, datetime.timedelta):
         place = datetime.datetime.now(datetime.timezone.utc) - abs(place)
+    elif is_stored and isinstance(place, datetime.datetime) and (place.microsecond % 1000 or getattr(place, "nanosecond", 0)):
+        warnings.warn("timestamp: a record keeps whole milliseconds, so a finer time is rounded down", stacklevel=4)
     if isinstance(place, datetime.datetime):
-        return int(place.timestamp() * 1000)
+        ms = round(place.replace(microsecond=0).timestamp()) * 1000 + place.microsecond // 1000  # a float would lose some
+        return ms if is_stored else max(ms, 0)
     raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(place).__name__}")
 
 

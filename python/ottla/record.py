@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 K = TypeVar("K")
 V = TypeVar("V")
 
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+
 
 class Record(_native.Record, Generic[K, V]):
     """A record of a topic.
@@ -36,7 +38,7 @@ class Record(_native.Record, Generic[K, V]):
 
     @property
     def timestamp(self) -> datetime.datetime:
-        return datetime.datetime.fromtimestamp(self.timestamp_ms / 1000, datetime.timezone.utc)
+        return _EPOCH + datetime.timedelta(milliseconds=self.timestamp_ms)
 
     @property
     def key(self) -> Optional[K]:

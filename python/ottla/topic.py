@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Optional, TypeVar, Union
 
@@ -41,14 +42,37 @@ class PartitionState(NamedTuple):
     end: Optional[int]
 
 
+def _check_microseconds(frame: Any) -> None:
+    """The rows of a polars frame have Python's times, which end at microseconds."""
+    for name, kind in frame.schema.items():
+        if re.search(r"'ns'|(^|[( ])Time\b", str(kind)) and (kind.is_nested() or (frame[name].to_physical() % 1000 != 0).any()):
+            raise ValueError(f"column {name} has nanoseconds, which its rows would lose in Python; cast it to microseconds or to text")
+
+
+def _checked(headers: Optional[Headers], partition: Optional[int], timestamp: Any) -> tuple[Any, ...]:
+    """The options of a record, as the native part wants them."""
+    check_whole("partition", partition, 0)
+    if partition is not None and partition >= 2**31:
+        raise ValueError(f"partition: no topic has a partition {partition}")
+    ms = timestamp if timestamp is None or type(timestamp) is int else timestamp_of(timestamp, "timestamp")
+    if ms is not None and not 0 <= ms < 2**63:
+        raise ValueError(f"timestamp: expects a time from 1970 on, whose milliseconds fit in 8 bytes, not {timestamp!r}")
+    return None if headers is None else header_list(headers), partition, ms
+
+
 def _rows_of(values: Any) -> Iterable[Any]:
     if not hasattr(values, "__arrow_c_stream__") or isinstance(values, Range):
         return values  # type: ignore[no-any-return]
     if hasattr(values, "iter_rows"):
+        _check_microseconds(values)
         return values.iter_rows(named=True)  # type: ignore[no-any-return]
     if hasattr(values, "to_batches"):
         return (row for batch in values.to_batches() for row in batch.to_pylist())
     raise TypeError(f"cannot tell the rows of a {type(values).__name__}; polars.DataFrame(...) of it has them")
+
+
+def _as_it_is(encoded: Any) -> Any:
+    return encoded
 
 
 class _Gone:
@@ -77,23 +101,33 @@ class Topic(Generic[K, V], Shown):
 
         Records with the same key go to the same partition, as those of Kafka's Java clients do. A `value` of None is a null, which
         deletes the key in a compacted topic. If the buffer is full, this waits for up to max.block.ms.
+
+        timestamp   milliseconds since 1970, or a datetime from then on; a naive one is local time. Less than a millisecond is dropped,
+                    with a warning
         """
-        if headers is not None:
-            headers = header_list(headers)
-        if partition is not None:
-            check_whole("partition", partition, 0)
-        if timestamp is not None and type(timestamp) is not int:
-            timestamp = timestamp_of(timestamp, "timestamp")
         outbox = self.connection._live_outbox or self.connection._outbox
-        return outbox.send(outbox, self._writing, value, key, headers, partition, timestamp)
+        if headers is None and partition is None and timestamp is None:
+            return outbox.send(outbox, self._writing, value, key, None, None, None)
+        return outbox.send(outbox, self._writing, value, key, *_checked(headers, partition, timestamp))
+
+    def _prepare(self, value: Any, key: Any, headers: Optional[Headers], partition: Optional[int], timestamp: Place) -> Callable[[], Delivery]:
+        """Encodes a record now, because its caller may change the value before the returned function sends it."""
+        record = (None if value is None else self._value.encode(value), None if key is None else self._key.encode(key), *_checked(headers, partition, timestamp))
+
+        def send() -> Delivery:
+            outbox = self.connection._live_outbox or self.connection._outbox
+            return outbox.send(outbox, (self.name, _as_it_is, _as_it_is, True), *record)
+
+        return send
 
     @guessed
     def send_many(self, values: Iterable[Optional[V]], *, key: Union[str, Callable[[Any], Optional[K]], None] = None, timestamp: Optional[str] = None) -> int:
         """Sends all values, and returns their number when all are stored. A data frame, or anything else that speaks Arrow, is one value
-        for each row: an object with its columns. Moments become ISO 8601.
+        for each row: an object with its columns. Moments become ISO 8601, and NaN is an error.
 
         key         a function that returns the key of a value, or the name of the field that holds it
-        timestamp   the column of a table that has the records' times; without it they are written now
+        timestamp   the column of a table that has the records' times; without it, or for a null, they are written now. They are
+                    rounded down to milliseconds, and a column without a time zone is UTC
 
         Raises a DeliveryError if a record is not stored; its `stored` says how many are, from the first on without a gap.
         """

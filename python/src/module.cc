@@ -8,6 +8,7 @@
 #include "python/src/cluster.h"
 #include "python/src/errors.h"
 #include "python/src/record.h"
+#include "python/src/sigterm.h"
 #include "python/src/simulation.h"
 #include "python/src/waiting.h"
 #include "python/src/writer.h"
@@ -21,6 +22,7 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_writer(module);
   ottla::python::add_simulation(module);
   module.def("version", &ottla::version);
+  module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("descriptor"), pybind11::arg("seconds"));
   module.def("unattended", &ottla::python::unattended);
   module.def("forget_unattended", &ottla::python::forget_unattended);
 }

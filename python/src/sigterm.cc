@@ -1,0 +1,41 @@
+#include "python/src/sigterm.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+
+namespace ottla::python {
+namespace {
+
+std::atomic<pid_t> owner;
+std::atomic<int> notice_descriptor;
+std::atomic<unsigned> grace_s;
+
+void notify(int /*number*/) {
+  const int saved = errno;
+  // A forked child inherits the handler, but not the thread that reads.
+  if (::getpid() == owner && ::write(notice_descriptor, "", 1) == 1) {
+    ::alarm(grace_s);
+  } else {
+    (void)::raise(SIGTERM);
+  }
+  errno = saved;
+}
+
+}  // namespace
+
+bool defer_sigterm(int descriptor, unsigned seconds) {
+  struct sigaction action {};
+  if (::sigaction(SIGTERM, nullptr, &action) != 0) return false;
+  if (action.sa_handler != SIG_DFL && action.sa_handler != notify) return false;
+  owner = ::getpid();
+  notice_descriptor = descriptor;
+  grace_s = seconds;
+  action.sa_handler = notify;
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  return ::sigaction(SIGTERM, &action, nullptr) == 0;
+}
+
+}  // namespace ottla::python
