@@ -193,6 +193,9 @@ ClientAnswer ClusterClient::call(const ClientTarget& to, const wire::Message& re
   const ErrorCode error = came ? (*answer)->error : ErrorCode::timed_out;
   if (error == ErrorCode::none) return std::move(**answer);
   if (error == ErrorCode::unsupported_version) complain_of_unknown(request.key);
+  if (!is_local(error)) {
+    throw Complaint("cannot ask " + text_of(to) + ": " + refusal_text(static_cast<int16_t>(error), wire::null));
+  }
   const std::string why = host_.trouble().empty() ? "" : ": " + host_.trouble();
   throw Complaint(text_of(to) + (error == ErrorCode::timed_out ? " does not answer" : " has ended the connection") +
                   why + (is_change(request) ? ". It may still do what was asked" : ""));

@@ -4,6 +4,7 @@
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <cstdio>
 
 #include "cluster/cli/cluster_client.h"
 #include "cluster/cli/verbs.h"
@@ -41,6 +42,7 @@ ClientSettings read_client_settings(const ClientChoice& choice) {
     check(settings.set(one.substr(0, equals), one.substr(equals + 1)));
   }
   check(settings.check());
+  for (const std::string& warning : settings.warnings()) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
   return settings;
 }
 

@@ -37,7 +37,8 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
       group_(options.group),
       follows_(options.follows),
       commits_by_itself_(consumer_options(options, settings).commits_by_itself),
-      on_absence_(std::move(options.on_absence)) {
+      on_absence_(std::move(options.on_absence)),
+      poll_records_max_(settings.poll_records_max()) {
   SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_consumer(consumer_options(options, settings));
   locked.join(*this);
@@ -73,7 +74,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::take(RecordColumns& recor
       taken = *std::exchange(announced_, std::nullopt);
       client.wake();  // there is room for more now
     }
-    auto read = read_columns(taken.fetched, taken.end, scratch_, records);
+    auto read = read_some(taken, records);
     const SharedClient::Locked client = client_->lock();
     client->notice_time(monotonic_now());
     if (!read.ok() && records.size() == 0) {
@@ -81,10 +82,30 @@ Result<GroupReader::Outcome, ClientError> GroupReader::take(RecordColumns& recor
       client.wake();
       return Failure(std::move(read).error());
     }
-    const bool is_own = consumer_->hand_out(records.offsets, read.ok());
+    const bool is_own = read.ok() && *read ? consumer_->hand_out_first(records.offsets, std::move(taken.fetched))
+                                           : consumer_->hand_out(records.offsets, read.ok());
     records.stay = consumer_->stay();
     if (is_own && records.size() > 0) return Outcome::records;
   }
+}
+
+Result<bool, ClientError> GroupReader::read_some(const GroupConsumer::Taken& taken, RecordColumns& records) {
+  const Bytes& source = taken.fetched.records;
+  if (!decoded_ || decoded_->source.view().data() != source.view().data()) {
+    decoded_ = Decoded{.source = source, .records = {}};
+    decoded_->outcome = read_columns(taken.fetched, taken.end, scratch_, decoded_->records);
+  }
+  RecordColumns& all = decoded_->records;
+  const auto first =
+      static_cast<size_t>(std::ranges::lower_bound(all.offsets, taken.fetched.position.value()) - all.offsets.begin());
+  const size_t end = first + std::min(all.size() - first, poll_records_max_);
+  const bool has_more = end < all.size();
+  records = first == 0 && !has_more ? std::move(all) : all.slice(first, end);
+  if (has_more) return true;
+  auto outcome = std::move(decoded_->outcome);
+  decoded_.reset();
+  if (!outcome.ok()) return outcome;
+  return false;
 }
 
 void GroupReader::done(const TopicPartition& partition, Offset next) {

@@ -82,6 +82,8 @@ class GroupReader final : SharedClient::Member {
   template <class Act>
   Result<void, ClientError> steer(const TopicPartition& partition, Act&& act);
   void tell_positions();
+  // Decodes up to max.poll.records records. Returns whether there are more.
+  Result<bool, ClientError> read_some(const GroupConsumer::Taken& taken, RecordColumns& records);
   void turned() override;
   bool has_news();
   static std::string refusal(const std::string& group, ErrorCode error);
@@ -92,6 +94,14 @@ class GroupReader final : SharedClient::Member {
   const bool commits_by_itself_;
   const std::function<void(const GroupConsumer::Absence&)> on_absence_;
   DecompressionScratch scratch_;
+  size_t poll_records_max_ = 0;
+  // What was decoded last, so that each part of it need not be decoded again.
+  struct Decoded {
+    Bytes source;
+    RecordColumns records;
+    Result<bool, ClientError> outcome = false;
+  };
+  std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
   std::optional<GroupConsumer::Taken> announced_;

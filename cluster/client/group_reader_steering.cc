@@ -104,7 +104,10 @@ void GroupReader::tell_positions() {
     }
     const std::optional<Offset> position = consumer_->position(partition);
     if (position) queue->add({Delivery{tag, ErrorCode::none, partition.partition, *position}});
-    return position.has_value();
+    if (position) return true;
+    const ClientTrouble failure = consumer_->take_trouble();
+    if (failure.code != ErrorCode::none) queue->add(tag, failure.code, failure.text);
+    return failure.code != ErrorCode::none;
   });
 }
 

@@ -43,6 +43,7 @@ struct RecordColumns {
   BytesColumn header_values;
 
   void add(const RecordView& record);
+  [[nodiscard]] RecordColumns slice(size_t first, size_t end) const;
   [[nodiscard]] size_t size() const { return offsets.size(); }
 };
 

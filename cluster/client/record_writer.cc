@@ -250,8 +250,10 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
                                    "there is no topic " + name + ", and " + why + "; create it first"});
       }
       if (route.creation == Creation::none) create(client, name);
-    } else if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
-      return Failure(ClientError{known->error, "topic " + name + ": " + std::string(error_info(known->error).meaning)});
+    }
+    client->notice_time(monotonic_now());  // a refusal may be too old by now
+    if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
+      return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).meaning)});
     }
     client->metadata().want(name);
     if (!client.await_turn(patience.deadline())) {

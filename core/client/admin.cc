@@ -29,6 +29,16 @@ bool any_broker_answers(const wire::Message& message) {
   return std::ranges::find(kQuestions, message.key) != std::end(kQuestions);
 }
 
+// Why no broker will be found for a request; `none` if one may be.
+ErrorCode refusal_of(const ClientTarget& to, ClientMetadata& metadata,
+                     const std::map<CoordinatorKey, ErrorCode>& refusals) {
+  if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.refusal(partition->topic);
+  const auto* in_lane = std::get_if<CoordinatorInLane>(&to);
+  const auto* key = in_lane != nullptr ? &in_lane->key : std::get_if<CoordinatorKey>(&to);
+  const auto found = key == nullptr ? refusals.end() : refusals.find(*key);
+  return found == refusals.end() ? ErrorCode::none : found->second;
+}
+
 // The only partition of a request, or of its answer.
 template <class Request>
 typename Request::Partition& only_partition(Request& request, wire::Arena& arena, const TopicPartition& partition) {
@@ -169,12 +179,15 @@ void ClientAdmin::ask_another(TaskAt task) {
 }
 
 void ClientAdmin::tick() {
+  const auto refusals = coordinators_.take_refusals();
   for (auto task = tasks_.begin(); task != tasks_.end();) {
     const auto at = task++;
     if (at->sent && !at->answered && at->answer_by <= network_.now()) ask_another(at);
     if (at->sent || (at->not_before > network_.now() && at->deadline > network_.now())) continue;
     ErrorCode error = ErrorCode::timed_out;
-    if (at->deadline > network_.now()) {
+    if (const ErrorCode refusal = refusal_of(at->to, metadata_, refusals); refusal != ErrorCode::none) {
+      error = refusal;
+    } else if (at->deadline > network_.now()) {
       const BrokerId broker = find(at->to);
       if (broker == kNoBroker) continue;
       at->sent = true;

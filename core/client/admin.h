@@ -77,7 +77,8 @@ class ClientAdmin {
   // the highest version that both sides know, but at most `highest`; what the request points to must stay valid until
   // build returns. done(error, response) is called once. If the error is `none`, the response is valid during the call,
   // and the caller looks for errors in it. With any other error there is no response: `timed_out`, `transport` (the
-  // request may have been done), `malformed` or `unsupported_version`.
+  // request may have been done), `malformed`, `unsupported_version`, or the error with which a broker has refused to
+  // name the coordinator or the leader, such as `group_authorization_failed`.
   template <wire::WireMessage Request, wire::WireMessage Response>
   void call(Duration timeout, std::function<void(Request&, wire::Arena&, wire::Version)> build,
             std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast,

@@ -95,6 +95,8 @@ bool has_word(std::string_view protocol, std::string_view word) {
   return std::search(protocol.begin(), protocol.end(), word.begin(), word.end(), same) != protocol.end();
 }
 
+bool is_about_security(std::string_view name) { return name.starts_with("ssl.") || name.starts_with("sasl."); }
+
 }  // namespace
 
 Result<void, SettingError> ClientSettings::set(std::string_view name, std::string_view value) {
@@ -102,6 +104,13 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
     if (name != other) continue;
     return Failure(SettingError{ErrorCode::unknown_setting,
                                 "Kafka's name for " + std::string(name) + " is " + std::string(kafkas)});
+  }
+  // A warning is not enough for a security setting. Kafka's default asks for nothing, so it passes.
+  const Setting* row = find_setting(SettingScope::producer, name);
+  if (row != nullptr && row->support == SettingSupport::not_yet && is_about_security(name)) {
+    Setting refused = *row;
+    refused.support = SettingSupport::refused;
+    OTTLA_TRY_DONE(check_setting(refused, name, value));
   }
   // The error of a misspelt name comes from the scope that has a similar one.
   const bool is_producers =
@@ -125,6 +134,13 @@ Result<void, SettingError> ClientSettings::check() const {
         ErrorCode::unsupported_setting,
         "transactional.id belongs to one producer, not to the connection; name it when you open the producer"});
   }
+  if (producer_.origin(settings::kSecurityProtocol.name) == SettingOrigin::default_value) {
+    for (const auto& [name, value] : producer_.said_by(SettingOrigin::start)) {
+      if (!is_about_security(name)) continue;
+      return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
+                                                                 "neither TLS nor authentication"});
+    }
+  }
   const bool said_idempotence = producer_.origin(settings::kEnableIdempotence.name) != SettingOrigin::default_value;
   if (said_idempotence && producer_.get(settings::kEnableIdempotence) &&
       acks_of(producer_.get(settings::kAcks)) != -1) {
@@ -142,6 +158,23 @@ Result<void, SettingError> ClientSettings::check() const {
                                 "ScramLoginModule required username=\"alice\" password=\"...\";"});
   }
   return {};
+}
+
+std::vector<std::string> ClientSettings::warnings() const {
+  std::vector<std::string> found;
+  for (const SettingValues* values : {&producer_, &consumer_}) {
+    for (const auto& [name, value] : values->said_by(SettingOrigin::start)) {
+      const Setting* row = find_setting(values->scope(), name);
+      // The client reads stores of either type. Files for Java's clients must name it, so that deserves no warning.
+      if (row == nullptr || name.ends_with("store.type")) continue;
+      std::string warning = setting_warning(*row, name);
+      if (!warning.empty() && std::ranges::find(found, warning) == found.end()) found.push_back(std::move(warning));
+    }
+  }
+  if (const int64_t retries = producer_.get(settings::kRetries); retries > 0 && retries < INT32_MAX) {
+    found.emplace_back("retries has an effect only when it is 0: records are sent again until delivery.timeout.ms");
+  }
+  return found;
 }
 
 void ClientSettings::secure(Client::Options& options) const {
@@ -229,6 +262,7 @@ FetcherOptions ClientSettings::fetcher() const {
   options.bytes_max = bytes(settings::kConsumerFetchMaxBytes);
   options.partition_bytes_max = bytes(settings::kMaxPartitionFetchBytes);
   options.committed_only = consumer_.get(settings::kIsolationLevel) == "read_committed";
+  options.checks_crcs = consumer_.get(settings::kCheckCrcs);
   options.rack = consumer_.get(settings::kClientRack);
   return options;
 }
@@ -256,6 +290,9 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
 Duration ClientSettings::block_max() const { return milliseconds(producer_, settings::kMaxBlockMs); }
 Duration ClientSettings::transaction_timeout() const {
   return milliseconds(producer_, settings::kTransactionTimeoutMs);
+}
+size_t ClientSettings::poll_records_max() const {
+  return static_cast<size_t>(consumer_.find(settings::kMaxPollRecords).value_or(INT32_MAX));
 }
 
 }  // namespace ottla

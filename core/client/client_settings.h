@@ -2,7 +2,10 @@
 // producers and consumers together.
 #pragma once
 
+#include <cstddef>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.h"
 #include "core/client/client.h"
@@ -16,6 +19,8 @@ class ClientSettings {
   Result<void, SettingError> set(std::string_view name, std::string_view value);
   // Fails if settings contradict each other, or one that is needed is missing.
   [[nodiscard]] Result<void, SettingError> check() const;
+  // A sentence for each setting that was accepted and does not have its effect.
+  [[nodiscard]] std::vector<std::string> warnings() const;
 
   // For settings that passed check().
   [[nodiscard]] Client::Options client() const;
@@ -27,6 +32,8 @@ class ClientSettings {
   // How long a send may wait for room and for the topic.
   [[nodiscard]] Duration block_max() const;
   [[nodiscard]] Duration transaction_timeout() const;
+  // How many records a consumer returns at once.
+  [[nodiscard]] size_t poll_records_max() const;
 
  private:
   void secure(Client::Options& options) const;

@@ -34,8 +34,11 @@ void ClientCoordinators::ask(const CoordinatorKey& key) {
     answer_by_ = Instant();
     wire::Arena arena;
     wire::FindCoordinatorResponse response;
-    if (!answer.read(arena, response) || response.error_code != 0) {
+    const bool is_read = answer.read(arena, response);
+    if (!is_read || response.error_code != 0) {
       not_before_ = network_.now() + kPause;
+      const ErrorCode error = error_from_wire(response.error_code);
+      if (is_read && !is_retriable(error)) refusals_[key] = error;
       return;
     }
     const BrokerId found(response.node_id);

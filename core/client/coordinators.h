@@ -35,6 +35,8 @@ class ClientCoordinators {
   // kNoBroker if it is not known yet. Then this call asks for it.
   BrokerId find(const CoordinatorKey& key);
   void forget() { known_.clear(); }
+  // The keys that brokers have refused for good since the last call, with their errors.
+  std::map<CoordinatorKey, ErrorCode> take_refusals() { return std::exchange(refusals_, {}); }
   [[nodiscard]] Instant next_deadline() const;
 
  private:
@@ -42,6 +44,7 @@ class ClientCoordinators {
 
   ClientNetwork& network_;
   std::map<CoordinatorKey, BrokerId> known_;
+  std::map<CoordinatorKey, ErrorCode> refusals_;
   uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
   Instant answer_by_;         // one question at a time, until then
   Instant not_before_;

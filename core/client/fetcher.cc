@@ -77,11 +77,30 @@ bool Fetcher::take(Fetched& fetched) {
   return true;
 }
 
+void Fetcher::put_back(Fetched fetched) {
+  inbox_size_ += fetched.records.size();
+  inbox_.push_front(std::move(fetched));
+}
+
+void Fetcher::refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error) {
+  ++failures_;
+  cursor.refused = true;
+  Fetched& fetched = inbox_.emplace_back();
+  fetched.partition = partition;
+  fetched.error = error;
+  fetched.position = cursor.position.value_or(Offset(0));
+}
+
 void Fetcher::tick() {
   for (auto& [partition, cursor] : cursors_) {
+    const ClientPartition* known = metadata_.find(partition);
+    if (known == nullptr && !cursor.refused) {
+      const ErrorCode refusal = metadata_.refusal(partition.topic);
+      if (refusal != ErrorCode::none) refuse(partition, cursor, refusal);
+    }
     if (!cursor.position && !cursor.searching && !cursor.refused && cursor.not_before <= network_.now())
       search(partition, cursor);
-    if (const ClientPartition* known = metadata_.find(partition)) sessions_.try_emplace(source_of(cursor, *known));
+    if (known != nullptr) sessions_.try_emplace(source_of(cursor, *known));
   }
   if (inbox_size_ >= options_.inbox_size_max) return;
   for (auto& [broker, session] : sessions_) {
@@ -230,6 +249,7 @@ void Fetcher::answered(BrokerId broker, const ClientAnswer& answer, const AskedM
       fetched.partition = {name != nullptr ? *name : std::string(topic.topic.view()),
                            PartitionIndex(told.partition_index)};
       fetched.error = error_from_wire(told.error_code);
+      fetched.checks_crcs = options_.checks_crcs;
       fetched.high_watermark = Offset(told.high_watermark);
       fetched.log_start = Offset(told.log_start_offset);
       for (const auto& one : told.aborted_transactions.or_empty()) {

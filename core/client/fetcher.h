@@ -31,6 +31,7 @@ struct FetcherOptions {
   int32_t bytes_max = 50 * 1024 * 1024;
   int32_t partition_bytes_max = 1024 * 1024;
   bool committed_only = false;  // the isolation level: without records of open and aborted transactions
+  bool checks_crcs = true;
   bool sessions = true;
   size_t inbox_size_max = size_t{64} * 1024 * 1024;
   Duration pause = Duration::from_ms(50);  // after a failure
@@ -55,6 +56,7 @@ struct Fetched {
   std::vector<FetchedAbort> aborted{};  // only with committed_only
   bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the answer short
   Bytes records;
+  bool checks_crcs = true;  // for_each_record() does
 
   // The offset behind everything that was fetched, markers of transactions and aborted records included.
   [[nodiscard]] Offset next() const;
@@ -90,6 +92,8 @@ class Fetcher {
   void tick();
   [[nodiscard]] Instant next_deadline() const;
   bool take(Fetched& fetched);
+  // The next take() returns this.
+  void put_back(Fetched fetched);
   [[nodiscard]] bool has_some() const { return !inbox_.empty(); }
   // Whether a broker's answer will still come here.
   [[nodiscard]] bool awaits_answer() const;
@@ -131,6 +135,7 @@ class Fetcher {
   void search(const TopicPartition& partition, Cursor& cursor);
   void fetch(BrokerId broker, Session& session);
   void answered(BrokerId broker, const ClientAnswer& answer, const AskedMap& asked);
+  void refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
   void take_partition(const TopicPartition& partition, Fetched&& fetched, const AskedMap& asked);
 
@@ -154,7 +159,7 @@ Result<void, BatchRefusal> for_each_record(const Fetched& fetched, Decompression
   while (!rest.empty()) {
     OTTLA_TRY(const BatchView batch, BatchView::first_of(rest));
     rest = rest.from(batch.size());
-    if (!batch.crc_matches()) return Failure(BatchRefusal(BatchFlaw::crc_mismatch));
+    if (fetched.checks_crcs && !batch.crc_matches()) return Failure(BatchRefusal(BatchFlaw::crc_mismatch));
     if (aborted.contain(batch) || batch.attributes().control() || batch.last_offset() < fetched.position) continue;
     RecordIterator records(batch, scratch);
     RecordView record;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/client/client_settings.h"
 #include "core/client/fake_broker_testing.h"
 #include "core/record/control_records.h"
 #include "core/wire/messages/11_join_group.h"
@@ -304,6 +305,29 @@ TEST(Admin, reports_a_request_that_the_broker_does_not_know) {
       [&](ErrorCode error, const wire::JoinGroupResponse&) { heard = error; });
   ASSERT_TRUE(world.run_until([&] { return heard.has_value(); }));
   EXPECT_EQ(heard, ErrorCode::unsupported_version);
+}
+
+TEST(Fetcher, compares_checksums_unless_check_crcs_is_false) {
+  for (const bool checks : {true, false}) {
+    FakeWorld world(1);
+    world.broker().create_topic("t", 1);
+    write(world, world.client().add_producer({}), 0, 1);
+    Bytes& batch = world.broker().partition("t", 0).batches.at(0);
+    std::string damaged(batch.view().text());
+    damaged[batch_format::kCrc] ^= 1;
+    batch = Bytes::copy_of(BytesView::of(damaged));
+
+    ClientSettings settings;
+    ASSERT_TRUE(checks || settings.set("check.crcs", "false").ok());
+    Fetcher& fetcher = world.client().add_fetcher(settings.fetcher());
+    fetcher.assign({"t", PartitionIndex(0)}, Offset(0));
+    Fetched fetched;
+    ASSERT_TRUE(world.run_until([&] { return fetcher.has_some(); }) && fetcher.take(fetched));
+    DecompressionScratch scratch;
+    int count = 0;
+    EXPECT_EQ(for_each_record(fetched, scratch, [&](const BatchView&, const RecordView&) { ++count; }).ok(), !checks);
+    EXPECT_EQ(count, checks ? 0 : 1);
+  }
 }
 
 }  // namespace

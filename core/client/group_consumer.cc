@@ -30,6 +30,7 @@ GroupConsumer::GroupConsumer(ClientNetwork& network, ClientMetadata& metadata, C
                              GroupConsumerOptions options)
     : options_(std::move(options)),
       network_(network),
+      metadata_(&metadata),
       admin_(admin),
       member_(network, metadata, admin, options_.member),
       fetcher_(network, metadata, admin, for_groups(options_.fetcher, options_.follows)) {}
@@ -42,6 +43,7 @@ void GroupConsumer::tick() {
   member_.tick();
   fetcher_.tick();
   look_for_loss();
+  check_topics();
   if (presence_ == Presence::in) follow_assignment();
   const bool is_due = options_.commits_by_itself && next_commit_ <= network_.now();
   if (!committing_ && (is_due || !wishes_.empty())) commit_next();
@@ -61,7 +63,22 @@ bool GroupConsumer::awaits_answer() const {
   return searches_ > 0 || member_.awaits_answer() || fetcher_.awaits_answer();
 }
 
+// A classic group gives no partitions of a topic that the member may not describe, and no error either.
+void GroupConsumer::check_topics() {
+  if (is_refused_ || presence_ != Presence::in) return;
+  for (const std::string& topic : member_.topics()) {
+    const ErrorCode error = metadata_->refusal(topic);
+    if (error != ErrorCode::none)
+      return fail(error, "cannot read topic " + topic + ": " + std::string(error_info(error).meaning));
+  }
+}
+
+void GroupConsumer::resume_requests() {
+  if (trouble_.code == ErrorCode::none) is_refused_ = false;
+}
+
 void GroupConsumer::fail(ErrorCode error, const std::string& what) {
+  is_refused_ |= !is_retriable(error);
   const std::string& group = options_.member.group;
   if (trouble_.code == ErrorCode::none)
     trouble_ = {error, (group.empty() ? "this consumer" : "group " + group) + " " + what};
@@ -73,6 +90,7 @@ bool GroupConsumer::take(Taken& taken) {
   seen_ = network_.now();
   is_taking_ = false;
   if (leaves_for_good_) return false;
+  resume_requests();
   if (member_.refusal() != ErrorCode::none) {
     fail(member_.refusal(), "does not take this member: " + std::string(error_info(member_.refusal()).meaning));
     return false;
@@ -142,6 +160,14 @@ bool GroupConsumer::hand_out(std::span<const int64_t> offsets, bool all) {
   }
   place->hand.add(offsets, place->end ? std::min(taken_.next, *place->end) : taken_.next);
   place->is_read |= place->end && (taken_.next >= *place->end || taken_.is_drained);
+  return true;
+}
+
+bool GroupConsumer::hand_out_first(std::span<const int64_t> offsets, Fetched fetched) {
+  fetched.position = taken_.next = Offset(offsets.back()) + 1;
+  taken_.is_drained = false;
+  if (!hand_out(offsets)) return false;
+  fetcher_.put_back(std::move(fetched));
   return true;
 }
 
@@ -226,7 +252,7 @@ bool GroupConsumer::may_go(const MemberPartitions& lost) {
     return true;
   }
   if (!give_up_until_) give_up_until_ = network_.now() + kCommitTimeout;
-  if (!committing_) commit_next();
+  if (!committing_ && !is_refused_) commit_next();
   return false;
 }
 
@@ -284,7 +310,7 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   for (auto& [partition, place] : places_) {
     if (!place.notes_start || place.step != Step::reads) continue;
     place.notes_start = place.committed < Offset(0);
-    if (place.notes_start) next_commit_ = std::min(next_commit_, network_.now() + kCommitPause);
+    if (place.notes_start && !is_refused_) next_commit_ = std::min(next_commit_, network_.now() + kCommitPause);
     start_or_stop(partition, place);
   }
   for (const Wish& wish : std::exchange(fulfilled_, {})) wish.done(error);

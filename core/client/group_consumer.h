@@ -68,6 +68,8 @@ class GroupConsumer {
   // The caller has got the records at these offsets, out of what it took last. False: the partition was lost meanwhile,
   // so they are not the caller's. Unless these are `all` of it, the rest comes again.
   bool hand_out(std::span<const int64_t> offsets, bool all = true);
+  // The same for the first few of them. The next take() has the rest, which is not fetched again.
+  bool hand_out_first(std::span<const int64_t> offsets, Fetched fetched);
   // The caller could not read what it took last, so that comes again.
   void take_back();
   // The caller waits until has_some(), or does not any more. As long as it waits, it does not stay away.
@@ -186,10 +188,13 @@ class GroupConsumer {
   void committed(const MemberOffsets& offsets, ErrorCode error);
   void look_for_caller();
   void note_absence();
+  void check_topics();
+  void resume_requests();
   void fail(ErrorCode error, const std::string& what);
 
   const GroupConsumerOptions options_;
   ClientNetwork& network_;
+  ClientMetadata* metadata_ = nullptr;
   ClientAdmin& admin_;
   GroupMember member_;
   Fetcher fetcher_;
@@ -230,6 +235,8 @@ class GroupConsumer {
   Instant committed_at_;  // when the last commit began
   size_t searches_ = 0;
   ClientTrouble trouble_;
+  bool is_refused_ =
+      false;  // a request has failed for good; it is repeated when the caller has the error and comes back
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // for questions that come later
   std::optional<Absence> absence_;
 };

@@ -68,6 +68,7 @@ void GroupConsumer::forget(const MemberPartitions& partitions) {
 
 // Finds out where the group has read up to in its new partitions.
 void GroupConsumer::look_up() {
+  if (is_refused_) return;
   std::map<TopicPartition, uint64_t> asked;
   MemberPartitions partitions;
   for (auto& [partition, place] : places_) {

@@ -90,8 +90,10 @@ bool GroupConsumer::pause(const TopicPartition& partition, bool pauses) {
 std::optional<Offset> GroupConsumer::position(const TopicPartition& partition) {
   const auto at = places_.find(partition);
   if (at == places_.end()) return std::nullopt;
-  if (at->second.step == Step::waits) {  // the caller cannot come back before it knows this
-    at->second.step = Step::begins;
+  // The caller cannot come back before it knows this.
+  if (at->second.step == Step::waits) at->second.step = Step::begins;
+  if (at->second.step == Step::begins) {
+    resume_requests();
     look_up();
   }
   return at->second.step == Step::reads ? std::optional(at->second.hand.next()) : std::nullopt;

@@ -36,6 +36,7 @@ class GroupMember {
   // Reads these topics from now on, or all whose names match the pattern, also those that come later.
   void subscribe(std::vector<std::string> topics);
   void subscribe(Pattern pattern);
+  [[nodiscard]] const std::vector<std::string>& topics() const { return options_.topics; }
   [[nodiscard]] bool chooses() const { return options_.chooses; }
   void choose(MemberPartitions partitions);
   // How often the group has gone on without this member, which then joined again. Its partitions belong to others.

@@ -6,6 +6,11 @@
 #include "core/wire/messages/03_metadata.h"
 
 namespace ottla {
+namespace {
+
+constexpr Duration kRefusalAgeMax = Duration::from_s(1);
+
+}  // namespace
 
 void ClientMetadata::want(std::string_view topic) {
   if (!wanted_.emplace(topic).second) return;
@@ -35,6 +40,14 @@ const ClientPartition* ClientMetadata::find(const TopicPartition& partition) con
   const ClientTopic* topic = find(partition.topic);
   const auto index = static_cast<size_t>(partition.partition.value());
   return topic == nullptr || index >= topic->partitions.size() ? nullptr : &topic->partitions[index];
+}
+
+ErrorCode ClientMetadata::refusal(std::string_view topic) {
+  const ClientTopic* known = find(topic);
+  if (known == nullptr || known->error == ErrorCode::none || is_retriable(known->error)) return ErrorCode::none;
+  if (network_.now() < answered_at_ + kRefusalAgeMax) return known->error;
+  if (answer_by_ <= network_.now()) refresh();
+  return ErrorCode::none;
 }
 
 void ClientMetadata::tick() {
@@ -82,6 +95,7 @@ void ClientMetadata::take(const ClientAnswer& answer) {
     ++failures_;
     return;
   }
+  answered_at_ = network_.now();
   expires_ = network_.now() + options_.age_max;
   cluster_id_ = response.cluster_id.or_empty().view();
   controller_ = BrokerId(response.controller_id);

@@ -50,6 +50,9 @@ class ClientMetadata {
   [[nodiscard]] const std::string* name_of(const TopicId& id) const;  // null if no wanted topic has this id
   // Null if the partition is not known or does not exist.
   [[nodiscard]] const ClientPartition* find(const TopicPartition& partition) const;
+  // The error of a topic that waiting does not end, such as topic_authorization_failed; otherwise `none`. ACLs change,
+  // so an old answer does not count: then this asks again, and returns `none`.
+  ErrorCode refusal(std::string_view topic);
   [[nodiscard]] const std::map<BrokerId, ClientEndpoint>& brokers() const { return brokers_; }
   [[nodiscard]] BrokerId controller() const { return controller_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
@@ -74,6 +77,7 @@ class ClientMetadata {
   uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
   Instant not_before_;
   uint64_t failures_ = 0;
+  Instant answered_at_;
   Instant expires_ = Instant::never();
 };
 

@@ -19,6 +19,10 @@ bool is_about_sequences(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
 }
 
+bool is_about_acls(ErrorCode error) {
+  return error == ErrorCode::topic_authorization_failed || error == ErrorCode::transactional_id_authorization_failed;
+}
+
 }  // namespace
 
 Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, ProducerOptions options)
@@ -39,7 +43,8 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   if (size_max > limits::kBatchSizeMax / 2) return ErrorCode::message_too_large;
   if (transactions_ != nullptr) {
     if (!in_transaction_ || ending_) return ErrorCode::invalid_state;
-    if (transactions_->failure() != ErrorCode::none) return ErrorCode::transaction_abortable;
+    const ErrorCode failure = transactions_->failure();
+    if (failure != ErrorCode::none) return is_about_acls(failure) ? failure : ErrorCode::transaction_abortable;
   }
   if (!has_room()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
@@ -99,7 +104,11 @@ void Producer::abandon(ErrorCode error) {
 
 void Producer::tick() {
   wants_tick_ = false;
-  if (transactions_ != nullptr) transactions_->tick();
+  if (transactions_ != nullptr) {
+    transactions_->tick();
+    // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
+    if (outbox_size_ > 0 && is_about_acls(transactions_->failure())) abandon(transactions_->failure());
+  }
   std::vector<BrokerId> brokers;
   bool wants_identity = false;
   for (auto& [partition, lane] : lanes_) {
@@ -310,12 +319,15 @@ void Producer::start_over(Lane& lane) {
   }
 }
 
+// Gives up the batches whose time is over, and those for a topic that the brokers refuse to describe.
 void Producer::expire(Lane& lane) {
-  while (!lane.outbox.empty() && !lane.outbox.front().sent &&
-         lane.outbox.front().created + options_.delivery_timeout <= network_.now()) {
+  while (!lane.outbox.empty() && !lane.outbox.front().sent) {
+    const bool is_late = lane.outbox.front().created + options_.delivery_timeout <= network_.now();
+    const ErrorCode error = is_late ? ErrorCode::timed_out : metadata_.refusal(lane.partition.topic);
+    if (error == ErrorCode::none) return;
     if (lane.outbox.front().sequence != kNoSequence) lane.draining = lane.starting_over = true;
-    finish(lane, 0, ErrorCode::timed_out, Offset(-1));
-    if (transactions_ != nullptr) fail_transaction(ErrorCode::timed_out);
+    finish(lane, 0, error, Offset(-1));
+    if (transactions_ != nullptr) fail_transaction(error);
   }
 }
 

@@ -56,12 +56,14 @@ inline constexpr TextSetting kTransactionalId{SettingScope::producer, "transacti
 
 inline constexpr IntegerSetting kAutoCommitIntervalMs{SettingScope::consumer, "auto.commit.interval.ms"};
 inline constexpr TextSetting kAutoOffsetReset{SettingScope::consumer, "auto.offset.reset"};
+inline constexpr BooleanSetting kCheckCrcs{SettingScope::consumer, "check.crcs"};
 inline constexpr TextSetting kClientRack{SettingScope::consumer, "client.rack"};
 inline constexpr BooleanSetting kEnableAutoCommit{SettingScope::consumer, "enable.auto.commit"};
 inline constexpr TextSetting kGroupInstanceId{SettingScope::consumer, "group.instance.id"};
 inline constexpr TextSetting kGroupProtocol{SettingScope::consumer, "group.protocol"};
 inline constexpr IntegerSetting kHeartbeatIntervalMs{SettingScope::consumer, "heartbeat.interval.ms"};
 inline constexpr IntegerSetting kMaxPollIntervalMs{SettingScope::consumer, "max.poll.interval.ms"};
+inline constexpr IntegerSetting kMaxPollRecords{SettingScope::consumer, "max.poll.records"};
 inline constexpr IntegerSetting kConsumerFetchMaxBytes{SettingScope::consumer, "fetch.max.bytes"};
 inline constexpr IntegerSetting kConsumerFetchMaxWaitMs{SettingScope::consumer, "fetch.max.wait.ms"};
 inline constexpr IntegerSetting kFetchMinBytes{SettingScope::consumer, "fetch.min.bytes"};

@@ -74,6 +74,7 @@ class Consumer(Member, Generic[K, V]):
         self._topics = _Topics(connection, key, value)
         self._native = _native.Consumer(connection._client, group, not by_hand)
         self._answers = _native.Answers()
+        self._size = int(dict(connection._settings).get("max.poll.records", 500))
         self._questions = 0
         self._assigned: set[Partition] = set()
         self._listeners: dict[int, Optional[Listener]] = {}
@@ -122,8 +123,8 @@ class Consumer(Member, Generic[K, V]):
         return set(self._assigned)
 
     @blocking
-    async def poll(self, timeout: float = 1, *, size: int = 500) -> list[Record[K, V]]:
-        """Returns the next records, up to `size`. Waits for the first one up to `timeout` seconds."""
+    async def poll(self, timeout: float = 1, *, size: Optional[int] = None) -> list[Record[K, V]]:
+        """Returns the next records, up to `size`, which is max.poll.records or 500. Waits for the first one up to `timeout` seconds."""
         self._check()
         check_whole("size", size, 1)
         self._finish()
@@ -133,7 +134,7 @@ class Consumer(Member, Generic[K, V]):
             await self._hear(changes)
             if not changes and not self._waiting and time.monotonic() >= end:
                 break
-        self._in_hand = [self._waiting.popleft() for _ in range(min(size, len(self._waiting)))]
+        self._in_hand = [self._waiting.popleft() for _ in range(min(size or self._size, len(self._waiting)))]
         return self._in_hand[:]
 
     # --- Where it reads

@@ -1,6 +1,7 @@
 // Settings of consumers alone.
 
-consumer("group.id", string, nullptr, "The group the consumer belongs to."),
+consumer("group.id", string, nullptr, "The group the consumer belongs to.")
+    .no_effect("a group belongs to one consumer, not to the connection; name it when you open the consumer"),
 consumer("group.instance.id", string, nullptr,
          "A fixed name for this member, so that the group does not rebalance when the member restarts.")
     .follows(setting_rules::kNotEmpty).built(),
@@ -27,7 +28,8 @@ consumer("heartbeat.interval.ms", int32, "3000", "Time between heartbeats to a c
     .built(),
 consumer("max.poll.interval.ms", int32, "300000", "Time without a poll after which the member leaves the group.")
     .at_least(1).built(),
-consumer("max.poll.records", int32, "500", "Maximum number of records that a poll returns.").at_least(1),
+consumer("max.poll.records", int32, "500", "Maximum number of records that a poll returns.").at_least(1)
+    .ours(nullptr, "a consumer in C gets all that one fetch has brought of a partition; Python's poll() returns 500").built(),
 consumer("enable.auto.commit", boolean, "true", "Commits the offsets of polled records regularly.").built(),
 consumer("auto.commit.interval.ms", int32, "5000", "Time between automatic commits.").at_least(0).built(),
 consumer("auto.offset.reset", string, "latest",
@@ -48,7 +50,7 @@ consumer("fetch.max.bytes", int32, "52428800", "Maximum number of bytes of an an
 consumer("fetch.max.wait.ms", int32, "500", "How long a broker waits for fetch.min.bytes at most.").at_least(0).built(),
 consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum number of bytes of one partition in an answer.")
     .at_least(0).built(),
-consumer("check.crcs", boolean, "true", "Compares the checksums of records that arrive."),
+consumer("check.crcs", boolean, "true", "Compares the checksums of records that arrive.").built(),
 consumer("key.deserializer", class_name, kRequired, "A class that decodes keys.")
     .ours(nullptr, "records are bytes, which the program itself decodes")
     .no_effect("records are bytes, which the program itself decodes"),

@@ -46,6 +46,7 @@ producer("value.serializer", class_name, kRequired, "A class that encodes values
     .no_effect("records are bytes, which the program itself encodes"),
 producer("transactional.id", string, nullptr, "Identifies the producer of transactions across restarts.")
     .follows(setting_rules::kNotEmpty),
-producer("transaction.timeout.ms", int32, "60000", "Time after which an open transaction is aborted.").at_least(1),
+producer("transaction.timeout.ms", int32, "60000", "Time after which an open transaction is aborted.").at_least(1)
+    .built(),
 producer("transaction.two.phase.commit.enable", boolean, "false", "Lets an external coordinator end the transactions.")
     .refused("external coordinators of transactions are not built"),

@@ -1,0 +1,209 @@
+"""What the ACLs do not allow raises the broker's error at once, and is not asked again and again."""
+
+import asyncio
+import concurrent.futures
+import gc
+import subprocess
+import sys
+import threading
+import time
+
+import ottla
+import pytest
+
+SOON = 8  # seconds; less than every time-out of the client
+ANY, TOPIC, GROUP, TRANSACTIONAL_ID = 1, 2, 3, 5
+READ, WRITE, DESCRIBE = 3, 4, 8
+
+
+class Scene:
+    """A secure cluster with the topic `orders`, and a user without ACLs."""
+
+    def __init__(self, cluster, config, lines):
+        self.cluster, self.config, self.lines = cluster, config, lines
+
+    def allow(self, operation, kind, name):
+        acl = {"resourceType": kind, "resourceName": name, "resourcePatternType": 3, "principal": "User:billing", "host": "*", "operation": operation, "permissionType": 3}
+        assert self.cluster.request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
+
+    def allow_nothing(self):
+        everything = {"resourceTypeFilter": ANY, "resourceNameFilter": None, "patternTypeFilter": ANY, "principalFilter": "User:billing", "hostFilter": None, "operation": ANY, "permissionType": ANY}
+        assert self.cluster.request("DeleteAcls", {"filters": [everything]})["filterResults"][0]["errorCode"] == 0
+
+    def stays_quiet(self):
+        """Whether the broker's log, which has a line for each refusal, gets no more of them."""
+        time.sleep(0.2)
+        before = len(self.lines)
+        time.sleep(1)  # the log takes only so many lines in a second
+        return self.lines[before:] == []
+
+
+@pytest.fixture(scope="module")
+def shared_scene(tmp_path_factory):
+    lines, config = [], tmp_path_factory.mktemp("user") / "billing.properties"
+    settings = {"group.initial.rebalance.delay.ms": 0}
+    with ottla.Cluster(secure=True, settings=settings, log=lambda _, line: "User:billing" in line and lines.append(line)) as cluster:
+        cluster.topic("orders").send(b"tea").result()
+        subprocess.run([sys.executable, "-m", "ottla", "user", "add", "billing", "--file", config, "--config", cluster.config], check=True)
+        yield Scene(cluster, config, lines)
+
+
+@pytest.fixture
+def scene(shared_scene):
+    shared_scene.allow_nothing()
+    return shared_scene
+
+
+@pytest.fixture(params=["consumer", "classic"])
+def user(request, scene):
+    with ottla.connect(config=scene.config, group_protocol=request.param) as connection:
+        yield connection
+
+
+def refusal(call):
+    """The name of the error that the call raises soon. It runs on a thread of its own, because it might never return."""
+    outcome = concurrent.futures.Future()
+
+    def run():
+        try:
+            outcome.set_result(call())
+        except BaseException as error:
+            outcome.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    error = outcome.exception(SOON)
+    assert isinstance(error, ottla.Error) and not error.retriable, repr(error)
+    return error.name
+
+
+def consume(connection, group):
+    with connection.topic("orders").consume(group, follow=False) as records:
+        return [record.value for record in records]
+
+
+def test_a_group_that_is_not_allowed(scene, user, name):
+    scene.allow(READ, TOPIC, "orders")
+    assert scene.stays_quiet()
+    before = len(scene.lines)
+    assert refusal(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
+    assert 1 <= len(scene.lines) - before <= 2
+    for ask in (user.group(name).offsets, user.group(name).members, user.group(name).lag):
+        assert refusal(ask) == "GROUP_AUTHORIZATION_FAILED"
+    scene.allow(DESCRIBE, GROUP, name)
+    assert refusal(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
+    scene.allow(READ, GROUP, name)
+    assert consume(user, name) == [b"tea"]
+
+
+STEPS = {
+    "subscribe": lambda consumer: (consumer.subscribe("orders"), consumer.poll(60)),
+    "assign": lambda consumer: (consumer.assign([("orders", 0)]), consumer.poll(60)),
+    "position": lambda consumer: (consumer.assign([("orders", 0)]), consumer.position(("orders", 0))),
+    "commit": lambda consumer: consumer.commit({("orders", 0): 1}),
+}
+
+
+@pytest.mark.parametrize("steps", STEPS)
+@pytest.mark.parametrize("lacks", ["GROUP", "TOPIC"])
+def test_a_consumer_that_is_steered(scene, user, name, steps, lacks):
+    scene.allow(READ, *((TOPIC, "orders") if lacks == "GROUP" else (GROUP, name)))
+    with user.consumer(name) as consumer:
+        assert refusal(lambda: STEPS[steps](consumer)) == f"{lacks}_AUTHORIZATION_FAILED"
+        assert scene.stays_quiet()
+
+
+def test_a_consumer_without_a_group_goes_on_once_it_is_allowed(scene):
+    with ottla.connect(config=scene.config) as user, user.consumer() as consumer:
+        consumer.assign([("orders", 0)])
+        with pytest.raises(ottla.Error, match="TOPIC_AUTHORIZATION_FAILED"):
+            consumer.poll(SOON)
+        scene.allow(READ, TOPIC, "orders")
+        time.sleep(1.1)  # for so long the client believes a refusal
+        assert [record.value for record in consumer.poll(SOON)] == [b"tea"]
+
+
+def test_a_range_whose_topic_is_not_allowed_any_more(scene):
+    scene.allow(READ, TOPIC, "orders")
+    with ottla.connect(config=scene.config) as user:
+        records = user.topic("orders").read()
+        scene.allow_nothing()
+        assert refusal(lambda: list(records)) == "TOPIC_AUTHORIZATION_FAILED"
+
+
+def test_a_topic_that_may_not_be_created(scene, name):
+    scene.allow(READ, TOPIC, name)
+    with ottla.connect(config=scene.config) as user:
+        assert refusal(lambda: user.topic(name).consume(name)) == "TOPIC_AUTHORIZATION_FAILED"
+
+
+def test_a_producer_goes_on_once_it_is_allowed(scene, name):
+    scene.cluster.create_topic(name)
+    with ottla.connect(config=scene.config) as user:
+        send = lambda: user.topic(name).send(b"x").result()
+        assert refusal(send) == "TOPIC_AUTHORIZATION_FAILED"
+        scene.allow(WRITE, TOPIC, name)
+        time.sleep(1.1)
+        assert send().offset == 0
+
+
+def test_records_that_wait_when_their_topic_is_forbidden(scene, name):
+    scene.cluster.create_topic(name)
+    scene.allow(WRITE, TOPIC, name)
+    user = ottla.connect(config=scene.config, linger_ms=60_000, metadata_max_age_ms=50)
+    try:
+        user.topic(name).send(b"stored").result()
+        delivery = user.topic(name).send(b"waits")
+        scene.allow_nothing()
+        time.sleep(0.3)
+        assert refusal(delivery.result) == "TOPIC_AUTHORIZATION_FAILED"
+    finally:
+        user.close(0)
+        delivery = None
+        gc.collect()  # a delivery keeps its client alive, which would go on asking for the topic
+
+
+def test_transactions(scene, name):
+    scene.cluster.create_topic(name)
+    scene.allow(DESCRIBE, TOPIC, name)
+    with ottla.connect(config=scene.config) as user:
+        assert refusal(lambda: user.transactional(name)) == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+        assert scene.stays_quiet()
+        scene.allow(WRITE, TRANSACTIONAL_ID, name)
+        with user.transactional(name) as producer, pytest.raises(ottla.Error, match="TOPIC_AUTHORIZATION_FAILED"):
+            with producer.transaction() as out:
+                assert refusal(out.send(name, b"first").result) == "TOPIC_AUTHORIZATION_FAILED"
+                out.send(name, b"second")
+
+
+def test_asyncio(scene, name):
+    async def consume(user):
+        async with user.topic("orders").consume(name) as records:
+            async for _ in records:
+                pass
+
+    async def poll(user):
+        async with user.consumer(name) as consumer:
+            consumer.subscribe("orders")
+            await consumer.poll(60)
+
+    async def main(call):
+        async with ottla.aio.connect(config=scene.config) as user:
+            await call(user)
+
+    scene.allow(READ, TOPIC, "orders")
+    for call in (consume, poll, lambda user: user.group(name).offsets()):
+        assert refusal(lambda: asyncio.run(main(call))) == "GROUP_AUTHORIZATION_FAILED"
+    assert refusal(lambda: asyncio.run(main(lambda user: user.transactional(name)))) == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+
+
+@pytest.mark.parametrize(
+    "words, said",
+    [
+        (["consume", "orders", "--group", "billing"], "group billing does not take this member: The principal may not do this to the group"),
+        (["group", "describe", "billing"], "GROUP_AUTHORIZATION_FAILED"),
+    ],
+)
+def test_the_program(scene, words, said):
+    scene.allow(READ, TOPIC, "orders")
+    done = subprocess.run([sys.executable, "-m", "ottla", *words, "--config", scene.config], capture_output=True, text=True, timeout=SOON)
+    assert done.returncode == 1 and said in done.stderr
