@@ -1,5 +1,6 @@
 #include "cluster/cli/place.h"
 
+#include <algorithm>
 #include <cstring>
 #include <ctime>
 #include <optional>
@@ -11,6 +12,9 @@
 
 namespace ottla::cli {
 namespace {
+
+// No record is older than 1970, and ListOffsets gives negative numbers other meanings.
+Timestamp since_1970(int64_t ms) { return Timestamp::from_ms(std::max<int64_t>(ms, 0)); }
 
 // "1h" and the like.
 std::optional<Duration> read_span(std::string text) {
@@ -33,7 +37,7 @@ std::optional<Timestamp> read_moment(const std::string& text) {
       if (end == nullptr || *end != '\0') continue;
       const long offset = time.tm_gmtoff;
       const std::time_t seconds = *zone == '\0' ? std::mktime(&time) : ::timegm(&time) - offset;
-      return Timestamp::from_ms(int64_t{seconds} * 1000);
+      return since_1970(int64_t{seconds} * 1000);
     }
   }
   return std::nullopt;
@@ -46,7 +50,7 @@ Place read_place(const std::string& option, const std::string& text) {
   if (text == "end") return kOffsetLatest;
   if (const auto offset = read_integer(text); offset && *offset >= 0) return Offset(*offset);
   if (text.starts_with('-')) {
-    if (const auto span = read_span(text.substr(1))) return Timestamp::from_ms(wall_now().ms() - span->ms());
+    if (const auto span = read_span(text.substr(1))) return since_1970(wall_now().ms() - span->ms());
   } else if (const auto moment = read_moment(text)) {
     return *moment;
   }

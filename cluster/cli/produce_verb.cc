@@ -8,9 +8,11 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -45,29 +47,86 @@ struct Record {
   std::optional<std::string> key;
   std::optional<std::string> value;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
+  std::optional<Timestamp> timestamp;
 };
 
+// The names and values of an object, or the items of an array, as they are written but without white space. `json` must
+// be valid. The parser would turn long numbers into doubles.
+std::vector<std::string> parts_of(std::string_view json) {
+  std::vector<std::string> parts;
+  std::string part;
+  int depth = 0;
+  bool in_string = false;
+  for (size_t at = 0; at < json.size(); ++at) {
+    const char one = json[at];
+    if (in_string || one == '"') {
+      part += one;
+      if (one == '\\') part += json[++at];
+      if (one == '"') in_string = !in_string;
+      continue;
+    }
+    if (one == '}' || one == ']') --depth;
+    if (depth == 0 || (depth == 1 && (one == ',' || one == ':'))) {
+      if (!part.empty()) parts.push_back(std::exchange(part, {}));
+    } else if (one > ' ') {
+      part += one;
+    }
+    if (one == '{' || one == '[') ++depth;
+  }
+  return parts;
+}
+
+// The members of an object, each as JSON. One that is not known would be lost, so it is an error.
+using Members = std::map<std::string, std::string>;
+Members members_of(std::string_view object, std::initializer_list<std::string_view> known) {
+  Members members;
+  std::vector<std::string> parts = parts_of(object);
+  for (size_t at = 0; at < parts.size(); at += 2) {
+    const auto name = parse_json(parts[at]).get<std::string>();
+    if (std::ranges::find(known, name) == known.end()) {
+      throw BadJson("has the unknown member " + parts[at] + "; what is to be stored belongs in \"value\"");
+    }
+    members[name] = std::move(parts[at + 1]);
+  }
+  return members;
+}
+
 // The text under `name`, or the bytes in base64 under `name`_bytes, as `ottla consume --json` prints them.
-std::optional<std::string> read_cell(const nlohmann::json& object, const std::string& name) {
+std::optional<std::string> read_cell(const Members& object, const std::string& name) {
   if (const auto bytes = object.find(name + "_bytes"); bytes != object.end()) {
-    const auto decoded = bytes->is_string() ? base64_decode(bytes->get<std::string>()) : std::nullopt;
+    const nlohmann::json text = parse_json(bytes->second);
+    const auto decoded = text.is_string() ? base64_decode(text.get<std::string>()) : std::nullopt;
     if (!decoded) throw BadJson(name + "_bytes: must be base64");
     return std::string(decoded->view().text());
   }
   const auto text = object.find(name);
-  if (text == object.end() || text->is_null()) return std::nullopt;
-  return text->is_string() ? text->get<std::string>() : text->dump();
+  if (text == object.end() || text->second == "null") return std::nullopt;
+  return text->second.starts_with('"') ? parse_json(text->second).get<std::string>() : text->second;
+}
+
+std::optional<Timestamp> read_timestamp(const Members& object) {
+  const auto text = object.find("timestamp");
+  if (text == object.end() || text->second == "null") return std::nullopt;
+  const auto ms = read_integer(text->second);
+  if (!ms || *ms < 0) throw BadJson("timestamp: must be milliseconds since 1970, not " + text->second);
+  return Timestamp::from_ms(*ms);
 }
 
 Record read_record(const ProduceOptions& options, const std::string& line) {
   Record record;
   if (options.json) {
-    const nlohmann::json object = parse_json(line);
-    if (!object.is_object()) throw BadJson("must be an object with key and value");
+    if (!parse_json(line).is_object()) throw BadJson("must be an object with key and value");
+    const Members object =
+        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "value", "value_bytes", "headers"});
     record.key = read_cell(object, "key");
     record.value = read_cell(object, "value");
-    for (const auto& header : object.value("headers", nlohmann::json::array())) {
-      record.headers.emplace_back(header.value("name", ""), read_cell(header, "value"));
+    record.timestamp = read_timestamp(object);
+    const std::string headers = read_cell(object, "headers") ? object.at("headers") : "[]";
+    if (!headers.starts_with('[')) throw BadJson("headers: must be an array");
+    for (const std::string& text : parts_of(headers)) {
+      if (!text.starts_with('{')) throw BadJson("headers: each must be an object with name and value");
+      const Members header = members_of(text, {"name", "value", "value_bytes"});
+      record.headers.emplace_back(read_cell(header, "name").value_or(""), read_cell(header, "value"));
     }
     return record;
   }
@@ -157,8 +216,10 @@ void produce(const ProduceOptions& options) {
       };
       std::vector<HeaderView> headers;
       for (const auto& [name, value] : record.headers) headers.push_back({BytesView::of(name), view(value)});
-      const RecordToAppend made{
-          .timestamp = wall_now(), .key = view(record.key), .value = view(record.value), .headers = headers};
+      const RecordToAppend made{.timestamp = record.timestamp.value_or(wall_now()),
+                                .key = view(record.key),
+                                .value = view(record.value),
+                                .headers = headers};
       const auto sent = writer.send(options.topic, std::nullopt, made, number, settings.block_max());
       if (!sent.ok()) throw BadJson(sent.error().text);
     } catch (const BadJson& error) {
@@ -181,8 +242,9 @@ void add_produce_verb(CLI::App& program) {
   const auto options = std::make_shared<ProduceOptions>();
   verb->add_option("TOPIC", options->topic, "the topic")->required();
   verb->add_option("FILE", options->file, "the file; without it, standard input");
-  CLI::Option* json =
-      verb->add_flag("--json", options->json, "each line is an object as `ottla consume --json` prints it");
+  CLI::Option* json = verb->add_flag(
+      "--json", options->json,
+      "each line is an object as `ottla consume --json` prints it; partition and offset are chosen anew");
   verb->add_option("--key-separator", options->key_separator, "what stands between the key and the value of a line")
       ->excludes(json);
   add_client_options(*verb, options->client);

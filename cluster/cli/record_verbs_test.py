@@ -77,6 +77,32 @@ def test_json_keeps_everything(ottla):
     ]
 
 
+def test_json_keeps_timestamps_and_numbers(ottla):
+    value = '{"z":[12345678901234567.89,123456789012345678901234567890,1.10],"a":"x, y: \\"}\\\\"}'
+    line = '{"timestamp": 1234, "value": %s, "headers": [{"name": "h", "value": 0.10}]}' % value.replace("1.10]", " 1.10 ]")
+    ottla("produce", "exact", "--json", lines=[line])
+    (record,) = map(json.loads, ottla("consume", "exact", "--json", "--start", "1960-01-01"))
+    assert (record["timestamp"], record["value"], record["headers"]) == (1234, value, [{"name": "h", "value": "0.10"}])
+
+
+@pytest.mark.parametrize(
+    "line, why",
+    [
+        ('{"timestamp": -5, "value": "x"}', "timestamp: must be milliseconds since 1970"),
+        ('{"timestamp": 1.5, "value": "x"}', "timestamp: must be milliseconds since 1970"),
+        ('{"id": 1}', 'has the unknown member "id"'),
+        ('{"headers": {"h": "x"}}', "headers: must be an array"),
+    ],
+)
+def test_json_that_would_lose_something_is_refused(ottla, line, why):
+    assert f"line 1: {why}" in ottla("produce", "inexact", "--json", lines=[line], code=1)
+
+
+def test_a_setting_without_effect_is_named(node):
+    command = [OTTLA, "produce", "quiet", "--set", "group.id=g", "--bootstrap", f"127.0.0.1:{node.port}"]
+    assert subprocess.run(command, input="", capture_output=True, text=True, check=True, timeout=60).stderr.startswith("ottla: group.id has no effect")
+
+
 def test_a_group_goes_on_where_it_stopped(ottla):
     ottla("produce", "work", lines=["1", "2"])
     assert ottla("consume", "work", "--group", "g") == ["1", "2"]
