@@ -318,6 +318,17 @@ TEST_F(TransactionRequests, are_kept_across_restarts) {
             producer.epoch + 1);  // as if the first answer had been lost
 }
 
+// After a failover the coordinator has no block of producer ids, and the controller may be away.
+TEST_F(TransactionRequests, of_a_known_id_wait_for_no_block_of_producer_ids) {
+  const Producer before = given("x");
+  host.stop();
+  host.start();
+  come();
+  const ProducerId next = host.broker().image()->next_producer_id();
+  EXPECT_EQ(given("x").id, before.id);
+  EXPECT_EQ(host.broker().image()->next_producer_id(), next);
+}
+
 // The power fails in any turn between the request and the last marker. An answered end of a transaction is carried out.
 TEST_F(TransactionRequests, that_were_answered_are_carried_out_after_a_power_cut) {
   Producer producer = given("x");

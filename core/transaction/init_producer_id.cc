@@ -21,6 +21,11 @@ Known compare(const Transaction& now, const TransactionOf& known) {
 
 }  // namespace
 
+bool TransactionCoordinator::needs_producer_id(std::string_view id) const {
+  const TransactionPtr now = find(id);
+  return now == nullptr || now->epochs_used_up();
+}
+
 void TransactionCoordinator::init_producer_id(std::string_view id, Duration timeout,
                                               const std::optional<TransactionOf>& known, TransactionReplyPtr reply) {
   if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);

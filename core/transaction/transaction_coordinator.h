@@ -59,6 +59,8 @@ class TransactionCoordinator final : public Tenant {
   // transaction, that is aborted first: the answer is concurrent_transactions, and the producer asks again.
   void init_producer_id(std::string_view id, Duration timeout, const std::optional<TransactionOf>& known,
                         TransactionReplyPtr reply);
+  // Whether init_producer_id() may take a new producer id: the id is unknown, or its epochs are used up.
+  [[nodiscard]] bool needs_producer_id(std::string_view id) const;
   // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if the partitions' leaders ask
   // for the producer, and 0 if the producer asks itself.
   void add_partitions(std::string_view id, const TransactionOf& producer, std::span<const TopicPartition> partitions,

@@ -1,8 +1,8 @@
 // InitProducerId, versions 0 to 5 (6, two-phase commit, is read and not listed).
 //
 // Without a transactional id every call gets a new producer id with epoch 0, from a block that the controller gave to
-// this broker. With one the coordinator of that id answers. It may need a new producer id too, so the request waits
-// until there is one.
+// this broker. With one the coordinator of that id answers. The request waits for a block only if that coordinator
+// needs a new producer id. A request that waits may outlive its process, and then fences the one that has replaced it.
 #include "core/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/handlers.h"
@@ -34,16 +34,19 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     return say(*request, asked, {ErrorCode::transactional_id_authorization_failed});
   if (!transactional && !rights.writes_somewhere())
     return say(*request, asked, {ErrorCode::cluster_authorization_failed});
+  const std::string_view id = asked.transactional_id.or_empty().view();
+  TransactionCoordinators::Access access;
+  if (transactional) {
+    access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
+    if (access.coordinator == nullptr) return;
+  }
   ProducerIds& ids = *services.producer_ids;
-  if (ids.empty()) {
+  if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
     // All clients retry on this error.
     if (last) return say(*request, asked, {ErrorCode::coordinator_load_in_progress});
     return ids.wait<Asked>(services, std::move(request), asked, &handle);
   }
   if (!transactional) return say(*request, asked, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
-  const std::string_view id = asked.transactional_id->view();
-  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
-  if (access.coordinator == nullptr) return;
   std::optional<TransactionOf> known;
   if (asked.producer_id != -1) known = {ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   access.coordinator->init_producer_id(
