@@ -49,7 +49,8 @@ class ApacheKafka:
         self.folder.mkdir(exist_ok=True)
         properties, log = self.folder / "node.properties", self.folder / "node.log"
         properties.write_text("".join(f"{name}={value}\n" for name, value in self.settings.items()))
-        subprocess.run([*self.command, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", properties], check=True, capture_output=True)
+        if not (self.folder / "data" / "meta.properties").exists():
+            subprocess.run([*self.command, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", properties], check=True, capture_output=True)
         with log.open("w") as out:
             self.process = subprocess.Popen([*self.command, "kafka.Kafka", properties], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
         end = time.monotonic() + READY_SECONDS

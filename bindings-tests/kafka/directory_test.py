@@ -1,12 +1,13 @@
 """A node on a data directory that Apache Kafka has used."""
 
+import contextlib
 import shutil
 import subprocess
 
 import pytest
 
 from apache import ApacheKafka
-from node import PROGRAM, READY_SECONDS
+from node import PROGRAM, READY_SECONDS, Node
 
 LACKING = "eligible.leader.replicas.version=1, share.version=1, streams.version=1"
 
@@ -51,6 +52,27 @@ def test_features_that_we_lack_are_named_and_the_directory_stays_untouched(data,
 
 def test_a_node_stops_when_the_controller_refuses_it_for_a_feature(data):
     """Without these files the start does not look for features itself."""
-    for name in ("bootstrap.checkpoint", "cleaner-offset-checkpoint"):
+    for name in ("bootstrap.checkpoint", "replication-offset-checkpoint"):
         (data / name).unlink()
     assert "does not support eligible.leader.replicas.version at level 1" in refusal(data)
+
+
+def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
+    def produce(address, numbers):
+        lines = "".join(f"{number}\n" for number in numbers)
+        subprocess.run([PROGRAM, "produce", "t", "--bootstrap", address], input=lines, text=True, check=True, timeout=4 * READY_SECONDS)
+
+    def consume(address):
+        done = subprocess.run([PROGRAM, "consume", "t", "--bootstrap", address], capture_output=True, text=True, check=True, timeout=READY_SECONDS)
+        return [int(line) for line in done.stdout.split()]
+
+    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1})) as node:
+        produce(node.address, range(10))
+    kafka = ApacheKafka(jars, tmp_path)
+    with kafka as address:
+        produce(address, range(10, 1000))
+        assert consume(address) == list(range(1000))
+        kafka.process.terminate()
+        kafka.process.wait(READY_SECONDS)
+    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1})) as node:
+        assert consume(node.address) == list(range(1000))

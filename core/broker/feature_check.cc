@@ -5,6 +5,7 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
+#include "core/log/files/companions.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
@@ -15,10 +16,11 @@
 namespace ottla {
 namespace {
 
-// Only Kafka writes these files: its brokers the first, and its storage tool the second. Without them the features are
-// our own, and the start need not read the metadata log twice.
-bool has_kafkas_files(Disk& disk) {
-  return disk.status("cleaner-offset-checkpoint").ok() || disk.status("bootstrap.checkpoint").ok();
+// Whether Kafka has used or formatted the directory since Ottla did. Otherwise the features are our own, and the start
+// need not read the metadata log twice.
+bool is_left_by_kafka(Disk& disk) {
+  if (disk.status(kHighWatermarkFile).ok()) return true;
+  return disk.status("bootstrap.checkpoint").ok() && !disk.status(kDirectoryCheckpointFile).ok();
 }
 
 // Takes the levels from the batches that end after `from`. Like recovery, it stops at a torn batch.
@@ -79,7 +81,7 @@ bool is_supported(std::string_view name, int16_t level) {
 }  // namespace
 
 std::string find_unsupported_features(Disk& disk) {
-  if (!has_kafkas_files(disk)) return "";
+  if (!is_left_by_kafka(disk)) return "";
   const auto levels = read_finalized_features(disk);
   if (!levels.ok()) return "";
   std::string text;

@@ -13,9 +13,6 @@ namespace ottla {
 
 namespace {
 
-// Apache Kafka writes this file whenever it runs, and Ottla never does.
-constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
-
 // Reads a whole file. None when it is missing, too large or shorter than it should be; only a failing disk is an error.
 IoResult<std::optional<Bytes>> read_if_sound(Disk& disk, std::string_view path) {
   auto bytes = read_whole_file(disk, path, limits::kCheckpointFileSizeMax);
