@@ -142,6 +142,12 @@ def test_the_workers_of_a_pool_send_their_records(program, topic, method, pool):
 
 
 @pytest.mark.parametrize("method", METHODS)
+def test_a_worker_that_has_sent_while_it_imported_sends_its_records(program, topic, method):
+    assert program(POOLS["with"], method, more="send(-1)") == ("", "")
+    assert [value for value in stored(topic) if value >= 0] == ALL
+
+
+@pytest.mark.parametrize("method", METHODS)
 def test_a_terminated_child_sends_its_records_and_dies_of_the_signal(program, topic, method):
     assert program("child = start_waiting(context)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", method) == (f"{-signal.SIGTERM}\n", "")
     assert stored(topic) == ALL

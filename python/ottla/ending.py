@@ -19,6 +19,7 @@ TERMINATED_SECONDS = 5  # how long a child goes on sending after SIGTERM
 Flush = Callable[[Optional[float]], None]
 
 _watched = -1  # the process for which all is arranged
+_defers_sigterm = -1  # the process for which that is arranged
 
 
 def flush_when_child_ends(flush: Flush) -> None:
@@ -32,12 +33,21 @@ def flush_when_child_ends(flush: Flush) -> None:
         # A new child imports the main module before it knows its parent, and drops its finalizers after that.
         if getattr(multiprocessing.current_process(), "_inheriting", False):
             multiprocessing.util.register_after_fork(flush, flush_when_child_ends)
+            _flush_at_sigterm(flush)  # a child of spawn does not call that hook, and ends through atexit
         return
     _watched = os.getpid()
     if multiprocessing.util.is_exiting():  # the caller is a thread that has outlived the child's function
         _flush_after_threads(flush)
     else:
         multiprocessing.util.Finalize(None, _at_exit, (flush,), exitpriority=-sys.maxsize)
+    _flush_at_sigterm(flush)
+
+
+def _flush_at_sigterm(flush: Flush) -> None:
+    global _defers_sigterm
+    if _defers_sigterm == os.getpid():
+        return
+    _defers_sigterm = os.getpid()
     reading, writing = os.pipe()
     if _native.defer_sigterm(writing, TERMINATED_SECONDS + 1):
         threading.Thread(target=_at_sigterm, args=(flush, reading), name="ottla-sigterm", daemon=True).start()

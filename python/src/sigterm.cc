@@ -17,6 +17,7 @@ void notify(int /*number*/) {
   const int saved = errno;
   // A forked child inherits the handler, but not the thread that reads.
   if (::getpid() == owner && ::write(notice_descriptor, "", 1) == 1) {
+    (void)::signal(SIGALRM, SIG_DFL);  // a handler of the program would not end the process
     ::alarm(grace_s);
   } else {
     (void)::raise(SIGTERM);
