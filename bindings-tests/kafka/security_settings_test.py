@@ -138,6 +138,11 @@ def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
         assert topics_seen(node.address, inner) == set()
 
 
+@pytest.mark.parametrize("listener", ["SASL_SSL", "sasl-ssl"])
+def test_a_setting_that_would_apply_to_no_listener_is_refused(tmp_path, listener):
+    assert "would apply to no listener" in refused_start(tmp_path / "data", {f"listener.name.{listener}.ssl.client.auth": "required"})
+
+
 def test_a_setting_that_would_be_ignored_for_a_mechanism_is_refused(tmp_path):
     said = refused_start(tmp_path / "data", {"listener.name.sasl_ssl.plain.sasl.enabled.mechanisms": "PLAIN"})
     assert "sasl.enabled.mechanisms cannot be set for the mechanism plain" in said

@@ -196,6 +196,19 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
   }
 }
 
+// Kafka ignores a setting whose prefix names no listener in lower case. A security setting must not be lost that way.
+void check_listener_prefixes(const SettingValues& node, std::vector<SettingError>& errors) {
+  for (const auto& [name, value] : node.said_by(SettingOrigin::start)) {
+    const SettingName read = *read_setting_name(SettingScope::node, name);
+    const bool is_security = read.setting->name.starts_with("ssl.") || read.setting->name.starts_with("sasl.");
+    if (read.listener.empty() || !is_security) continue;
+    const bool is_lower = std::ranges::none_of(read.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
+    if (is_lower && !listener_protocol(node, read.listener).empty()) continue;
+    errors.push_back(
+        bad(name + ": would apply to no listener; expects a listener's name in lower case, such as sasl_ssl"));
+  }
+}
+
 }  // namespace
 
 bool same_listener(std::string_view a, std::string_view b) {
@@ -243,6 +256,7 @@ std::vector<SettingError> check_node_settings(const SettingValues& node) {
   }
   if (!errors.empty()) return errors;  // the other checks read these settings
   check_listeners(node, errors);
+  check_listener_prefixes(node, errors);
   check_quorum(node, errors);
   const int64_t broker_id = node.get(settings::kBrokerId);
   if (broker_id != -1 && broker_id != node.get(settings::kNodeId)) {
