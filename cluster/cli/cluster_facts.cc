@@ -52,6 +52,10 @@ wire::MetadataResponse ask_metadata(ClusterClient& client, const std::vector<std
   if (!metadata.has_value()) throw Complaint(kTooSlow);
   for (const auto& topic : metadata->topics) {
     const ErrorCode error = error_from_wire(topic.error_code);
+    if (error == ErrorCode::topic_authorization_failed) {
+      throw Complaint("topic " + std::string(topic.name.or_empty().view()) + ": " +
+                      refusal_text(topic.error_code, wire::null));
+    }
     if (error != ErrorCode::unknown_topic_or_partition && error != ErrorCode::invalid_topic_exception) continue;
     complain_of_missing_topic(topic.name.or_empty().view());
   }

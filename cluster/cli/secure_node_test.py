@@ -42,6 +42,8 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert done.returncode == 0, done.stderr
     node.create("salaries")
     assert node.topics(billing) == {"orders.eu"}
+    done = ottla("topic", "describe", "salaries", "--config", billing)
+    assert done.returncode == 1 and "topic salaries: TOPIC_AUTHORIZATION_FAILED" in done.stderr
     assert "ottla acl allow billing write topic orders.eu" in ottla("acl", "why", "billing", "write", "orders.eu", "--config", node.login).stdout
     assert str(tmp_path) not in billing.read_text() + node.login.read_text(), "the files work on other machines, too"
     (tmp_path / "bob.trust.pem").touch()
