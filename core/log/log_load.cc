@@ -124,6 +124,12 @@ void Log::loaded(LoadJob& job) {
         "a log goes on beyond the checkpoint of the last clean stop, so its end was recovered",
         {{"partition", partition_.text()}, {"checkpoint", log_end_.value()}, {"log_end", output.log_end.value()}});
   }
+  if (plan.truncate_to.has_value() && !plan.rewrite && output.log_end < high_watermark_) {
+    host_.sink.warn("truncated a log below its high watermark, because the leader lacks these records",
+                    {{"partition", partition_.text()},
+                     {"offset", output.log_end.value()},
+                     {"high_watermark", high_watermark_.value()}});
+  }
   for (const RecoveryCut& cut : output.cuts) {
     host_.sink.warn("recovery cut a log", {{"partition", partition_.text()},
                                            {"offset", cut.at.value()},

@@ -232,6 +232,17 @@ TEST(Log, truncates_in_place_if_no_reader_has_a_slice_of_those_bytes) {
   EXPECT_EQ(world.read(log).values, (Values{{0, "a"}, {1, "d"}}));
 }
 
+TEST(Log, warns_when_a_truncation_takes_committed_records) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (const char* value : {"a", "b", "c"}) world.append(log, {value});
+  log.high_watermark_rose(Offset(2));
+  world.truncate(log, Offset(2));
+  EXPECT_EQ(world.lines.count_of("below its high watermark"), 0U);
+  world.truncate(log, Offset(1));
+  EXPECT_EQ(world.lines.count_of("partition=t-0 offset=1 high_watermark=2"), 1U);
+}
+
 TEST(Log, a_slice_keeps_its_bytes_through_truncation_and_new_appends) {
   LogWorld world(1);
   Log& log = world.create();

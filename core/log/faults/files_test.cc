@@ -270,6 +270,27 @@ TEST_F(OldFiles, and_what_recovery_cuts_are_logged) {
   EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
 }
 
+// A segment that the old files list has been deleted since. It may as well be lost, so a person decides.
+TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_file_is_deleted) {
+  ASSERT_TRUE(life.log().raise_log_start(Offset(20)).ok());
+  ASSERT_GT(life.log().release_below_log_start(life.world.now), 0U);
+  life.forget_the_past();
+  life.stop();
+  DiskImage image = life.image();
+  const std::string side_file = "t-0/" + std::string(kSideFile);
+  for (const std::string& path : {side_file, std::string(kDirectoryCheckpointFile)}) {
+    image.files[path] = past_.back().files.at(path);
+  }
+  const Found found = life.start_on(image);
+  EXPECT_EQ(found.fate, Found::quarantined);
+  EXPECT_NE(found.trouble.find(".log is missing"), std::string::npos) << found.trouble;
+  image.files.erase(side_file);
+  LogWorld again(7, settings());
+  image.put_on(again.disk);
+  ASSERT_TRUE(again.start().ok());
+  EXPECT_EQ(again.ready().log_end(), life.log_end());
+}
+
 // Kafka's compaction removes the last batch of a segment, too. That looks like a tail that a crash has lost.
 TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
   life.stop();
