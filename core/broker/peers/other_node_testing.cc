@@ -39,7 +39,9 @@ void WithOtherNode::say(PeerMessage message) {
 std::vector<PeerMessage> WithOtherNode::hear_all() {
   settle();
   std::vector<PeerMessage> heard;
-  for (PeerEnvelope& envelope : std::exchange(messages, {})) heard.push_back(std::move(envelope.message));
+  for (PeerEnvelope& envelope : std::exchange(messages, {})) {
+    if (!std::holds_alternative<QuorumMessage>(envelope.message.what)) heard.push_back(std::move(envelope.message));
+  }
   return heard;
 }
 
@@ -66,7 +68,11 @@ ControllerResponse WithOtherNode::ask_controller(ControllerRequest request) {
   return response;
 }
 
+// The controller unfences only a node that follows the metadata log.
 void WithOtherNode::beat(bool wants_fence) {
+  const Voter self{.id = kOther, .directory = Uuid{{2}}};
+  say({.what =
+           QuorumMessage(StreamRequest{.epoch = broker().quorum().epoch, .node = self, .may_vote = false, .log = {}})});
   ask_controller({BrokerHeartbeat{
       .id = kOther, .epoch = epoch_, .metadata_end = broker().image()->end(), .wants_fence = wants_fence}});
 }

@@ -20,7 +20,7 @@ struct WithOtherNode : TransactionHost {
 
   static constexpr BrokerId kOther{2};
   void say(PeerMessage message);
-  // What the broker has said since the last call.
+  // What the broker has said since the last call, without the messages of the metadata quorum.
   std::vector<PeerMessage> hear_all();
   PeerMessage hear();
   // The link ends, and another one opens.
