@@ -120,11 +120,11 @@ ottla_planted_bugs(core/sim/world simulator IN core/controller ONLY producer_ids
                    serves_before_voting)
 ottla_planted_bugs(core/sim/world simulator IN core/group core/transaction core/broker core/client)
 ottla_planted_bugs(core/sim/world simulator IN core/replica ONLY watermark_before_sync served_past_watermark log_start_not_written tombstones_missed
-                   empty_epoch_kept turn_lost_with_link lost_answer_awaited)
+                   empty_epoch_kept turn_lost_with_link)
 ottla_planted_bugs(core/replica simulator IN core/replica ONLY believes_earlier_epochs asked_do_not_count asked_are_enough
                    forgets_its_request ignores_restarts believes_every_memory moves_below_min tells_one_end joins_below_epoch
                    joins_before_sync ignores_synced_logs believes_disks_at_once eligible_outlive_min
-                   moves_to_too_few moves_in_old_epoch old_streams_believed)
+                   moves_to_too_few moves_in_old_epoch old_streams_believed lost_answer_awaited)
 ottla_planted_bugs(core/access unit IN core/access ONLY nonce_not_compared acts_for_another)
 ottla_planted_bugs(core/broker unit IN core/access AT core/broker core/controller ONLY producer_id_is_enough anybody_ends
                    follower_believed deny_goes_along secrets_described login_before_replay)

@@ -92,7 +92,6 @@ constexpr Expected kExpected[] = {
     {"serves_before_voting", 200, "serves with a new disk before it votes again", live_in_cluster, 3, 3},
     {"empty_epoch_kept", 200, "a copy does not catch up", live, 3, 3},
     {"turn_lost_with_link", 200, "a copy does not catch up", live, 3, 3},
-    {"lost_answer_awaited", 200, "a copy does not catch up|a reader does not get the last records", live, 3, 3},
     {"vote_not_saved", 200, "two nodes lead epoch", live_in_cluster},
     // A leader without the records is elected. They are gone, and others are in their places.
     {"acknowledges_unsynced", 200, "has another image|and is lost|and still exists|was refused|gave up",
