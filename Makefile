@@ -8,6 +8,7 @@ SECONDS_EACH ?= 60
 SEEDS ?= 10000
 FIRST_SEED ?= 1001
 TRACE ?= 0
+DISKS ?= 0
 HISTORIES ?= 100000
 SECONDS ?= 180
 PYTHONS ?= python3
@@ -51,10 +52,11 @@ walls: ## check that the rooms keep to the layer table, and that the checker can
 	@python3 .ci/walls.py --build build/dev
 	@python3 -m pytest -q .ci/walls_test.py
 
-asan: ## every test under the address and undefined behaviour sanitizers, compiled by Clang
-	@.ci/setup build test fuzz
+asan: ## the tests, the end-to-end ones included, under the address and undefined behaviour sanitizers, compiled by Clang
+	@.ci/setup build test python clients fuzz
 	@.ci/build asan
-	@OTTLA_SEEDS=100 .ci/test build/asan --programs-only  # the simulator's lives take several times as long
+	@.ci/wheel --of build/asan --into build/asan/python-env $(PYTHONS)
+	@OTTLA_SEEDS=100 .ci/test build/asan --sanitized  # the simulator's lives take several times as long
 
 tsan: ## the tests of the rooms that meet threads, under the thread sanitizer; `make walls` keeps threads out of the others
 	@.ci/setup build test
@@ -71,10 +73,10 @@ fuzz: ## run every fuzzer for SECONDS_EACH seconds (60)
 	@.ci/build fuzz
 	@.ci/fuzz build/fuzz $(SECONDS_EACH)
 
-sim: ## simulate SEEDS (10000) more lives of one broker or several, from FIRST_SEED (1001) on; TRACE=1 tells all that happens
+sim: ## simulate SEEDS (10000) more lives of one broker or several, from FIRST_SEED (1001) on; TRACE=1 tells all that happens; DISKS=1 takes only seeds that replace disks in turn
 	@.ci/setup build test
 	@.ci/build dev
-	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) build/dev/test/core_sim_world_test --gtest_filter='Life.breaks*'
+	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) OTTLA_DISKS=$(DISKS) build/dev/test/core_sim_world_test --gtest_filter='Life.breaks*'
 
 histories: ## run HISTORIES (100000) more random histories of a log, from SEED (1000000) on
 	@.ci/setup build test
@@ -89,7 +91,7 @@ soak: ## churn clients, topics and restarts of a node for SECONDS (180), and che
 accidents: ## write through three nodes while the leader is killed ROUNDS (20) times, and other accidents last 30 s
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
-	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/killed_nodes_test.py
+	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/killed_nodes_test.py
 
 gaps: ## measure how long writes wait when nodes die, stand still or restart, ROUNDS (20) times each
 	@.ci/setup build test clients

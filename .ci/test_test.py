@@ -118,6 +118,14 @@ def checked(build, *command):
     return outcome.passed, outcome.failed
 
 
+def test_a_report_of_a_sanitizer_fails_the_run(tmp_path):
+    assert runner.sanitizer_reports(tmp_path).passed == 1
+    (tmp_path / "report.17").write_text("==17==ERROR\nSUMMARY: AddressSanitizer: heap-use-after-free in start\n")
+    outcome = runner.sanitizer_reports(tmp_path)
+    assert (outcome.passed, outcome.failed) == (0, 1)
+    assert outcome.failures[0][1] == "SUMMARY: AddressSanitizer: heap-use-after-free in start"
+
+
 def test_a_check_counts_as_one_test(tmp_path):
     assert checked(tmp_path, "true") == (1, 0)
 

@@ -25,7 +25,7 @@ if(OTTLA_PYTHON)
   # A wheel should be small, and debuggers do not look into it.
   foreach(target _native ottla cluster_cli)
     get_target_property(imported ${target} IMPORTED)
-    if(NOT imported)
+    if(NOT imported AND NOT OTTLA_SANITIZE)
       target_link_options(${target} PRIVATE LINKER:--strip-all)
     endif()
   endforeach()

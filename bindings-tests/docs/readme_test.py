@@ -63,7 +63,7 @@ def test_the_node_in_the_readme_serves_the_client_in_the_readme(node, environmen
     commands = shown_commands("README.md")
     assert commands[0] == ("ottla node", "")
     if shutil.which("kcat") is None:
-        pytest.skip("this machine cannot run kcat")
+        pytest.skip("kcat is not installed")
     asked = [shown for shown in commands if NODE_ADDRESS in shown[0]]
     assert len(asked) >= 2
     for command, output in asked:
@@ -203,7 +203,7 @@ def test_the_c_example_opens_a_cluster(tmp_path):
     (tmp_path / "shown.c").write_text(textwrap.dedent(program) % shown_code("c")[0])
     build = PROGRAM.parents[1]
     flags = ["-std=c11", "-Wall", "-Wextra", "-pedantic", "-Werror", f"-I{build}/include", f"-L{build}/lib", "-lottla", f"-Wl,-rpath,{build}/lib"]
-    subprocess.run(["gcc", "shown.c", *flags, "-o", "shown"], cwd=tmp_path, check=True)
+    subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), "shown.c", *flags, "-o", "shown"], cwd=tmp_path, check=True)
     said = subprocess.run(["./shown"], cwd=tmp_path, capture_output=True, text=True, timeout=20)
     assert (said.returncode, said.stderr) == (0, "") and re.fullmatch(r"127\.0\.0\.1:\d+\n", said.stdout)
 

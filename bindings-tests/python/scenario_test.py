@@ -78,7 +78,7 @@ def in_c(tmp_path_factory):
     program = tmp_path_factory.mktemp("scenario") / "scenario"
     build = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/dev/bin/ottla")).resolve().parents[1]
     flags = ["-std=c11", "-Wall", "-Wextra", "-pedantic", "-Werror", f"-I{build}/include", f"-L{build}/lib", "-lottla", f"-Wl,-rpath,{build}/lib"]
-    subprocess.run(["gcc", HERE / "scenario.c", *flags, "-o", program], check=True)
+    subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), HERE / "scenario.c", *flags, "-o", program], check=True)
 
     def run(*arguments):
         done = subprocess.run([program, *arguments], capture_output=True, encoding="utf-8", timeout=120)
