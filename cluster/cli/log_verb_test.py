@@ -4,6 +4,7 @@ The files are what Kafka's classes wrote (core/record/testdata, core/log/testdat
 """
 
 import base64
+import contextlib
 import fcntl
 import json
 import os
@@ -126,8 +127,12 @@ def test_lines_fit_the_terminal(write):
     fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 60, 0, 0))
     assert subprocess.run([PROGRAM, "log", "dump", "--records", file], stdout=inner, timeout=20).returncode == 0
     os.close(inner)
-    printed = os.read(outer, 100_000).decode().splitlines()
+    received = b""
+    with contextlib.suppress(OSError):  # a terminal hands its bytes over in pieces, and then fails with EIO
+        while piece := os.read(outer, 100_000):
+            received += piece
     os.close(outer)
+    printed = received.decode().splitlines()
     assert [len(line) for line in printed if line.endswith("...")] == [60, 60]
     assert all(len(line) <= 60 for line in printed[1:])
 
