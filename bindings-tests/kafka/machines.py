@@ -48,7 +48,7 @@ class Machine(Namespaces):
         self.host = f"10.117.0.{number}"
         folder.mkdir(parents=True)
         super().__init__(f"mount -t tmpfs -o size={DISK_BYTES} small '{folder}'; ip link set lo up", "--net", "--mount")
-        self.enter = ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", f"--mount=/proc/{self.holder.pid}/ns/mnt"]
+        self.enter = ["nsenter", f"--target={self.holder.pid}", "--net", "--mount", "--root", "--wd"]  # without --root it would leave a chroot
         hub.run(
             f"ip link add port{number} type veth peer name eth0 netns {self.holder.pid}\n"
             f"ip link set port{number} master hub up"

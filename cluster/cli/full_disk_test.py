@@ -33,7 +33,7 @@ class SmallDisk:
         if said != "mounted":
             self.close()
             pytest.skip(f"this machine cannot mount a tmpfs here: {said}")
-        self.enter = ["nsenter", f"--mount=/proc/{self.holder.pid}/ns/mnt"]
+        self.enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--root", "--wd"]  # without --root it would leave a chroot
         self.folder = pathlib.Path(f"/proc/{self.holder.pid}/root{folder}")
         self.ballast = self.folder / "lost+found"  # a name that data directories ignore
 
