@@ -75,7 +75,7 @@ include(.cmake/rooms.cmake)
 # The layers, lowest first. A room may include and link only what its line names. `make walls` checks every #include and every
 # symbol against this table.
 set(OTTLA_ALONE core/wire/internal_records.cc core/wire/registry.cc  # declare what the messages' files define
-                core/wire/allocation_test.cc core/base/alloc_count_testing.cc  # replace operator new
+                core/wire/tests/allocation_test.cc core/base/tests/alloc_count_testing.cc  # replace operator new
                 cluster/node/spdlog_sink.cc cluster/node/run_node.cc  # need spdlog, which libottla.so does without
                 cluster/node/invitation.cc cluster/node/secure_start.cc  # the same for Cap'n Proto's RPC
                 core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more

@@ -86,7 +86,7 @@ histories: ## run HISTORIES (100000) more random histories of a log, from SEED (
 soak: ## churn clients, topics and restarts of a node for SECONDS (180), and check memory, descriptors and records
 	@.ci/setup build test
 	@.ci/build release
-	@OTTLA_SOAK_SECONDS=$(SECONDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s cluster/cli/node_soak.py
+	@OTTLA_SOAK_SECONDS=$(SECONDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s cluster/cli/tests/node_soak.py
 
 accidents: ## write through three nodes while the leader is killed ROUNDS (20) times, and other accidents last 30 s
 	@.ci/setup build test clients

@@ -286,8 +286,8 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_kill_node(ottla_cluster* cl
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Stops one node for a while, as the signal SIGSTOP stops a process: it keeps its ports and its connections, and does
- * nothing. It can be killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or is
- * paused already. (since 0.1) */
+ * nothing. It can be killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or
+ * is paused already. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Lets a paused node go on. (since 0.1) */
@@ -433,8 +433,8 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_announce(ottla_producer* p
                                                                uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Writes `count` records with one call, which takes a third of the time. Their tags are `first_tag`, `first_tag` + 1 and
- * so on, and their timestamps are now. `keys` and `key_sizes` may be NULL. `sent_count` becomes the number of records that
- * were taken: all, or those before the one that the error is about. (since 0.1) */
+ * so on, and their timestamps are now. `keys` and `key_sizes` may be NULL. `sent_count` becomes the number of records
+ * that were taken: all, or those before the one that the error is about. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topic,
                                                                 int32_t partition, size_t count,
                                                                 const void* const* keys, const size_t* key_sizes,
@@ -446,14 +446,15 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_many(ottla_producer* 
 typedef struct ottla_table ottla_table;
 
 /* Opens a table that comes through Arrow's C interface, and takes over the stream. `key` names the column that has the keys,
- * which must be text, and `timestamp` the one with the records' times; both may be NULL. In the JSON moments become ISO 8601.
- * Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
+ * which must be text, and `timestamp` the one with the records' times; both may be NULL. In the JSON moments become ISO
+ * 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
 
 /* Writes the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags are
- * those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp before 1970
- * is an INVALID_ARGUMENT, after the rows before it were written. Timestamps are rounded down to milliseconds. (since 0.1) */
+ * those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp
+ * before 1970 is an INVALID_ARGUMENT, after the rows before it were written. Timestamps are rounded down to
+ * milliseconds. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
                                                                  ottla_table* table, int64_t wait_ms,
                                                                  uint64_t first_tag, size_t* sent_count) OTTLA_NOEXCEPT;
@@ -515,8 +516,8 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_take(ottla_reader* reader, i
                                                          bool* is_done) OTTLA_NOEXCEPT;
 
 /* Adds one event with the tag to the queue as soon as there is a reason to call ottla_reader_take again. So an event loop
- * can wait for records: it takes with `wait_ms` of 0, and asks for an announcement when it got none and is not done. The
- * event's code is OTTLA_ERROR_CLOSED if the reader was destroyed. (since 0.1) */
+ * can wait for records: it takes with `wait_ms` of 0, and asks for an announcement when it got none and is not done.
+ * The event's code is OTTLA_ERROR_CLOSED if the reader was destroyed. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_announce(ottla_reader* reader, ottla_queue* queue,
                                                              uint64_t tag) OTTLA_NOEXCEPT;
 
@@ -538,10 +539,10 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_open(ottla_client* client,
                                                            ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
 /* Takes the next records, and waits for them up to `wait_ms`. `batch` is NULL if none came in time, or when everything is
- * read: then `is_done` is true. A partition goes to another member when all records that were taken of it are dealt with.
- * Whoever neither takes records nor deals with any for max.poll.interval.ms holds up the group: the member then leaves
- * it, says so in the client's log, and joins again at the next call. A batch has at most max.poll.records records, if that
- * is set. (since 0.1) */
+ * read: then `is_done` is true. A partition goes to another member when all records that were taken of it are dealt
+ * with. Whoever neither takes records nor deals with any for max.poll.interval.ms holds up the group: the member then
+ * leaves it, says so in the client's log, and joins again at the next call. A batch has at most max.poll.records
+ * records, if that is set. (since 0.1) */
 OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_take(ottla_consumer* consumer, int64_t wait_ms,
                                                            ottla_batch** batch, bool* is_done) OTTLA_NOEXCEPT;
 

@@ -132,7 +132,7 @@ def test_a_secure_cluster(network):
 
 
 def test_a_node_where_strangers_can_connect(network):
-    certificate = ROOT / "cluster/net/testdata/localhost.pem"
+    certificate = ROOT / "cluster/net/tests/testdata/localhost.pem"
     settings = settings_files()[1].replace("SASL_SSL://alpha", "SASL_SSL://127.0.0.1")
     settings = settings.replace("/etc/ottla/alpha.pem", str(certificate)).replace("/var/lib/ottla", f"{network.folder}/data")
     (network.folder / "alpha.properties").write_text(settings)

@@ -15,7 +15,7 @@ import fetched
 from node import PROGRAM, Node
 from tools_test import TOOLS, TOPICS
 
-PEM = pathlib.Path(__file__).parents[2] / "cluster/net/testdata/localhost.pem"
+PEM = pathlib.Path(__file__).parents[2] / "cluster/net/tests/testdata/localhost.pem"
 PATIENCE = 30
 SETTINGS = {
     "listeners": "PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0",

@@ -44,8 +44,8 @@ void print_message(const ClusterChoice& choice, const std::string& text);
 // Only --config, for verbs that have other options.
 void add_config_option(CLI::App& verb, std::string& file);
 
-// The file that --config names. Who names neither a file nor an address is the admin of a secure node in ./ottla-data, if
-// there is one. Otherwise this is empty.
+// The file that --config names. Who names neither a file nor an address is the admin of a secure node in ./ottla-data,
+// if there is one. Otherwise this is empty.
 std::string client_file(const std::string& config, const std::string& bootstrap);
 std::vector<Property> read_client_file(const std::string& file);
 // Takes the settings of such a file. Its addresses replace the default one, but none that the user has named.

@@ -72,7 +72,8 @@ struct ClusterFacts {
   std::vector<int32_t> silent;             // brokers that cannot be reached from here; only looked for without a leader
 };
 
-// Returns nothing if no node leads the quorum. It is a Complaint if the user may not see it, unless `is_hidden` takes that.
+// Returns nothing if no node leads the quorum. It is a Complaint if the user may not see it, unless `is_hidden` takes
+// that.
 std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden = nullptr);
 // With all topics, or only those that are named. Throws a Complaint if there is no such topic.
 ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics = {});

@@ -96,8 +96,8 @@ bool is_in_sync(const PartitionFacts& partition, int32_t id) {
   return std::ranges::find(partition.in_sync, id) != partition.in_sync.end();
 }
 
-// "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known to be
-// missing there.
+// "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known
+// to be missing there.
 std::string behind_text(const PartitionFacts& partition) {
   std::string text;
   for (const int32_t id : partition.replicas) {

@@ -57,7 +57,8 @@ std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
                                                                            : std::array{sha256, sha512};
 }
 
-// Where the user will log in: at --at, or else where the administrator does. The administrator's own keys stay out of it.
+// Where the user will log in: at --at, or else where the administrator does. The administrator's own keys stay out of
+// it.
 LoginFile find_entrance(const UserOptions& options) {
   LoginFile entrance{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
   const std::map<std::string, std::string> own = own_settings(options);

@@ -145,8 +145,8 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   return sent;
 }
 
-// Small records that need no choice of their own go to one partition together. A run is a small part of a batch, so that
-// batches still get full.
+// Small records that need no choice of their own go to one partition together. A run is a small part of a batch, so
+// that batches still get full.
 Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
   const auto goes_anywhere = [&](const RecordToAppend& record) {
     return has_partition || options_.partitioning == Partitioning::batch_by_batch ||

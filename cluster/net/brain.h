@@ -25,7 +25,8 @@ class Brain {
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
 
-  // Only listeners with TLS call this. A brain that has such listeners must close clients whose handshake takes too long.
+  // Only listeners with TLS call this. A brain that has such listeners must close clients whose handshake takes too
+  // long.
   virtual void client_arrived(ConnectionId, const ClientAddress&) {}
   virtual void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) = 0;
   // An empty buffer means that the brain takes no more in this turn.

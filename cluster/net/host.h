@@ -80,8 +80,8 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   static constexpr size_t kSendMax = size_t{4} * 1024 * 1024;
   static constexpr int kAcceptMax = 64;
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
-  // A handshake costs as much as a hundred small requests. So a crowd of new clients gets only a part of each turn, after
-  // those that are known.
+  // A handshake costs as much as a hundred small requests. So a crowd of new clients gets only a part of each turn,
+  // after those that are known.
   static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);
 
   using Connections = std::unordered_map<uint64_t, std::unique_ptr<ClientSocket>>;

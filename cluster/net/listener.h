@@ -14,7 +14,8 @@
 
 namespace ottla {
 
-// Keeps strangers out. A listener with TLS or logins accepts links between nodes only if these have a guard of their own.
+// Keeps strangers out. A listener with TLS or logins accepts links between nodes only if these have a guard of their
+// own.
 struct ListenerGuard {
   std::shared_ptr<const TlsServer> tls{};  // null: plain text. The brain hears of a client after its handshake
   bool has_logins = false;                 // which are the brain's affair

@@ -106,7 +106,8 @@ std::string use_protocols(SSL_CTX* context, bool knows_1_2, bool knows_1_3, cons
   return "";
 }
 
-// Checks the whole chain as usual. Of the certificates that the server has sent, the one with the fingerprint is trusted.
+// Checks the whole chain as usual. Of the certificates that the server has sent, the one with the fingerprint is
+// trusted.
 int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
   const OpenSsl& ssl = OpenSsl::get();
   const auto* sent = reinterpret_cast<OPENSSL_STACK*>(ssl.X509_STORE_CTX_get0_untrusted(chain));
@@ -122,8 +123,8 @@ int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
 
 }  // namespace
 
-// Connects OpenSSL to a socket. OpenSSL's own way raises SIGPIPE when the other side has gone, which would end a program
-// that embeds the broker.
+// Connects OpenSSL to a socket. OpenSSL's own way raises SIGPIPE when the other side has gone, which would end a
+// program that embeds the broker.
 struct SocketBio {
   static TlsSession::Wire& wire_of(BIO* bio) {
     return *static_cast<TlsSession::Wire*>(OpenSsl::get().BIO_get_data(bio));

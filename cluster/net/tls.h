@@ -1,4 +1,5 @@
-// TLS for the sockets of clients and nodes, on both sides. A session reads and writes the socket itself, and says when it has to wait.
+// TLS for the sockets of clients and nodes, on both sides. A session reads and writes the socket itself, and says when
+// it has to wait.
 #pragma once
 
 #include <cstddef>
@@ -80,8 +81,8 @@ class TlsServer {
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);
-  // Answers with this certificate from now on; connections that are open keep theirs. Returns what is wrong with it, and
-  // nothing has changed then.
+  // Answers with this certificate from now on; connections that are open keep theirs. Returns what is wrong with it,
+  // and nothing has changed then.
   std::string renew(const Options& options);
   ~TlsServer();
   TlsServer(const TlsServer&) = delete;
@@ -104,7 +105,8 @@ class TlsClient {
     bool checks_name = true;  // a server must have a certificate for the name by which it was called
     std::string own{};        // PEM: the key and the certificates for servers that ask
     std::optional<std::string> key_password{};
-    // In place of `trusted`: the fingerprint of the only authority that counts. The server has to send that authority along.
+    // In place of `trusted`: the fingerprint of the only authority that counts. The server has to send that authority
+    // along.
     std::string pinned{};
     bool knows_1_2 = true;  // these three as for a server
     bool knows_1_3 = true;

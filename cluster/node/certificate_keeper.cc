@@ -77,7 +77,8 @@ void CertificateKeeper::turn(Instant now) {
   desk_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
 }
 
-// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it whole.
+// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it
+// whole.
 void CertificateKeeper::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
   bool has_changed = false;
   for (auto& [path, text] : keys.files) {

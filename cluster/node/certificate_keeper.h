@@ -1,5 +1,5 @@
-// Takes new certificates and keys without a restart: reads their files again every ten seconds, and answers with what is there.
-// Key and certificate change together or not at all.
+// Takes new certificates and keys without a restart: reads their files again every ten seconds, and answers with what
+// is there. Key and certificate change together or not at all.
 #pragma once
 
 #include <functional>
@@ -17,8 +17,8 @@ namespace ottla {
 
 class CertificateKeeper final : private LoopMember {
  public:
-  // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew` makes
-  // new files if that is due, on another thread, and returns what went wrong.
+  // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew`
+  // makes new files if that is due, on another thread, and returns what went wrong.
   CertificateKeeper(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
                     std::vector<ListenerKeys> kept, std::function<std::string()> renew = nullptr);
   ~CertificateKeeper() override;

@@ -32,8 +32,8 @@ class Doorkeeper final : public LinkGuard, private LoopMember {
 
   // Reads the node's files, before the links are used. Errors are sentences for people.
   Result<void, std::string> open();
-  // The node has started, and has not taken a turn yet. A founder gets its certificate now, when its cluster has an id. The
-  // node lives as long as the loop runs.
+  // The node has started, and has not taken a turn yet. A founder gets its certificate now, when its cluster has an id.
+  // The node lives as long as the loop runs.
   Result<void, std::string> attend(const Node& node, BrokerId id);
   // That of this node's certificate; kNoBroker if it has none yet.
   [[nodiscard]] BrokerId id() const { return self_.id; }

@@ -37,7 +37,8 @@ std::optional<ListenerText> advertised(const SettingValues& node, std::string_vi
   return std::nullopt;
 }
 
-// If a cluster is to be joined on this machine, the default ports are those of its first node, or of the node that replaces it.
+// If a cluster is to be joined on this machine, the default ports are those of its first node, or of the node that
+// replaces it.
 bool leaves_default_ports(const SettingValues& node) {
   constexpr BrokerId kFirstNode(1);
   if (chosen_id(node) == kFirstNode) return false;

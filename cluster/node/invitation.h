@@ -3,8 +3,8 @@
 //
 //   ottla-ID-EPOCH-FINGERPRINT-SECRET
 //
-// The fingerprint is that of the authority for nodes, and id and epoch name the controller's certificate. So the new node
-// tells the secret to that controller and to nobody else. It makes its own keys, and gets certificates for them.
+// The fingerprint is that of the authority for nodes, and id and epoch name the controller's certificate. So the new
+// node tells the secret to that controller and to nobody else. It makes its own keys, and gets certificates for them.
 //
 // Both functions block, and run a loop of their own. Errors are sentences for people.
 #pragma once

@@ -24,7 +24,8 @@ class LocalNodes {
   LocalNodes(const LocalNodes&) = delete;
   LocalNodes& operator=(const LocalNodes&) = delete;
 
-  // Whether the nodes that run serve clients, and each can tell them of all the others. Those that are paused do not count.
+  // Whether the nodes that run serve clients, and each can tell them of all the others. Those that are paused do not
+  // count.
   [[nodiscard]] bool ready() const;
   // Set when a node cannot go on.
   [[nodiscard]] std::optional<StartError> failed() const;

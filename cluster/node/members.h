@@ -1,5 +1,5 @@
-// Whose certificates count in a secure cluster. The metadata say it, but a node that starts can read them only when it has
-// links. So it keeps what it knew in a file, or a removed node could come back whenever another one starts.
+// Whose certificates count in a secure cluster. The metadata say it, but a node that starts can read them only when it
+// has links. So it keeps what it knew in a file, or a removed node could come back whenever another one starts.
 #pragma once
 
 #include <map>
@@ -11,7 +11,8 @@
 
 namespace ottla {
 
-// The common name in a node's certificate, "node 2 since 17 of CLUSTER", and the pass that a subject with that name means.
+// The common name in a node's certificate, "node 2 since 17 of CLUSTER", and the pass that a subject with that name
+// means.
 std::string name_of(const NodePass& pass);
 std::optional<NodePass> read_pass(const std::string& subject);
 

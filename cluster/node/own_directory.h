@@ -21,7 +21,8 @@ struct OwnDirectory {
 };
 // This very one, which is created if need be.
 Result<OwnDirectory, StartError> claim_directory(const std::string& name);
-// One that `node` has left behind; with kNoBroker, any node of a cluster. `first` is the name of the first directory. Blocks.
+// One that `node` has left behind; with kNoBroker, any node of a cluster. `first` is the name of the first directory.
+// Blocks.
 Result<OwnDirectory, StartError> find_left_directory(const std::string& first, BrokerId node);
 // A new or empty one. It is created if need be.
 Result<OwnDirectory, StartError> make_new_directory(const std::string& first);

@@ -61,8 +61,9 @@ bool is_unused(const std::string& directory) {
   return !error;
 }
 
-// Closes a data directory to the other users of the machine, who could read its records and hashes of passwords. A directory
-// with files in it may be a mistake in log.dirs. So it stays as it is until the node has taken it for its own.
+// Closes a data directory to the other users of the machine, who could read its records and hashes of passwords. A
+// directory with files in it may be a mistake in log.dirs. So it stays as it is until the node has taken it for its
+// own.
 Result<void, std::string> make_private(const std::string& directory, bool is_own) {
   if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
   struct stat status {};

@@ -34,7 +34,8 @@ class SecureFiles {
   void lend_to(NodeOptions& options) const;
   // The start has failed before the cluster heard of anything: an open node stays one.
   void undo() const;
-  // The node is ready, and must not go on if this fails. `files` is null for a node that was not started as a secure one.
+  // The node is ready, and must not go on if this fails. `files` is null for a node that was not started as a secure
+  // one.
   static Result<void, std::string> finish(SecureFiles* files, const Node& node);
   // The next start gives the admin a new password.
   static Result<void, std::string> renew_password(const SecureFolder& folder, Entropy& entropy);

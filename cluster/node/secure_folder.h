@@ -1,4 +1,5 @@
-// The folder ottla.secure in a node's first data directory, which only its owner may read. Each file is written as a whole.
+// The folder ottla.secure in a node's first data directory, which only its owner may read. Each file is written as a
+// whole.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
-// What the program does before a node starts that is secure, or may be: it finds and locks the data directory, takes up an
-// invitation, and makes the files.
+// What the program does before a node starts that is secure, or may be: it finds and locks the data directory, takes up
+// an invitation, and makes the files.
 #pragma once
 
 #include <optional>

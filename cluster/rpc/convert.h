@@ -17,8 +17,8 @@
 
 namespace ottla {
 
-// If `lent` is given, large batches are not copied: the message refers to them, and they are added there. They must live
-// until the message is sent.
+// If `lent` is given, large batches are not copied: the message refers to them, and they are added there. They must
+// live until the message is sent.
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent = nullptr);
 void write(const PeerNode& node, peer::Node::Builder to);
 void write(const Errand& errand, peer::Errand::Builder to);

@@ -264,8 +264,8 @@ void PeerLinks::complain(Peer& peer, std::string_view what, std::string_view why
 
 // --- Being called
 
-// Strangers must not keep nodes out. So the address with the most of them loses its oldest one, which has had the most time
-// to say who it is.
+// Strangers must not keep nodes out. So the address with the most of them loses its oldest one, which has had the most
+// time to say who it is.
 void PeerLinks::drop_a_stranger() {
   std::map<std::string_view, size_t> counts;
   for (const auto& [number, stranger] : strangers_) counts[stranger.from] += stranger.from.empty() ? 0 : 1;

@@ -38,8 +38,8 @@ bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
          message.getReturn().getResults().getContent().targetSize().wordCount == 0;
 }
 
-// A stranger gets no more of the RPC protocol than it needs to call the door. With promises that resolve to themselves, for
-// instance, it could make the library keep memory for ever.
+// A stranger gets no more of the RPC protocol than it needs to call the door. With promises that resolve to themselves,
+// for instance, it could make the library keep memory for ever.
 bool is_for_strangers(capnp::rpc::Message::Reader message) {
   if (!message.isCall()) return message.isBootstrap() || message.isFinish() || message.isRelease();
   const auto ears = message.getCall().getParams().getCapTable();
@@ -199,8 +199,8 @@ void PeerStream::take(size_t size) {
   if (input_.capacity() > kKeptMax) input_ = BytesBuffer();
 }
 
-// A message of a known node gets a buffer that it fills exactly, if it is large. For strangers the buffer grows with what
-// has come, never with the size that a header claims.
+// A message of a known node gets a buffer that it fills exactly, if it is large. For strangers the buffer grows with
+// what has come, never with the size that a header claims.
 size_t PeerStream::room_for_next() {
   const size_t size = input_.size();
   const size_t next = received_max_ == SIZE_MAX ? next_size() : 0;

@@ -4,8 +4,8 @@
 // RPC makes three messages of each call: the call, an answer, and a word that the answer has come. Nobody waits for the
 // last two when the answer is empty. Such receipts go with the next message that somebody waits for, or after a moment.
 //
-// Large batches are sent from where they lie, and read into a buffer of the message's own. So they are not copied, unless
-// they begin in the middle of a word.
+// Large batches are sent from where they lie, and read into a buffer of the message's own. So they are not copied,
+// unless they begin in the middle of a word.
 //
 // KJ has streams of its own, but they need an event loop that KJ sets up itself. And its reader of messages believes
 // what a header claims about sizes.
@@ -34,8 +34,8 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   // Nobody is known yet, so little is taken until allow(). With `tls`, all that follows the greeting is encrypted.
   PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls);
 
-  // A handshake is costly, so the owner says when it goes on. No message is read or sent before the owner has seen who is
-  // at the other end, and has called begin_talking().
+  // A handshake is costly, so the owner says when it goes on. No message is read or sent before the owner has seen who
+  // is at the other end, and has called begin_talking().
   [[nodiscard]] bool wants_handshake() const { return is_held_ && is_stirred_; }
   Handshake go_on_with_handshake();
   void begin_talking();

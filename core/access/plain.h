@@ -1,6 +1,6 @@
-// PLAIN (RFC 4616): the client sends its password, so this is safe under TLS only. The server checks the password against
-// the user's SCRAM credential, which is slow on purpose. So that is work for another thread, and a right password is
-// remembered.
+// PLAIN (RFC 4616): the client sends its password, so this is safe under TLS only. The server checks the password
+// against the user's SCRAM credential, which is slow on purpose. So that is work for another thread, and a right
+// password is remembered.
 //
 //   client  \0alice\0PASSWORD
 #pragma once

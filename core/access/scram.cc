@@ -101,8 +101,8 @@ LoginStep ScramServer::take(std::string_view said) {
 }
 
 LoginStep ScramServer::begin(std::string_view said) {
-  // The header says whether the login is bound to a TLS channel ("p=..."), which nobody offers here, and may name a user
-  // to act for.
+  // The header says whether the login is bound to a TLS channel ("p=..."), which nobody offers here, and may name a
+  // user to act for.
   const size_t flag_end = said.find(',');
   const size_t header_end = flag_end == said.npos ? said.npos : said.find(',', flag_end + 1);
   if (header_end == said.npos || (!said.starts_with("n,") && !said.starts_with("y,")))

@@ -305,8 +305,8 @@ OTTLA_AVX512 uint32_t vpclmul_512(uint32_t state, const uint8_t* data, size_t si
   return finish(fold(_mm512_extracti32x4_epi32(a, 2), by<16>(), second), data, size);
 }
 
-// What the CPU can do and the operating system lets it do. __builtin_cpu_supports would tell, but the compiler's run-time
-// library answers it, and that of Zig says no to everything.
+// What the CPU can do and the operating system lets it do. __builtin_cpu_supports would tell, but the compiler's
+// run-time library answers it, and that of Zig says no to everything.
 struct Instructions {
   bool sse42 = false, pclmul = false, avx2 = false, vpclmul = false, avx512f = false;
 };

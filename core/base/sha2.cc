@@ -33,8 +33,8 @@ constexpr uint64_t kSquareRoots[] = {
     0x510e527fade682d1, 0x9b05688c2b3e6c1f, 0x1f83d9abfb41bd6b, 0x5be0cd19137e2179,
 };
 
-// The two functions differ in the size of a word, the number of rounds, and how far bits are moved. In `small`, the last
-// number is a shift; all others are rotations.
+// The two functions differ in the size of a word, the number of rounds, and how far bits are moved. In `small`, the
+// last number is a shift; all others are rotations.
 struct Moves {
   int first, second, third;
 };

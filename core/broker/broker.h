@@ -71,8 +71,8 @@ struct BrokerOptions {
   // not known, and a process that was killed counts as a power cut.
   std::string boot_id;
   std::optional<AdminCredentials> admin;  // makes the cluster secure
-  // Decides the salts that are invented for unknown users. If nodes had different ones, a stranger who asks two could tell
-  // that a user is unknown. Empty: a random one.
+  // Decides the salts that are invented for unknown users. If nodes had different ones, a stranger who asks two could
+  // tell that a user is unknown. Empty: a random one.
   std::string login_secret;
   bool has_secure_links = false;  // the host lets only nodes of this cluster speak as peers
   // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
@@ -108,8 +108,8 @@ class Broker {
   [[nodiscard]] bool is_secure() const;
 
   // --- Clients. The host chooses the ids and uses none twice.
-  // A client has begun a handshake of TLS. It counts among those that are not known yet (lobby.h), so the broker may close
-  // it. Otherwise client_opened() or client_closed() follows.
+  // A client has begun a handshake of TLS. It counts among those that are not known yet (lobby.h), so the broker may
+  // close it. Otherwise client_opened() or client_closed() follows.
   void client_arrived(ConnectionId connection, const ClientAddress& address);
   // The client can send requests from now on.
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,

@@ -1,6 +1,6 @@
-// A coordinator that was cut off may have been replaced without knowing it. It refuses then what its successor has allowed,
-// and a producer that hears such an error gives up for good. So an error after which a client does not ask again is told
-// only when the other copies have confirmed that this broker still leads the coordinator's partition.
+// A coordinator that was cut off may have been replaced without knowing it. It refuses then what its successor has
+// allowed, and a producer that hears such an error gives up for good. So an error after which a client does not ask
+// again is told only when the other copies have confirmed that this broker still leads the coordinator's partition.
 #pragma once
 
 #include <utility>
@@ -13,8 +13,8 @@ namespace ottla {
 
 inline bool is_final(ErrorCode error) { return error != ErrorCode::none && !is_retriable(error); }
 
-// Calls tell(error) once: at once if the client may ask again, or if there was no error. If nobody confirms in time, the
-// error is coordinator_not_available. `log` is the one of the coordinator's partition.
+// Calls tell(error) once: at once if the client may ask again, or if there was no error. If nobody confirms in time,
+// the error is coordinator_not_available. `log` is the one of the coordinator's partition.
 template <class Tell>
 void tell_when_sure(Services& services, LogNumber log, ErrorCode error, Tell tell) {
   std::vector<LeadershipQuestion> questions;

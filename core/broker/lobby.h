@@ -1,8 +1,8 @@
-// The connections whose clients are not known yet: from the accept, through the handshake of TLS, to the end of the login.
-// Strangers can open them, so each has a deadline and their number has a limit.
+// The connections whose clients are not known yet: from the accept, through the handshake of TLS, to the end of the
+// login. Strangers can open them, so each has a deadline and their number has a limit.
 //
-// When the lobby is full, the older half keep their places. Otherwise clients that try again would push each other out, and
-// none would finish. Of the younger half, the address with the most guests loses its oldest one.
+// When the lobby is full, the older half keep their places. Otherwise clients that try again would push each other out,
+// and none would finish. Of the younger half, the address with the most guests loses its oldest one.
 #pragma once
 
 #include <map>

@@ -1,6 +1,7 @@
 // Makes a broker part of its cluster. It registers with the controller at its start, and stays fenced until its own
-// image has the registration, and until it votes if it is going to. From then on it sends a heartbeat every broker.heartbeat.interval.ms. A message that
-// fails is repeated. Before the broker stops, it tells the controller, which gives its partitions to other leaders.
+// image has the registration, and until it votes if it is going to. From then on it sends a heartbeat every
+// broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it tells the controller,
+// which gives its partitions to other leaders.
 //
 // Two nodes may have been given one id. The second is refused as long as the first is heard, and gives up after a time.
 // If it came while the first was away, it replaces the first. A replaced broker never registers again, or the two would
@@ -44,8 +45,8 @@ class Registration {
   bool answered(const ControllerAnswer& answer);
 
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
-  // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it leads
-  // nothing.
+  // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it
+  // leads nothing.
   [[nodiscard]] bool may_serve(const MetadataImage& image) const { return is_in() && image.end() >= unfenced_end_; }
 
   // Why this broker cannot be part of the cluster any more; empty if it can.

@@ -1,6 +1,7 @@
-// What the client of a request may do. This is a handler's only way to a topic, a group or a transaction that the client
-// names, and each look-up asks for a right. `make walls` finds any other look-up in a handler. A group's coordinator asks
-// about its topics through GroupReply. Changes of the metadata are judged by the controller (core/controller/perform.cc).
+// What the client of a request may do. This is a handler's only way to a topic, a group or a transaction that the
+// client names, and each look-up asks for a right. `make walls` finds any other look-up in a handler. A group's
+// coordinator asks about its topics through GroupReply. Changes of the metadata are judged by the controller
+// (core/controller/perform.cc).
 //
 //   const FoundTopic topic = Rights(services, *request).find_topic(AclOperation::read, asked.name.view());
 //   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);
@@ -41,7 +42,8 @@ class Rights {
   Rights(const Services& services, const Request& request) : services_(&services), request_(&request) {}
 
   // --- Look-ups
-  // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to hide.
+  // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to
+  // hide.
   [[nodiscard]] FoundTopic find_topic(Right right, std::string_view name) const;
   [[nodiscard]] FoundTopic find_topic(Right right, const TopicId& id) const;
   // Visits the topics on which the client has the right, as MetadataImage::for_each_topic() does.

@@ -284,8 +284,8 @@ void GroupConsumer::commit_next() {
   for (const Wish& wish : fulfilled_) timeout = std::max(timeout, wish.deadline - network_.now());
   MemberOffsets offsets = uncommitted();
   // A new group also commits where it begins. But a transaction may commit the first records as soon as the caller has
-  // them, and this must not put the group back behind it. So the caller gets none while that is under way, and it is not
-  // sent afterwards.
+  // them, and this must not put the group back behind it. So the caller gets none while that is under way, and it is
+  // not sent afterwards.
   const auto is_start = [&](const auto& one) {
     const Place& place = places_.at(one.first);
     return place.committed < Offset(0) && one.second == place.start;

@@ -173,8 +173,9 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   return decided.change();
 }
 
-// Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the others are
-// eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader for good.
+// Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the
+// others are eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader
+// for good.
 void promise_from_birth(PartitionImage& partition, const TopicPromise& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;
   if (partition.in_sync().size() >= needed_in_sync(promise.min_in_sync, partition.replicas().size(), 0)) return;

@@ -12,8 +12,8 @@
 // answered request_timed_out, because the next leader may have its records and commit them. The others are answered
 // not_controller, and can be repeated without a second thought.
 //
-// A change of rules or passwords is answered later still, when all brokers that serve clients have it. Then a right that
-// was taken away is gone everywhere.
+// A change of rules or passwords is answered later still, when all brokers that serve clients have it. Then a right
+// that was taken away is gone everywhere.
 //
 // The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
 // brokers that have fallen silent.

@@ -1,5 +1,5 @@
-// Where the latest batches of a segment begin. Followers and most consumers read at the end of the log, and need not walk
-// over many batch headers for that.
+// Where the latest batches of a segment begin. Followers and most consumers read at the end of the log, and need not
+// walk over many batch headers for that.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,8 @@ class LatestBatches {
     }
   }
 
-  // Where the batch lies that holds `offset`, or the first after it. Nothing if that is not among the latest, or there is
-  // none.
+  // Where the batch lies that holds `offset`, or the first after it. Nothing if that is not among the latest, or there
+  // is none.
   [[nodiscard]] std::optional<int64_t> find(Offset segment, Offset offset) const {
     const Entry* found = nullptr;
     for (size_t i = entries_.size(); i > 0; --i) {

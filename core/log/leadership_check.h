@@ -24,8 +24,8 @@ class LeadershipCheck {
   // The newest question that a majority has answered. This node led when that question began.
   [[nodiscard]] virtual uint64_t confirmed_question() const = 0;
   [[nodiscard]] virtual FormerLeader former_leader() const = 0;
-  // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change that
-  // makes it a voter is in the log, so whatever is appended then commits after that change.
+  // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change
+  // that makes it a voter is in the log, so whatever is appended then commits after that change.
   [[nodiscard]] virtual bool is_becoming_voter(BrokerId node) const = 0;
 
  protected:

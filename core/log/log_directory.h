@@ -76,8 +76,8 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] std::vector<TopicPartition> partitions() const;    // in order
   [[nodiscard]] size_t partition_count() const { return logs_.size(); }
   // Fails with not_ready while jobs still run for an earlier log of this name, because they know its files by their
-  // paths. The same holds while a checkpoint on the disk tells of an earlier log of the same topic, which has moved away
-  // and comes back: the next start would miss records that the new log never had.
+  // paths. The same holds while a checkpoint on the disk tells of an earlier log of the same topic, which has moved
+  // away and comes back: the next start would miss records that the new log never had.
   LogResult<Log*> create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                          Offset start = Offset(0));
   // Renames the folder so that it counts as deleted, and starts a job that deletes it. The Log is gone when this

@@ -42,9 +42,9 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   return directory;
 }
 
-// Kafka appends, compacts and deletes without updating Ottla's own files. They would call its changes damage, or take the
-// gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints count. Kafka's file
-// goes last: a crash in between repeats all this. Kafka does not need it, and works the high watermarks out again.
+// Kafka appends, compacts and deletes without updating Ottla's own files. They would call its changes damage, or take
+// the gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints count. Kafka's
+// file goes last: a crash in between repeats all this. Kafka does not need it, and works the high watermarks out again.
 IoResult<> LogDirectory::drop_own_files_after_kafka() {
   if (!disk.status(kHighWatermarkFile).ok()) return {};
   OTTLA_TRY(const auto entries, disk.list(""));

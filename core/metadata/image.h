@@ -106,8 +106,8 @@ struct BrokerImage {
   BrokerId id = kNoBroker;
   Incarnation incarnation;
   int64_t epoch = -1;  // the offset of its registration
-  // Its epoch when it came to a secure cluster by invitation; 0 if it did not. Its certificate has this number, which tells
-  // it from an earlier node with the same id.
+  // Its epoch when it came to a secure cluster by invitation; 0 if it did not. Its certificate has this number, which
+  // tells it from an earlier node with the same id.
   int64_t admitted = 0;
   std::optional<std::string> rack;
   std::vector<ListenerImage> listeners;

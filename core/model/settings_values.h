@@ -8,8 +8,8 @@
 // set() checks values, so get() cannot fail. A look-up is a binary search and allocates nothing; code that runs for
 // every record keeps the number and looks it up again when settings change.
 //
-// A text or a list is returned as a view. It is valid until that same setting gets another value or is unset. Changes of
-// other settings do not touch it.
+// A text or a list is returned as a view. It is valid until that same setting gets another value or is unset. Changes
+// of other settings do not touch it.
 #pragma once
 
 #include <map>

@@ -93,8 +93,8 @@ uint64_t Quorum::confirmed_question() const {
   return answered[majority - 1];
 }
 
-// An election that took much longer than usual had no majority for a while. Then this node may have been the one that was
-// cut off, and the silence says nothing about the other.
+// An election that took much longer than usual had no majority for a while. Then this node may have been the one that
+// was cut off, and the silence says nothing about the other.
 FormerLeader Quorum::former_leader() const {
   const Duration silence = now_ - followed_heard_;
   return silence < options_.silence_max * 2 ? FormerLeader{.node = followed_, .silence = silence} : FormerLeader();

@@ -1,6 +1,6 @@
-// How the voters change while the cluster runs. The leader adds nodes as soon as they have caught up, as long as there are
-// fewer voters than wanted, and replaces the directory of a voter that came back with a new disk. People may add and
-// remove voters (administration.h). rules.h has the conditions; each change is one batch of the log.
+// How the voters change while the cluster runs. The leader adds nodes as soon as they have caught up, as long as there
+// are fewer voters than wanted, and replaces the directory of a voter that came back with a new disk. People may add
+// and remove voters (administration.h). rules.h has the conditions; each change is one batch of the log.
 #include <algorithm>
 
 #include "core/model/limits.h"

@@ -1,5 +1,5 @@
-// CreateAcls, versions 0 to 3: answered by the controller. Without an authorizer nobody would keep to the rules, so each
-// is answered with SECURITY_DISABLED.
+// CreateAcls, versions 0 to 3: answered by the controller. Without an authorizer nobody would keep to the rules, so
+// each is answered with SECURITY_DISABLED.
 #include "core/wire/messages/30_create_acls.h"
 
 #include "core/broker/api/forward.h"

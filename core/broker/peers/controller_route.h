@@ -1,15 +1,15 @@
 // The way to the controller, wherever it is. This node's questions go to the node that leads the metadata quorum, and
 // wait until there is one. The controller on this node answers the questions of others.
 //
-// A client's request is sent again only if nobody can have acted on it: it was never sent, or the asked node was not the
-// controller. If the link ends before the answer is there, the answer is request_timed_out, because the question may
-// have arrived. A client that heard not_controller instead would repeat its request, and then hear that the topic which
-// it created exists already.
+// A client's request is sent again only if nobody can have acted on it: it was never sent, or the asked node was not
+// the controller. If the link ends before the answer is there, the answer is request_timed_out, because the question
+// may have arrived. A client that heard not_controller instead would repeat its request, and then hear that the topic
+// which it created exists already.
 //
 // What a broker asks for itself may be done twice. So it goes to a new controller at once, even if the old one has not
 // answered. The old one may stand still, and the new one elects only brokers that it has heard. But the first copy must
-// not be carried out after the second was refused: a follower would join the in-sync set when its leader no longer waits
-// for it. So a controller refuses what was meant for an earlier leadership of its node.
+// not be carried out after the second was refused: a follower would join the in-sync set when its leader no longer
+// waits for it. So a controller refuses what was meant for an earlier leadership of its node.
 //
 // A node that is alone has its controller here. Its questions and answers pass through, and cost nothing more.
 #pragma once

@@ -65,7 +65,8 @@ ErrorCode code_of(VoterChange change) {
   return ErrorCode::none;
 }
 
-// A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for good.
+// A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for
+// good.
 bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
   wire::UnregisterBrokerRequest asked;
   if (request.api_key != asked.kApi.key || request.api_version != 0 || image.feature(kSecure) == 0) return false;
@@ -103,8 +104,8 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
   return id;
 }
 
-// The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because two
-// new nodes may ask at the same moment. A node that has missed its answer asks again, and gets the same id.
+// The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because
+// two new nodes may ask at the same moment. A node that has missed its answer asks again, and gets the same id.
 BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);

@@ -1,5 +1,5 @@
-// Clients that use groups without being members: one commits with epochs that are over, one asks nodes that may have been
-// replaced, and one commits in transactions.
+// Clients that use groups without being members: one commits with epochs that are over, one asks nodes that may have
+// been replaced, and one commits in transactions.
 #pragma once
 
 #include <set>
@@ -30,8 +30,8 @@ class ZombieAgent {
   Habit habit_;
 };
 
-// Offers a new group's first commit to some node. If that takes it, all others are asked for the offset. A coordinator that
-// is cut off may not know that it was replaced, and must not say that there is none.
+// Offers a new group's first commit to some node. If that takes it, all others are asked for the offset. A coordinator
+// that is cut off may not know that it was replaced, and must not say that there is none.
 class RoamingAgent {
  public:
   RoamingAgent(World& world, Promises& promises, TopicPartition partition);

@@ -1,0 +1,152 @@
+#include "cluster/net/tls.h"
+
+#include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <deque>
+#include "core/model/limits.h"
+
+#include <fstream>
+#include <sstream>
+#include <thread>
+
+#include "cluster/net/tests/test_client_testing.h"
+#include "core/os/posix_disk.h"
+#include "core/os/tests/temporary_directory_testing.h"
+
+namespace ottla {
+namespace {
+
+// Holds a private key and a certificate for localhost and 127.0.0.1, which vouches for itself.
+std::string localhost_pem() {
+  const std::ifstream file(OTTLA_SOURCE_DIR "/cluster/net/tests/testdata/localhost.pem");
+  std::ostringstream text;
+  text << file.rdbuf();
+  return text.str();
+}
+
+ListenerGuard guard() {
+  auto server = TlsServer::make({.certificates = localhost_pem(), .key = localhost_pem()});
+  EXPECT_TRUE(server.ok()) << server.error();
+  return {.tls = *server};
+}
+
+// Speaks TLS on the blocking socket of a test client.
+class SecretClient {
+ public:
+  SecretClient(uint16_t port, const TlsClient::Options& options, const std::string& host = "localhost")
+      : plain_(port), tls_(TlsClient::make(options).value()), session_(tls_->connect(plain_.socket().number(), host)) {
+    greeted_ = session_->shake_hands();
+  }
+
+  [[nodiscard]] bool is_greeted() const { return greeted_ == TlsSession::Outcome::done; }
+  [[nodiscard]] const std::string& trouble() const { return session_->trouble(); }
+  void send(std::string_view text) {
+    while (!text.empty()) {
+      const TlsSession::Moved moved = session_->write(BytesView::of(text));
+      ASSERT_EQ(moved.outcome, TlsSession::Outcome::done) << session_->trouble();
+      text.remove_prefix(moved.size);
+    }
+  }
+  // Fewer bytes when the other side closes first.
+  std::string receive(size_t size) {
+    std::string text(size, '\0');
+    size_t at = 0;
+    while (at < size) {
+      const TlsSession::Moved moved = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at});
+      ended_ = moved.outcome == TlsSession::Outcome::ended;
+      if (moved.outcome != TlsSession::Outcome::done) break;
+      at += moved.size;
+    }
+    text.resize(at);
+    return text;
+  }
+  [[nodiscard]] bool ended() const { return ended_; }
+
+ private:
+  TestClient plain_;
+  std::shared_ptr<TlsClient> tls_;
+  std::unique_ptr<TlsSession> session_;
+  TlsSession::Outcome greeted_;
+  bool ended_ = false;
+};
+
+TEST(Tls, carries_bytes_both_ways) {
+  EchoHost host(nullptr, 1, guard());
+  SecretClient client(host.port(), {.trusted = localhost_pem()});
+  ASSERT_TRUE(client.is_greeted()) << client.trouble();
+  client.send("hello");
+  EXPECT_EQ(client.receive(5), "hello");
+  const std::string much(300'000, 'm');
+  for (int i = 0; i < 10; ++i) {
+    client.send(much);
+    EXPECT_EQ(client.receive(much.size()), much);
+  }
+  client.send("last words!");
+  EXPECT_EQ(client.receive(11), "last words");
+  EXPECT_TRUE(client.ended());  // in order, so that the client knows that nothing was cut off
+}
+
+// More than the socket takes at once, so that the host has to go on where it stopped. Some of it comes from a file.
+TEST(Tls, sends_slices_of_files_to_slow_clients) {
+  const TemporaryDirectory directory;
+  const auto disk = PosixDisk::open(directory.path()).value();
+  std::string content(5'000'000, '\0');
+  for (size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>('a' + (i / 7 + i / 1009) % 20);
+  const FilePtr file = disk->create("f").value();
+  ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
+  EchoHost host(nullptr, 1, guard());
+  host.on_loop([&](Host&, EchoBrain& brain) { return brain.slice = {file, 1000, 3'000'000}, 0; });
+  SecretClient client(host.port(), {.trusted = localhost_pem()});
+  ASSERT_TRUE(client.is_greeted()) << client.trouble();
+  client.send("<F>FF?");
+  std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  const std::string slice = content.substr(1000, 3'000'000);
+  EXPECT_TRUE(client.receive(9'000'003) == "<" + slice + ">" + slice + slice + "?");
+}
+
+TEST(Tls, believes_only_a_certificate_that_it_trusts_for_the_name_that_it_called) {
+  EchoHost host(nullptr, 1, guard());
+  const uint16_t port = host.port();
+  EXPECT_EQ(SecretClient(port, {}).trouble(), "self-signed certificate");
+  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "elsewhere.example").trouble(), "hostname mismatch");
+  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.2").trouble(), "IP address mismatch");
+  EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.1").is_greeted());
+  EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem(), .checks_name = false}, "elsewhere.example").is_greeted());
+}
+
+// A silent client and one that speaks plain text cost the others nothing.
+TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_brain_close_it) {
+  EchoHost host(nullptr, 1, guard());
+  TestClient silent(host.port());
+  TestClient plain(host.port());
+  plain.send("GET / HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(plain.ended());
+  SecretClient good(host.port(), {.trusted = localhost_pem()});
+  good.send("x");
+  EXPECT_EQ(good.receive(1), "x");
+  host.on_loop([](Host& it, EchoBrain& brain) {
+    EXPECT_EQ(brain.clients.size(), 1U);
+    EXPECT_EQ(brain.in_handshake.size(), 1U);
+    EXPECT_EQ(brain.closed.size(), 1U);
+    EXPECT_EQ(it.counts().connections, 2U);
+    brain.close_handshakes();
+    it.poke();
+    return 0;
+  });
+  EXPECT_TRUE(silent.ended());
+}
+
+TEST(Tls, says_what_is_wrong_with_a_certificate_or_a_key) {
+  const std::string pem = localhost_pem();
+  const std::string certificate = pem.substr(pem.find("-----BEGIN CERTIFICATE"));
+  const auto wrong = [](const TlsServer::Options& options) { return TlsServer::make(options).error(); };
+  EXPECT_EQ(wrong({.certificates = "x", .key = pem}),
+            "expects a certificate in PEM, which begins with -----BEGIN CERTIFICATE-----");
+  EXPECT_EQ(wrong({.certificates = pem, .key = certificate}),
+            "expects a private key in PEM; if it has a password, ssl.key.password must say it");
+  EXPECT_EQ(TlsClient::make({.trusted = "x"}).error(),
+            "expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----");
+}
+
+}  // namespace
+}  // namespace ottla

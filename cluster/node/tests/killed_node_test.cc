@@ -1,0 +1,65 @@
+// Kills a node with kill -9 while clients produce, fifty times on the same directory.
+#include <gtest/gtest.h>
+
+#include "cluster/node/tests/held_disk_testing.h"
+#include "cluster/node/tests/kill_rounds_testing.h"
+#include "core/os/tests/temporary_directory_testing.h"
+
+namespace ottla {
+namespace {
+
+constexpr int kRounds = 50;
+
+IoResult<std::unique_ptr<Disk>> open_held_disk(const std::string& directory) {
+  OTTLA_TRY(std::unique_ptr<Disk> base, open_posix_disk(directory));
+  OTTLA_TRY(std::unique_ptr<Disk> disk, HeldDisk::open(std::move(base)));
+  return disk;
+}
+
+KillRounds::Counts live(KillRounds::Options options) {
+  const TemporaryDirectory directory;
+  options.directory = directory / "data";
+  // Segments are small, so that some kills happen while a segment is rolled, sealed or checkpointed.
+  options.settings.push_back("log.segment.bytes=1048576");
+  options.settings.push_back("log.flush.offset.checkpoint.interval.ms=20");
+  KillRounds rounds(options);
+  if (!rounds.start()) return {};
+  for (int round = 0; round < kRounds; ++round) {
+    if (!rounds.round()) {
+      ADD_FAILURE() << "in round " << round << ", seed " << options.seed;
+      return {};
+    }
+  }
+  rounds.finish();
+  const KillRounds::Counts counts = rounds.counts();
+  if (options.promise == KillRounds::Promise::acknowledged) {
+    EXPECT_GE(counts.cut_off, kRounds / 5) << "kills came between requests";
+  }
+  EXPECT_GE(counts.acknowledged, uint64_t{100} * kRounds);
+  return counts;
+}
+
+TEST(KilledNode, keeps_every_acknowledged_record_once_and_in_order) {
+  live({.settings = {"ottla.default.durability=persisted"}, .seed = 11});
+}
+
+// The system keeps the pages that a killed process has written, so nothing is lost. A power failure would be different.
+TEST(KilledNode, serves_only_whole_records_when_they_were_not_persisted) {
+  live({.settings = {"ottla.default.durability=replicated"}, .seed = 12});
+}
+
+// Unsynced writes are lost with the process. So this test proves that the node syncs before it answers.
+TEST(KilledNode, keeps_every_acknowledged_record_when_unsynced_writes_are_lost) {
+  live({.settings = {"ottla.default.durability=persisted"}, .open_disk = open_held_disk, .seed = 13});
+}
+
+TEST(KilledNode, serves_only_whole_records_when_unsynced_writes_are_lost) {
+  const auto counts = live({.settings = {"ottla.default.durability=replicated"},
+                            .open_disk = open_held_disk,
+                            .promise = KillRounds::Promise::whole,
+                            .seed = 14});
+  EXPECT_GT(counts.lost, 0u) << "the disk holds nothing back";
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,115 @@
+// Links within a process keep the promise that core/broker/peers/peer_message.h makes for all links.
+#include "cluster/node/local_links.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cluster/rpc/tests/links_testing.h"
+
+namespace ottla {
+namespace {
+
+using testing::ElementsAre;
+
+class Linked {
+ public:
+  Linked(LocalNetwork& network, int32_t id, uint8_t process) : links_(network, sink_) {
+    PeerNode self;
+    self.id = BrokerId(id);
+    self.incarnation = Uuid{{process}};
+    links_.start(self, diary);
+  }
+  void say(int32_t to, uint64_t number) {
+    std::vector<PeerEnvelope> messages;
+    messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = TransactionVerdict()}});
+    links_.send(messages);
+    EXPECT_TRUE(messages.empty());
+  }
+  void hear() {
+    while (links_.has_news()) links_.tell_news();
+  }
+  PeerDiary diary;
+
+ private:
+  ReasonSink sink_;
+  LocalLinks links_;
+};
+
+TEST(LocalLinks, carry_messages_in_order) {
+  LocalNetwork network;
+  Linked one(network, 1, 11);
+  Linked other(network, 2, 22);
+  for (uint64_t number = 1; number <= 3; ++number) one.say(2, number);
+  other.hear();
+  one.hear();
+  EXPECT_THAT(one.diary.lines, ElementsAre("opened 2 process 22"));
+  EXPECT_THAT(other.diary.lines, ElementsAre("opened 1 process 11"));
+  EXPECT_THAT(other.diary.questions, ElementsAre(1, 2, 3));
+}
+
+TEST(LocalLinks, lose_what_an_ended_process_said_and_tell_that) {
+  LocalNetwork network;
+  Linked one(network, 1, 11);
+  auto other = std::make_unique<Linked>(network, 2, 22);
+  one.hear();
+  other->say(1, 5);
+  other = std::make_unique<Linked>(network, 3, 33);  // another node, so that the number 2 is free for a moment
+  one.say(2, 6);
+  one.hear();
+  EXPECT_THAT(one.diary.questions, ElementsAre());
+  EXPECT_EQ(one.diary.count("lost the process of 2"), 2U) << "once when it ended, and once for the message to it";
+  const Linked again(network, 2, 23);
+  one.hear();
+  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
+}
+
+TEST(LocalLinks, end_when_they_are_cut_and_open_again_when_they_heal) {
+  LocalNetwork network;
+  Linked one(network, 1, 11);
+  Linked other(network, 2, 22);
+  Linked third(network, 3, 33);
+  one.hear();
+  other.say(1, 5);
+  network.cut(BrokerId(2), BrokerId(1));
+  one.say(2, 6);
+  one.say(3, 7);
+  one.hear();
+  other.hear();
+  third.hear();
+  EXPECT_THAT(one.diary.questions, ElementsAre()) << "the cut loses what was on its way";
+  EXPECT_EQ(one.diary.count("lost the link to 2"), 2U) << "once when it was cut, and once for the message to it";
+  EXPECT_THAT(other.diary.questions, ElementsAre());
+  EXPECT_EQ(other.diary.lines.back(), "lost the link to 1");
+  EXPECT_THAT(third.diary.questions, ElementsAre(7));
+
+  network.heal(BrokerId(1), BrokerId(2));
+  one.say(2, 8);
+  one.hear();
+  other.hear();
+  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 22");
+  EXPECT_THAT(other.diary.questions, ElementsAre(8));
+}
+
+TEST(LocalLinks, that_are_cut_do_not_tell_that_a_process_ended_or_began) {
+  LocalNetwork network;
+  Linked one(network, 1, 11);
+  auto other = std::make_unique<Linked>(network, 2, 22);
+  network.cut(BrokerId(1), BrokerId(2));
+  other.reset();
+  one.hear();
+  EXPECT_EQ(one.diary.count("lost the process of 2"), 0U);
+  network.heal(BrokerId(1), BrokerId(2));
+  one.hear();
+  EXPECT_EQ(one.diary.lines.back(), "lost the process of 2");
+
+  network.cut(BrokerId(1), BrokerId(2));
+  const Linked again(network, 2, 23);
+  one.hear();
+  EXPECT_EQ(one.diary.count("opened 2 process 23"), 0U);
+  network.heal(BrokerId(1), BrokerId(2));
+  one.hear();
+  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,10 @@
+#include <gtest/gtest.h>
+
+#include "cluster/node/tests/holes_testing.h"
+#include "core/base/tests/planted_testing.h"
+
+namespace ottla {
+
+TEST(PlantedBug, is_the_only_hole_that_attacks_find) { EXPECT_EQ(find_token_holes(), kPlantedBug); }
+
+}  // namespace ottla

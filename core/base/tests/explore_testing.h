@@ -1,0 +1,163 @@
+// Tries every order in which the steps of a small model can happen, breadth first, and tells the shortest way to a
+// broken promise. A simulator with random seeds needs luck for a rare order; this needs none, but its world must be
+// small.
+//
+// A model gives three things:
+//
+//   struct State                    trivially copyable, and every byte of it is initialised: states are compared as bytes
+//   steps(state, emit)              calls emit("what happened", next_state) for everything that can happen next
+//   broken(state) -> const char*    the promise that this state breaks, or null
+//
+// and may give a fourth:
+//
+//   same(state) -> State            one state for all that differ in names only, so that only one of them is tried
+//
+// The text may be anything that converts to std::string: it is asked for only when a way is told.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <cstring>
+#include <ctime>
+#include <functional>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "core/base/tests/sanitizer_testing.h"
+
+namespace ottla::explore_testing {
+
+struct Found {
+  uint64_t states = 0;           // different ones that were seen
+  unsigned depth = 0;            // length of the longest shortest way
+  bool complete = false;         // every state within the model's bounds was seen
+  double seconds = 0;            // of one core
+  std::string promise;           // that was broken; empty if none was
+  std::vector<std::string> way;  // the steps that lead there
+
+  // Says whether every state kept its promises. A sanitizer looks for mistakes in the code, not in the protocol, so a
+  // few states are enough there.
+  [[nodiscard]] bool holds() const { return promise.empty() && (complete || OTTLA_SANITIZED); }
+};
+
+inline constexpr uint64_t kSanitizedStatesMax = 100'000;
+
+// The states that were seen, in the order of their finding, with a table of their numbers by their bytes.
+template <class State>
+class Seen {
+ public:
+  // Room that is not written to costs nothing, and a vector that grows needs half as much again for a moment.
+  explicit Seen(uint64_t limit) : table_(1 << 16) { states_.reserve(limit + 1); }
+
+  bool insert(const State& state) {
+    if (states_.size() * 3 > table_.size() * 2) grow();
+    uint32_t& place = find(state);
+    if (place != 0) return false;
+    states_.push_back(state);
+    place = static_cast<uint32_t>(states_.size());
+    return true;
+  }
+  const State& operator[](size_t at) const { return states_[at]; }
+  [[nodiscard]] size_t size() const { return states_.size(); }
+
+ private:
+  // Its number + 1, or the free place where that belongs.
+  uint32_t& find(const State& state) {
+    const size_t mask = table_.size() - 1;
+    for (size_t at = hash(state) & mask;; at = (at + 1) & mask) {
+      if (table_[at] == 0 || std::memcmp(&states_[table_[at] - 1], &state, sizeof(State)) == 0) return table_[at];
+    }
+  }
+  static uint64_t hash(const State& state) {
+    const char* bytes = reinterpret_cast<const char*>(&state);
+    uint64_t hash = 0;
+    for (size_t at = 0; at < sizeof(State); at += 8) {
+      uint64_t word = 0;
+      std::memcpy(&word, bytes + at, std::min<size_t>(sizeof(State) - at, 8));
+      hash = (hash ^ word) * 0x9e3779b97f4a7c15;
+      hash ^= hash >> 32;
+    }
+    return hash;
+  }
+  void grow() {
+    table_.assign(table_.size() * 2, 0);
+    for (size_t at = 0; at < states_.size(); ++at) find(states_[at]) = static_cast<uint32_t>(at + 1);
+  }
+
+  std::vector<State> states_;
+  std::vector<uint32_t> table_;
+};
+
+// Tells the steps that lead to a state. Their texts were not kept, so the way is gone once more from the start, and the
+// names stay the same along it.
+template <class State, class Steps, class Same>
+std::vector<std::string> tell_way(const Seen<State>& seen, const std::vector<uint32_t>& from, size_t at, Steps& steps,
+                                  Same& same) {
+  std::vector<size_t> way;
+  for (; at != 0; at = from[at]) way.push_back(at);
+  std::vector<std::string> told;
+  for (State here = seen[0]; !way.empty(); way.pop_back()) {
+    const State there = seen[way.back()];
+    State next = here;
+    const size_t before = told.size();
+    steps(here, [&](const auto& what, const State& candidate) {
+      if (told.size() > before) return;
+      const State one = same(candidate);
+      if (std::memcmp(&one, &there, sizeof(State)) != 0) return;
+      told.push_back(std::string(what));
+      next = candidate;
+    });
+    here = next;
+  }
+  return told;
+}
+
+// The outcome in a line, and below it the way to a broken promise, a line a step.
+inline std::string describe(const char* name, const Found& found) {
+  char line[200];
+  std::snprintf(line, sizeof line, "%-34s %9llu states, depth %2u%s, %4.1f s: %s\n", name,
+                static_cast<unsigned long long>(found.states), found.depth, found.complete ? ", all" : "",
+                found.seconds, found.promise.empty() ? "every promise holds" : found.promise.c_str());
+  std::string all = line;
+  for (size_t i = 0; i < found.way.size(); ++i) {
+    all += (i < 9 ? "   " : "  ") + std::to_string(i + 1) + " " + found.way[i] + "\n";
+  }
+  return all;
+}
+
+// Stops at the first broken promise, or when `limit` states were seen.
+template <class State, class Steps, class Broken, class Same = std::identity>
+Found explore(const State& start, Steps steps, Broken broken, uint64_t limit, Same same = {}) {
+  static_assert(std::is_trivially_copyable_v<State>);
+  if (OTTLA_SANITIZED) limit = std::min(limit, kSanitizedStatesMax);
+  const std::clock_t begun = std::clock();
+  Seen<State> seen(limit);
+  std::vector<uint32_t> from{0};  // the state before each, on the shortest way to it
+  seen.insert(same(start));
+
+  Found found;
+  size_t level_end = 1;
+  for (size_t at = 0; at < seen.size() && seen.size() < limit; ++at) {
+    if (at == level_end) {
+      ++found.depth;
+      level_end = seen.size();
+    }
+    if (const char* promise = broken(seen[at])) {
+      found.promise = promise;
+      found.way = tell_way(seen, from, at, steps, same);
+      break;
+    }
+    const State state = seen[at];
+    steps(state, [&](const auto&, const State& next) {
+      if (seen.size() < limit && seen.insert(same(next))) from.push_back(static_cast<uint32_t>(at));
+    });
+    found.complete = at + 1 == seen.size();
+  }
+  found.states = seen.size();
+  found.seconds = static_cast<double>(std::clock() - begun) / CLOCKS_PER_SEC;
+  return found;
+}
+
+}  // namespace ottla::explore_testing

@@ -1,0 +1,86 @@
+// Thousands of random requests for every administrative API in every version. Each is answered in its version, at once
+// or after the controller has answered, and none is forgotten.
+#include <gtest/gtest.h>
+
+#include "core/broker/tests/api/handler_testing.h"
+#include "core/wire/tests/random_testing.h"
+
+namespace ottla {
+namespace {
+
+// The APIs whose handlers need no data directories.
+constexpr int16_t kKeys[] = {3,  8,  9,  10, 11, 12, 13, 14, 15, 16, 42, 47, 28, 17, 18, 19, 20, 29, 30, 31, 32,
+                             33, 36, 37, 43, 44, 45, 46, 48, 50, 55, 57, 60, 68, 69, 71, 72, 74, 75, 80, 81};
+
+void prepare(Handlers& broker) {
+  broker.add_broker({.id = 2, .fenced = true, .rack = "r"});
+  broker.add_topic("", 1);  // random names are often empty
+  broker.add_topic("t", 3, {1, 2});
+  broker.set_config(ConfigResource::Type::broker, "", "message.max.bytes", "4000");
+}
+
+void ask_at_random(Handlers& broker, const wire::ApiRow& api, wire::Version version, Prng& prng) {
+  wire::Arena arena;
+  const wire::Message& message = api.request();
+  void* request = arena.take(message.schema->size);
+  message.schema->set_defaults(request);
+  wire::random_message(message, version, prng, arena, request);
+  BytesBuffer body;
+  ASSERT_TRUE(wire::encode(message, request, version, body).ok());
+  broker.ask(api.key, version, body.view());
+}
+
+TEST(EveryVersion, of_every_api_answers_random_requests) {
+  Prng prng(20261121);
+  Handlers broker;
+  prepare(broker);
+  for (const int16_t key : kKeys) {
+    const wire::ApiRow& api = find_served(key)->api();
+    for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
+      for (int round = 0; round < 100; ++round) {
+        const std::string where = std::string(api.name) + " v" + std::to_string(version) + " #" + std::to_string(round);
+        ask_at_random(broker, api, version, prng);
+        if (!broker.answered() && !broker.closed()) {
+          ASSERT_EQ(broker.controller.asked.size(), 1U) << where;
+          if (round % 2 == 0) {
+            ControllerResponse refusal;
+            refusal.error = ErrorCode::not_controller;
+            refusal.message = "not here";
+            broker.controller_answers(refusal);
+          } else {
+            broker.pass(Duration::from_s(3'000'000));  // more than any timeout
+            broker.controller.asked.pop_front();
+          }
+        }
+        ASSERT_TRUE(broker.answered()) << where;
+        ASSERT_TRUE(broker.answer_is_readable()) << where;
+        ASSERT_EQ(broker.parking.count(), 0U) << where;
+      }
+    }
+  }
+}
+
+TEST(EveryVersion, closes_the_connection_on_a_request_cut_at_any_byte) {
+  Prng prng(7);
+  Handlers broker;
+  prepare(broker);
+  for (const int16_t key : kKeys) {
+    const wire::ApiRow& api = find_served(key)->api();
+    for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
+      wire::Arena arena;
+      const wire::Message& message = api.request();
+      void* request = arena.take(message.schema->size);
+      message.schema->set_defaults(request);
+      wire::random_message(message, version, prng, arena, request);
+      BytesBuffer body;
+      ASSERT_TRUE(wire::encode(message, request, version, body).ok());
+      for (size_t size = 0; size < body.size(); ++size) {
+        broker.ask(key, version, body.view().first(size));
+        ASSERT_TRUE(broker.closed()) << api.name << " v" << version << " cut to " << size << " of " << body.size();
+      }
+    }
+  }
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,187 @@
+// What clients hear of a leader while its other copy is behind or silent, and afterwards.
+#include <gtest/gtest.h>
+
+#include "core/broker/metrics.h"
+#include "core/broker/tests/peers/other_node_testing.h"
+#include "core/wire/messages/21_delete_records.h"
+
+namespace ottla {
+namespace {
+
+// Node 1 is the broker, and leads. Node 2 is the test. Both must be in sync.
+class InSync : public testing::Test {
+ protected:
+  void SetUp() override { host.create_on("t", {1, 2}); }
+
+  void send(int32_t sequence, int16_t acks = -1) {
+    const std::string batch = make_batch({.producer = ProducerId(7), .sequence = sequence});
+    host.send(host.client, ProduceOne("t", 0, batch, acks).request, 9);
+    host.settle();
+  }
+  ErrorCode answer() {
+    EXPECT_TRUE(host.has_answer(host.client));
+    return static_cast<ErrorCode>(only(host.receive<wire::ProduceResponse>(host.client)).error_code);
+  }
+  // Node 2 follows, and says that it has the records below `end`.
+  void follow(int64_t end) {
+    const PartitionImage partition = host.partition("t");
+    const CopyStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
+    const CopyRequest::Partition asked{.stream = stream,
+                                       .leader_epoch = partition.leader_epoch,
+                                       .partition_epoch = partition.partition_epoch,
+                                       .log_start = {},
+                                       .log_end = {}};
+    const int64_t epoch = host.broker().image()->find_broker(WithOtherNode::kOther)->epoch;
+    host.say({.what = CopyMessage{CopyRequest{.broker_epoch = epoch, .partitions = {asked}}}});
+    const CopyProgress::Partition has{.stream = stream, .ends = {Offset(end), Offset(end)}, .question = 0};
+    host.say({.what = CopyMessage{CopyProgress{.partitions = {has}, .taken = {}}}});
+    host.pass(Duration::from_ms(250));  // the leader pauses after the controller has refused a fenced node
+    ASSERT_EQ(host.partition("t").in_sync().size(), 2U);
+  }
+  // Node 2 confirms what it was asked: that node 1 still leads.
+  void confirm() {
+    for (const PeerMessage& heard : host.hear_all()) {
+      const auto* copied = std::get_if<CopiedBatches>(std::get_if<CopyMessage>(&heard.what));
+      if (copied == nullptr) continue;
+      const CopiedBatches::Partition& one = copied->partitions.front();
+      const CopyProgress::Partition has{.stream = one.stream, .ends = {one.start, one.start}, .question = one.question};
+      host.say({.what = CopyMessage{CopyProgress{.partitions = {has}, .taken = {}}}});
+    }
+  }
+  ErrorCode fetched() {
+    EXPECT_TRUE(host.has_answer(host.client));
+    return static_cast<ErrorCode>(only(host.receive<wire::FetchResponse>(host.client)).error_code);
+  }
+  void fall_behind() {
+    host.renew_leadership();
+    ASSERT_EQ(host.partition("t").in_sync().size(), 1U);
+  }
+
+  WithOtherNode host{{{"min.insync.replicas", "2"}}};
+
+ private:
+  uint64_t streams_ = 0;
+};
+
+TEST_F(InSync, too_few_refuse_a_batch_unless_the_leader_is_enough_for_it) {
+  fall_behind();
+  send(0);
+  EXPECT_EQ(answer(), ErrorCode::not_enough_replicas);
+  send(0, 1);
+  EXPECT_EQ(answer(), ErrorCode::none);
+}
+
+// The leader is the whole in-sync set now, and has the batch. That must not count.
+TEST_F(InSync, a_batch_is_not_acknowledged_when_they_become_too_few_after_its_append) {
+  send(0);
+  fall_behind();
+  EXPECT_FALSE(host.has_answer(host.client));
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(answer(), ErrorCode::request_timed_out);
+  follow(1);
+  send(0);
+  EXPECT_EQ(answer(), ErrorCode::none);
+}
+
+// OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka begin a new epoch, and send records again that are stored.
+TEST_F(InSync, batches_behind_a_refused_one_get_its_error_with_five_under_way) {
+  send(0);
+  follow(1);
+  ASSERT_EQ(answer(), ErrorCode::none);
+  fall_behind();
+  send(1);
+  follow(1);
+  for (const int32_t sequence : {2, 3, 4, 5}) send(sequence);
+  for (int count = 0; count < 5; ++count) EXPECT_EQ(answer(), ErrorCode::not_enough_replicas) << count;
+
+  for (const int32_t sequence : {1, 2, 3, 4, 5}) send(sequence);
+  follow(6);
+  for (int count = 0; count < 5; ++count) EXPECT_EQ(answer(), ErrorCode::none) << count;
+  send(7);
+  EXPECT_EQ(answer(), ErrorCode::out_of_order_sequence_number) << "a real gap is still told";
+}
+
+// Node 2 may lead by now, and the consumer may have its offset from there.
+TEST_F(InSync, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
+  follow(0);
+  for (const int32_t session_epoch : {-1, 0}) {
+    for (const int32_t wait_ms : {0, 500}) {
+      SCOPED_TRACE(testing::Message() << "session epoch " << session_epoch << ", " << wait_ms << " ms");
+      FetchOne ahead("t", 0, 7);
+      ahead.request.session_epoch = session_epoch;
+      ahead.request.max_wait_ms = wait_ms;
+      host.send(host.client, ahead.request, 12);
+      host.pass(Duration::from_ms(200));
+      EXPECT_FALSE(host.has_answer(host.client));
+      host.pass(Duration::from_ms(100));
+      EXPECT_EQ(fetched(), ErrorCode::not_leader_or_follower);
+
+      host.send(host.client, ahead.request, 12);
+      host.settle();
+      EXPECT_FALSE(host.has_answer(host.client));
+      confirm();
+      EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
+    }
+  }
+}
+
+// Each question wakes the fetch that asked it. If it looked at all its partitions then, one client could stall the
+// node.
+TEST_F(InSync, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times) {
+  constexpr int32_t kPartitions = 200;
+  host.create_on("wide", {1, 2}, kPartitions);
+  FetchOne ahead("wide", 0, 7);
+  ahead.partitions.resize(kPartitions, ahead.partitions[0]);
+  for (int32_t index = 0; index < kPartitions; ++index) ahead.partitions[static_cast<size_t>(index)].partition = index;
+  ahead.topics[0].partitions = ahead.partitions;
+  host.send(host.client, ahead.request, 12);
+  host.pass(Duration::from_ms(300));
+  EXPECT_EQ(host.receive<wire::FetchResponse>(host.client).responses[0].partitions.size(), size_t{kPartitions});
+  EXPECT_LT(host.broker().metrics().fetch_looks(), uint64_t{10 * kPartitions});
+}
+
+TEST_F(InSync, each_partition_of_a_request_hears_what_became_of_its_own_question) {
+  host.create_on("other", {1, 2});
+  follow(0);
+  using Asked = wire::DeleteRecordsRequest;
+  const Asked::Partition first{.partition_index = 0, .offset = 0};
+  std::vector<Asked::Topic> topics(3);
+  for (Asked::Topic& topic : topics) topic = {.name = "t", .partitions = std::span(&first, 1)};
+  topics[1].name = "other";  // which node 2 does not follow
+  Asked request;
+  request.topics = topics;
+  request.timeout_ms = 500;
+  host.send(host.client, request, 2);
+  host.settle();
+  confirm();
+  EXPECT_FALSE(host.has_answer(host.client));
+  host.pass(Duration::from_ms(600));
+  std::vector<ErrorCode> heard;
+  for (const auto& topic : host.receive<wire::DeleteRecordsResponse>(host.client).topics) {
+    heard.push_back(static_cast<ErrorCode>(topic.partitions[0].error_code));
+  }
+  EXPECT_EQ(heard, (std::vector{ErrorCode::none, ErrorCode::request_timed_out, ErrorCode::none}));
+}
+
+TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
+  follow(0);
+  FetchOne ahead("t", 0, 7);
+  ahead.request.session_epoch = 0;
+  host.send(host.client, ahead.request, 12);
+  host.pass(Duration::from_ms(300));
+  ahead.request.session_id = host.receive<wire::FetchResponse>(host.client).session_id;
+  ASSERT_NE(ahead.request.session_id, 0);
+  host.delete_topic("t");
+  host.create_on("t", {1, 2});
+  follow(0);
+  ahead.request.session_epoch = 1;
+  ahead.request.topics = {};
+  host.send(host.client, ahead.request, 12);
+  host.settle();
+  EXPECT_FALSE(host.has_answer(host.client));
+  confirm();
+  EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
+}
+
+}  // namespace
+}  // namespace ottla

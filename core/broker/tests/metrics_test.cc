@@ -1,0 +1,132 @@
+#include "core/broker/metrics.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+#include <sstream>
+
+#include "core/broker/metrics_page.h"
+#include "core/broker/tests/broker_testing.h"
+
+namespace ottla {
+namespace {
+
+Instant at_us(int64_t us) { return Instant() + Duration::from_us(us); }
+
+std::string page_of(const Metrics& metrics) {
+  std::string page;
+  write_metrics_page(page, metrics, nullptr, nullptr);
+  return page;
+}
+
+bool has_line(const std::string& page, const std::string& line) {
+  return page.find("\n" + line + "\n") != std::string::npos;
+}
+
+TEST(Histogram, counts_a_duration_in_the_bucket_of_its_bound) {
+  Histogram histogram;
+  histogram.add(Duration::from_us(50));
+  histogram.add(Duration::from_us(51));
+  histogram.add(Duration::from_ns(-1));
+  histogram.add(Duration::from_s(3600));
+  EXPECT_EQ(histogram.count(), 4U);
+  EXPECT_EQ(histogram.at_most(0), 2U);
+  EXPECT_EQ(histogram.at_most(1), 3U);
+  EXPECT_EQ(histogram.at_most(Histogram::kBoundsUs.size() - 1), 3U);
+  EXPECT_EQ(histogram.at_most(Histogram::kBoundsUs.size()), 4U);
+}
+
+TEST(Metrics, time_a_request_until_the_end_of_the_turn) {
+  Metrics metrics;
+  metrics.request(0, 1000);
+  metrics.answered(0, at_us(0), 60);
+  EXPECT_EQ(metrics.api(0).time.count(), 0U);
+  metrics.turn_ended(at_us(70));
+  EXPECT_EQ(metrics.api(0).time.count(), 1U);
+  EXPECT_EQ(metrics.api(0).time.sum_ns(), 70'000);
+  metrics.turn_ended(at_us(500));
+  EXPECT_EQ(metrics.api(0).time.count(), 1U);
+}
+
+TEST(Metrics, ignore_unknown_api_keys) {
+  Metrics metrics;
+  for (const int16_t key : {int16_t{-1}, int16_t{128}, int16_t{32767}}) {
+    metrics.request(key, 10);
+    metrics.answered(key, at_us(0), 10);
+  }
+  metrics.turn_ended(at_us(1));
+  EXPECT_EQ(page_of(metrics).find("api="), std::string::npos);
+}
+
+TEST(Metrics, count_sync_rounds) {
+  BrokerHost host;
+  host.create_topic("t", 1);
+  const uint64_t before = host.broker().metrics().sync_rounds().count();
+  const ConnectionId producer = host.connect();
+  for (int i = 0; i < 3; ++i) {
+    const ProduceOne one("t", 0, make_batch());
+    ASSERT_EQ(only(host.ask<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+  }
+  EXPECT_EQ(host.broker().metrics().sync_rounds().count(), before + 3);
+}
+
+TEST(MetricsPage, shows_the_counters) {
+  Metrics metrics;
+  metrics.request(0, 1000);
+  metrics.request(0, 500);
+  metrics.answered(0, at_us(0), 60);
+  metrics.turn_ended(at_us(1500));
+  metrics.connection_opened();
+  metrics.connection_opened();
+  metrics.connection_closed();
+  metrics.topic("orders").bytes_in += 700;
+  metrics.topic("gone").bytes_in += 1;
+  metrics.forget("gone");
+  const std::string page = page_of(metrics);
+  EXPECT_TRUE(has_line(page, "ottla_requests_total{api=\"Produce\"} 2"));
+  EXPECT_TRUE(has_line(page, "ottla_request_bytes_total{api=\"Produce\"} 1500"));
+  EXPECT_TRUE(has_line(page, "ottla_response_bytes_total{api=\"Produce\"} 60"));
+  EXPECT_TRUE(has_line(page, "ottla_request_seconds_bucket{api=\"Produce\",le=\"0.001\"} 0"));
+  EXPECT_TRUE(has_line(page, "ottla_request_seconds_bucket{api=\"Produce\",le=\"0.002\"} 1"));
+  EXPECT_TRUE(has_line(page, "ottla_request_seconds_bucket{api=\"Produce\",le=\"+Inf\"} 1"));
+  EXPECT_TRUE(has_line(page, "ottla_request_seconds_sum{api=\"Produce\"} 0.0015"));
+  EXPECT_TRUE(has_line(page, "ottla_request_seconds_count{api=\"Produce\"} 1"));
+  EXPECT_TRUE(has_line(page, "ottla_connections 1"));
+  EXPECT_TRUE(has_line(page, "ottla_connections_opened_total 2"));
+  EXPECT_TRUE(has_line(page, "ottla_topic_bytes_in_total{topic=\"orders\"} 700"));
+  EXPECT_EQ(page.find("gone"), std::string::npos);
+}
+
+TEST(MetricsPage, tells_of_the_quorum) {
+  BrokerHost host;
+  std::string page;
+  host.broker().write_metrics(page);
+  EXPECT_TRUE(has_line(page, "ottla_quorum_leads 1"));
+  EXPECT_TRUE(has_line(page, "ottla_quorum_voters 1"));
+  EXPECT_NE(page.find("\nottla_quorum_lag_records{node="), std::string::npos);
+  EXPECT_NE(page.find(",votes=\"yes\"} 0\n"), std::string::npos);
+}
+
+// Scrapers insist on a type before the first sample of a name, and on a single description of each name.
+TEST(MetricsPage, describes_each_name_once_before_its_samples) {
+  Metrics metrics;
+  metrics.request(1, 1);
+  metrics.topic("t");
+  std::set<std::string> described;
+  std::istringstream lines(page_of(metrics));
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("# TYPE ")) {
+      const std::string name = line.substr(7, line.find(' ', 7) - 7);
+      EXPECT_TRUE(described.insert(name).second) << name;
+    } else if (!line.starts_with("#")) {
+      std::string name = line.substr(0, line.find_first_of("{ "));
+      for (const char* part : {"_bucket", "_sum", "_count"}) {
+        if (name.ends_with(part)) name.resize(name.size() - std::string(part).size());
+      }
+      EXPECT_TRUE(described.contains(name)) << line;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,132 @@
+#include "core/broker/tests/peers/other_node_testing.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "core/wire/messages/19_create_topics.h"
+#include "core/wire/messages/37_create_partitions.h"
+
+namespace ottla {
+namespace {
+
+BrokerHost::Settings with_patience(BrokerHost::Settings settings) {
+  settings.try_emplace("broker.session.timeout.ms", "1000000");  // the test sends no heartbeats
+  return settings;
+}
+
+}  // namespace
+
+WithOtherNode::WithOtherNode(Settings settings)
+    : TransactionHost(with_patience(std::move(settings)), std::vector{BrokerId(1)}) {
+  broker().peer_opened(kOther, incarnation_);
+  const ControllerResponse registered = ask_controller({RegisterBroker{.id = kOther,
+                                                                       .incarnation = incarnation_,
+                                                                       .rack = "there",
+                                                                       .listeners = {{"PLAINTEXT", "there", 9092}},
+                                                                       .directories = {Uuid{{2}}},
+                                                                       .features = {}}});
+  epoch_ = std::get<BrokerRegistered>(registered.what).epoch;
+  beat();
+}
+
+void WithOtherNode::say(PeerMessage message) {
+  broker().peer_message(kOther, std::move(message));
+  settle();
+}
+
+std::vector<PeerMessage> WithOtherNode::hear_all() {
+  settle();
+  std::vector<PeerMessage> heard;
+  for (PeerEnvelope& envelope : std::exchange(messages, {})) {
+    if (!std::holds_alternative<QuorumMessage>(envelope.message.what)) heard.push_back(std::move(envelope.message));
+  }
+  return heard;
+}
+
+PeerMessage WithOtherNode::hear() {
+  std::vector<PeerMessage> heard = hear_all();
+  if (heard.size() != 1) throw std::runtime_error("heard " + std::to_string(heard.size()) + " messages");
+  return std::move(heard.front());
+}
+
+void WithOtherNode::renew_link() {
+  broker().peer_closed(kOther, PeerLoss::link);
+  broker().peer_opened(kOther, incarnation_);
+  settle();
+}
+
+ControllerResponse WithOtherNode::ask_controller(ControllerRequest request) {
+  say({.question = ++last_question_, .timeout = Duration::from_s(1), .what = std::move(request)});
+  const auto answer = std::ranges::find(messages, last_question_,
+                                        [](const PeerEnvelope& envelope) { return envelope.message.question; });
+  if (answer == messages.end()) throw std::runtime_error("the controller does not answer");
+  ControllerResponse response = std::get<ControllerResponse>(answer->message.what);
+  if (response.error != ErrorCode::none) throw std::runtime_error(response.message);
+  messages.erase(answer);
+  return response;
+}
+
+// The controller unfences only a node that follows the metadata log.
+void WithOtherNode::beat(bool wants_fence) {
+  const Voter self{.id = kOther, .directory = Uuid{{2}}};
+  say({.what =
+           QuorumMessage(StreamRequest{.epoch = broker().quorum().epoch, .node = self, .may_vote = false, .log = {}})});
+  ask_controller({BrokerHeartbeat{
+      .id = kOther, .epoch = epoch_, .metadata_end = broker().image()->end(), .wants_fence = wants_fence}});
+}
+
+void WithOtherNode::renew_leadership() {
+  beat(true);
+  beat();
+}
+
+void WithOtherNode::create_there(std::string_view name, int32_t partition_count) {
+  create_on(name, {kOther.value()}, partition_count);
+}
+
+void WithOtherNode::set_in_sync(std::string_view name, const std::vector<int32_t>& nodes) {
+  AlterPartition::Partition wanted{.topic = topic_id(name),
+                                   .index = PartitionIndex(0),
+                                   .leader_epoch = partition(name).leader_epoch,
+                                   .partition_epoch = partition(name).partition_epoch,
+                                   .in_sync = {}};
+  for (const int32_t id : nodes) wanted.in_sync.push_back({.id = BrokerId(id)});
+  const ControllerResponse response =
+      ask_controller({AlterPartition{.id = kOther, .epoch = epoch_, .partitions = {wanted}}});
+  EXPECT_EQ(std::get<InSyncSetsTaken>(response.what).errors, std::vector{ErrorCode::none});
+}
+
+void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
+  std::vector<wire::CreateTopicsRequest::Assignment> assignments(static_cast<size_t>(partition_count));
+  for (int32_t index = 0; index < partition_count; ++index) {
+    assignments[static_cast<size_t>(index)] = {.partition_index = index, .broker_ids = nodes};
+  }
+  wire::CreateTopicsRequest::Topic topic;
+  topic.name = name;
+  topic.num_partitions = topic.replication_factor = -1;
+  topic.assignments = assignments;
+  wire::CreateTopicsRequest request;
+  request.topics = std::span(&topic, 1);
+  EXPECT_EQ(ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
+}
+
+void WithOtherNode::widen_there(std::string_view name) {
+  const int32_t node = kOther.value();
+  wire::CreatePartitionsRequest::Assignment assignment;
+  assignment.broker_ids = std::span(&node, 1);
+  wire::CreatePartitionsRequest::Topic topic;
+  topic.name = name;
+  topic.count = static_cast<int32_t>(broker().image()->find_topic(name)->partitions.size()) + 1;
+  topic.assignments = wire::Array<wire::CreatePartitionsRequest::Assignment>(std::span(&assignment, 1));
+  wire::CreatePartitionsRequest request;
+  request.topics = std::span(&topic, 1);
+  EXPECT_EQ(ask<wire::CreatePartitionsResponse>(client, request, 3).results[0].error_code, 0);
+}
+
+const PartitionImage& WithOtherNode::partition(std::string_view topic, int32_t index) {
+  return *broker().image()->find_topic(topic)->find(PartitionIndex(index));
+}
+
+}  // namespace ottla

@@ -1,0 +1,233 @@
+// What administrators hear from the leader of a quorum. The quorum is a real one on simulated disks.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "core/broker/peers/quorum_requests.h"
+#include "core/controller/tests/cluster_testing.h"
+#include "core/raft/tests/cluster_testing.h"
+
+namespace ottla {
+namespace {
+
+using raft_testing::QuorumCluster;
+using testing::HasSubstr;
+
+const std::string kClusterId = "a-cluster";
+
+class Requests : public testing::Test {
+ protected:
+  void begin(size_t nodes, size_t voters) {
+    cluster = std::make_unique<QuorumCluster>(1, nodes, voters);
+    ASSERT_TRUE(cluster->run_until_led());
+    cluster->run(Duration::from_ms(50));
+    make();
+  }
+  // What the leader has.
+  void make() {
+    leader = *cluster->leader();
+    requests.emplace(QuorumRequests::Options{.self = (*cluster)[leader].voter.id,
+                                             .cluster_id = &kClusterId,
+                                             .controller = controller.runtime.get(),
+                                             .quorum = (*cluster)[leader].quorum.get(),
+                                             .listeners = &listeners},
+                     cluster->now);
+  }
+  // Asks, and lets time pass until there is an answer.
+  template <class Response, class Request>
+  Response call(const Request& request, wire::Version version) {
+    const ControllerRequestId id = requests->send({controller_testing::TestCluster::forwarded(request, version)});
+    const Instant asked = cluster->now;
+    while (cluster->now < asked + Duration::from_s(40)) {
+      requests->tick(cluster->now);
+      if (requests->turn()) (*cluster)[leader].is_awake = true;
+      for (const ControllerAnswer& answer : requests->take_answers()) {
+        EXPECT_EQ(answer.id, id);
+        response = answer.response;
+        waited = cluster->now - asked;
+        Response told;
+        arena.reset();
+        if (response.error == ErrorCode::none) {
+          EXPECT_TRUE(wire::decode(response.body, version, arena, told).ok());
+        }
+        return told;
+      }
+      (*cluster)[leader].is_awake = true;
+      cluster->run(Duration::from_ms(1));
+    }
+    ADD_FAILURE() << "no answer";
+    return {};
+  }
+  // The code and the text of the answer.
+  ErrorCode add(const Voter& voter, std::string_view cluster_id = kClusterId) {
+    wire::AddRaftVoterRequest request;
+    request.cluster_id = cluster_id;
+    request.voter_id = voter.id.value();
+    request.voter_directory_id = voter.directory;
+    return note(call<wire::AddRaftVoterResponse>(request, 1));
+  }
+  ErrorCode remove(const Voter& voter) {
+    wire::RemoveRaftVoterRequest request;
+    request.cluster_id = wire::null;
+    request.voter_id = voter.id.value();
+    request.voter_directory_id = voter.directory;
+    return note(call<wire::RemoveRaftVoterResponse>(request, 0));
+  }
+  ErrorCode note(const auto& told) {
+    if (response.error != ErrorCode::none) return response.error;
+    why = told.error_message.or_empty();
+    EXPECT_EQ(why.empty(), told.error_code == 0);
+    return error_from_wire(told.error_code);
+  }
+  Voter voter(size_t node) { return (*cluster)[node].voter; }
+  VoterSet voters() { return (*cluster)[leader].quorum->voters(); }
+
+  std::unique_ptr<QuorumCluster> cluster;
+  controller_testing::TestCluster controller;  // it has broker 1 and no part in the quorum
+  std::vector<BrokerListener> listeners{{"PLAINTEXT", "here", 9092}, {"CONTROLLER", "here", 9093, true}};
+  std::optional<QuorumRequests> requests;
+  size_t leader = 0;
+  ControllerResponse response;
+  Duration waited{};
+  std::string why;
+  wire::Arena arena;
+};
+
+TEST_F(Requests, add_and_remove_voters) {
+  begin(4, 3);
+  EXPECT_EQ(add(voter(3)), ErrorCode::none);
+  EXPECT_TRUE((*cluster)[leader].quorum->voters_committed());
+  EXPECT_EQ(voters().count(), 4U);
+  EXPECT_EQ(add(voter(3)), ErrorCode::duplicate_voter);
+  EXPECT_THAT(why, HasSubstr("Node 4 with the directory"));
+  EXPECT_EQ(remove(voter(3)), ErrorCode::none);
+  EXPECT_EQ(voters().count(), 3U);
+  EXPECT_EQ(remove(voter(3)), ErrorCode::voter_not_found);
+  EXPECT_THAT(why, HasSubstr("Voters are node 1 with the directory " + voter(0).directory.text()));
+}
+
+TEST_F(Requests, say_what_is_wrong_and_what_would_be_right) {
+  begin(4, 3);
+  EXPECT_EQ(add(voter(3), "another"), ErrorCode::inconsistent_cluster_id);
+  EXPECT_EQ(why, "The request is for the cluster another, and this is a-cluster.");
+  EXPECT_EQ(add({.id = BrokerId(4), .directory = {}}), ErrorCode::invalid_request);
+  EXPECT_EQ(waited, Duration());
+  Voter wrong = voter(3);
+  wrong.directory.bytes[9] = 9;
+  EXPECT_EQ(add(wrong), ErrorCode::request_timed_out);
+  EXPECT_EQ(why, "Node 4 has another directory: " + voter(3).directory.text() + ".");
+  EXPECT_EQ(waited.ms(), 5'000) << "it may just have lost its connection";
+  wrong.id = BrokerId(9);
+  EXPECT_EQ(add(wrong), ErrorCode::request_timed_out);
+  EXPECT_THAT(why, HasSubstr("does not follow the leader"));
+  wrong = voter(1);
+  wrong.directory.bytes[9] = 9;
+  EXPECT_EQ(add(wrong), ErrorCode::duplicate_voter);
+  EXPECT_THAT(why, HasSubstr("Remove that voter first: node 2 with the directory " + voter(1).directory.text()));
+}
+
+TEST_F(Requests, note_a_second_voter) {
+  begin(2, 1);
+  EXPECT_EQ(add(voter(1)), ErrorCode::request_timed_out);
+  EXPECT_THAT(why, HasSubstr("Node 2 is noted, and votes as soon as a third node can."));
+  EXPECT_EQ(voters().count(), 1U);
+  EXPECT_EQ(remove(voter(0)), ErrorCode::invalid_request);
+  EXPECT_EQ(why, "Node 1 is the only voter. Add others before you remove it.");
+}
+
+// It hands over first. Whoever has asked then asks the next leader, as core/broker/peers/controller_route.h does.
+TEST_F(Requests, to_remove_the_leader_go_to_the_next_one) {
+  begin(3, 3);
+  const Voter old = voter(leader);
+  EXPECT_EQ(remove(old), ErrorCode::not_controller);
+  ASSERT_TRUE(cluster->run_until_led());
+  make();
+  EXPECT_EQ(remove(old), ErrorCode::none);
+  EXPECT_EQ(voters().count(), 2U);
+}
+
+TEST_F(Requests, that_nobody_can_commit_are_not_said_to_be_undone) {
+  begin(3, 3);
+  const size_t other = (leader + 1) % 3;
+  wire::RemoveRaftVoterRequest request;
+  request.voter_id = voter(other).id.value();
+  request.voter_directory_id = voter(other).directory;
+  request.cluster_id = wire::null;
+  (void)requests->send({controller_testing::TestCluster::forwarded(request, 0)});
+  EXPECT_TRUE(requests->turn());
+  cluster->isolate(leader);
+  cluster->run(Duration::from_s(3));
+  EXPECT_FALSE(requests->turn());
+  const auto answers = requests->take_answers();
+  ASSERT_EQ(answers.size(), 1U);
+  EXPECT_EQ(answers[0].response.error, ErrorCode::request_timed_out);
+}
+
+TEST_F(Requests, describe_the_quorum) {
+  begin(4, 3);
+  cluster->run(Duration::from_ms(500));
+  using Asked = wire::DescribeQuorumRequest;
+  const Asked::Partition partitions[] = {{0}, {1}, {0}};
+  const Asked::Topic topics[] = {{"__cluster_metadata", partitions}, {"t", partitions}};
+  Asked asked;
+  asked.topics = topics;
+  const auto told = call<wire::DescribeQuorumResponse>(asked, 2);
+  EXPECT_EQ(told.error_code, 0);
+  const Quorum& quorum = *(*cluster)[leader].quorum;
+  const auto& partition = told.topics[0].partitions[0];
+  EXPECT_EQ(partition.error_code, 0);
+  EXPECT_EQ(partition.leader_id, voter(leader).id.value());
+  EXPECT_EQ(partition.leader_epoch, quorum.epoch().value());
+  EXPECT_EQ(partition.high_watermark, quorum.committed_end().value());
+  ASSERT_EQ(partition.current_voters.size(), 3U);
+  ASSERT_EQ(partition.observers.size(), 1U);
+  for (size_t node = 0; node < 4; ++node) {
+    const auto& state = node < 3 ? partition.current_voters[node] : partition.observers[0];
+    EXPECT_EQ(state.replica_id, voter(node).id.value());
+    EXPECT_EQ(state.replica_directory_id, voter(node).directory);
+    EXPECT_EQ(state.log_end_offset, quorum.log_end().value());
+    EXPECT_GT(state.last_fetch_timestamp, 1'700'000'000'000);
+    EXPECT_GT(state.last_caught_up_timestamp, 1'700'000'000'000);
+  }
+  ASSERT_EQ(told.nodes.size(), 4U);
+  EXPECT_EQ(told.nodes[0].listeners.size(), 1U) << "broker 1 has registered";
+  EXPECT_TRUE(told.nodes[1].listeners.empty());
+  for (const auto& [topic, at] : {std::pair{0, 1}, {0, 2}, {1, 0}}) {
+    EXPECT_EQ(error_from_wire(told.topics[static_cast<size_t>(topic)].partitions[static_cast<size_t>(at)].error_code),
+              ErrorCode::unknown_topic_or_partition);
+  }
+
+  // Who does not lead lets the next one answer.
+  leader = (leader + 1) % 3;
+  requests.emplace(QuorumRequests::Options{.self = voter(leader).id,
+                                           .cluster_id = &kClusterId,
+                                           .controller = controller.runtime.get(),
+                                           .quorum = (*cluster)[leader].quorum.get(),
+                                           .listeners = &listeners},
+                   cluster->now);
+  call<wire::DescribeQuorumResponse>(asked, 2);
+  EXPECT_EQ(response.error, ErrorCode::not_controller);
+}
+
+TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
+  begin(3, 3);
+  const auto join = [&](uint8_t process) {
+    RegisterBroker node = controller_testing::TestCluster::registration(-1, process);
+    node.directories.clear();
+    const ControllerRequestId id = requests->send({node});
+    controller.turn();
+    const ControllerResponse* answer = controller.answer(id);
+    return answer == nullptr ? -1 : std::get<BrokerRegistered>(answer->what).id.value();
+  };
+  int32_t free = 2;  // the controller's broker has the first
+  while (voters().find(BrokerId(free)) != nullptr) ++free;
+  EXPECT_EQ(join(1), free);
+  EXPECT_EQ(join(2), free + 1);
+  EXPECT_EQ(join(1), free) << "it has missed the answer";
+  RegisterBroker beside = controller_testing::TestCluster::registration(-1, 3);
+  beside.directories.clear();
+  (void)requests->send({beside});
+  EXPECT_EQ(join(4), free + 3) << "two nodes have asked at once";
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,308 @@
+// Transactions whose coordinator and whose partitions are on different nodes. The test plays the other node.
+#include "core/broker/peers/transaction_route.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "core/broker/tenant_shards.h"
+#include "core/broker/tests/peers/other_node_testing.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+constexpr wire::Version kV2 = 12;  // the version of Produce that adds its partitions
+
+// --- The coordinator is here, and a partition there
+
+class MarkersElsewhere : public testing::Test {
+ protected:
+  MarkersElsewhere() {
+    host.create_there("far");
+    producer = host.init("id");
+  }
+  void end() {
+    EXPECT_EQ(host.add("id", producer, "far"), ErrorCode::none);
+    EXPECT_EQ(host.end("id", producer, true), ErrorCode::none);
+  }
+  // Adding to a transaction is refused until the last one has its markers.
+  bool is_complete() { return host.add("id", producer, "a") == ErrorCode::none; }
+  void answer(const PeerMessage& asked, ErrorCode error) {
+    host.say({.question = asked.question, .what = TransactionVerdict{.errors = {error}}});
+  }
+
+  WithOtherNode host;
+  TransactionOf producer;
+};
+
+TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
+  end();
+  const PeerMessage asked = host.hear();
+  const auto& wanted = std::get<MarkersWanted>(asked.what);
+  EXPECT_THAT(wanted.markers.partitions, ElementsAre(TopicPartition{"far", PartitionIndex(0)}));
+  EXPECT_THAT(wanted.leader_epochs, ElementsAre(host.partition("far").leader_epoch));
+  EXPECT_TRUE(wanted.markers.commit);
+  EXPECT_EQ(wanted.markers.producer, producer);
+  EXPECT_FALSE(is_complete());
+  answer(asked, ErrorCode::none);
+  EXPECT_TRUE(is_complete());
+}
+
+TEST_F(MarkersElsewhere, are_not_asked_for_again_while_the_link_is_open) {
+  end();
+  const PeerMessage asked = host.hear();
+  host.pass(Duration::from_s(100));
+  EXPECT_THAT(host.hear_all(), IsEmpty());
+  EXPECT_FALSE(is_complete());
+  answer(asked, ErrorCode::none);
+  EXPECT_TRUE(is_complete());
+}
+
+TEST_F(MarkersElsewhere, are_asked_for_again_when_the_link_is_gone) {
+  end();
+  const PeerMessage lost = host.hear();
+  host.renew_link();
+  host.pass(Duration::from_s(1));
+  const PeerMessage asked = host.hear();
+  answer(lost, ErrorCode::none);
+  EXPECT_FALSE(is_complete()) << "an answer to a question that has ended";
+  answer(asked, ErrorCode::none);
+  EXPECT_TRUE(is_complete());
+}
+
+TEST_F(MarkersElsewhere, are_asked_for_in_the_next_epoch_of_the_leader) {
+  end();
+  const PeerMessage refused = host.hear();
+  host.renew_leadership();
+  answer(refused, ErrorCode::fenced_leader_epoch);
+  host.pass(Duration::from_s(1));
+  const PeerMessage asked = host.hear();
+  const LeaderEpoch now = host.partition("far").leader_epoch;
+  EXPECT_GT(now, std::get<MarkersWanted>(refused.what).leader_epochs[0]);
+  EXPECT_THAT(std::get<MarkersWanted>(asked.what).leader_epochs, ElementsAre(now));
+  answer(asked, ErrorCode::none);
+  EXPECT_TRUE(is_complete());
+}
+
+TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
+  constexpr int32_t kCount = 250;
+  host.create_there("wide", kCount);
+  std::vector<int32_t> indexes;
+  for (int32_t index = 0; index < kCount; ++index) indexes.push_back(index);
+  EXPECT_EQ(host.add("id", producer, "wide", indexes), ErrorCode::none);
+  EXPECT_EQ(host.end("id", producer, false), ErrorCode::none);
+  size_t count = 0;
+  for (const PeerMessage& asked : host.hear_all()) {
+    const size_t asked_for = std::get<MarkersWanted>(asked.what).markers.partitions.size();
+    EXPECT_LE(asked_for, limits::kPeerPartitionsMax);
+    count += asked_for;
+    host.say(
+        {.question = asked.question, .what = TransactionVerdict{.errors = std::vector(asked_for, ErrorCode::none)}});
+  }
+  EXPECT_EQ(count, static_cast<size_t>(kCount));
+  EXPECT_TRUE(is_complete());
+}
+
+// --- The other node asks the coordinator here
+
+class CoordinatorHere : public MarkersElsewhere {
+ protected:
+  TransactionVerdict check(bool adds, const std::string& topic) {
+    TransactionCheck check{.id = "id", .producer = producer, .adds = adds, .partitions = {{topic, PartitionIndex(0)}}};
+    host.say({.question = 7, .timeout = Duration::from_s(1), .what = std::move(check)});
+    const PeerMessage answer = host.hear();
+    EXPECT_EQ(answer.question, 7U);
+    return std::get<TransactionVerdict>(answer.what);
+  }
+};
+
+TEST_F(CoordinatorHere, verifies_and_adds_partitions_for_another_node) {
+  EXPECT_THAT(check(false, "far").errors, ElementsAre(ErrorCode::transaction_abortable));
+  EXPECT_THAT(check(true, "far").errors, ElementsAre(ErrorCode::none));
+  const TransactionVerdict verified = check(false, "far");
+  EXPECT_THAT(verified.errors, ElementsAre(ErrorCode::none));
+  EXPECT_EQ(verified.coordinator_epoch, host.partition("__transaction_state").leader_epoch);
+  producer.epoch = producer.epoch + 1;
+  EXPECT_THAT(check(true, "far").errors, ElementsAre(ErrorCode::producer_fenced));
+}
+
+// It would take such a partition for a deleted one when it ends the transaction.
+TEST_F(CoordinatorHere, adds_no_partition_that_this_node_does_not_know_yet) {
+  EXPECT_THAT(check(true, "new").errors, ElementsAre(ErrorCode::coordinator_not_available));
+}
+
+TEST_F(CoordinatorHere, answers_nobody_by_a_later_link) {
+  host.jobs_run = false;
+  host.say({.question = 7,
+            .what = TransactionCheck{
+                .id = "id", .producer = producer, .adds = true, .partitions = {{"far", PartitionIndex(0)}}}});
+  host.renew_link();
+  host.jobs_run = true;
+  host.run_jobs();
+  EXPECT_THAT(host.hear_all(), IsEmpty());
+}
+
+// --- The partitions are here, and the coordinator there
+
+class CoordinatorElsewhere : public testing::Test {
+ protected:
+  CoordinatorElsewhere() {
+    host.widen_there("__transaction_state");
+    while (coordinating_partition(id, 2) != PartitionIndex(1)) id += "d";
+  }
+  void send(wire::Version version, int32_t sequence = 0) {
+    ProduceOne one(
+        "a", 0,
+        make_batch(
+            {.producer = producer.producer, .epoch = producer.epoch, .sequence = sequence, .transactional = true}));
+    one.request.transactional_id = wire::String(std::string_view(id));
+    one.request.timeout_ms = 30'000;
+    host.send(host.client, one.request, version);
+  }
+  ErrorCode heard() { return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code); }
+  void answer(const PeerMessage& asked, ErrorCode error, LeaderEpoch epoch = LeaderEpoch(5)) {
+    host.say({.question = asked.question, .what = TransactionVerdict{.errors = {error}, .coordinator_epoch = epoch}});
+  }
+  PeerMessage markers(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
+    return {.question = 9,
+            .what = MarkersWanted{.markers = {.producer = producer,
+                                              .commit = true,
+                                              .coordinator_epoch = coordinator,
+                                              .partitions = {{topic, PartitionIndex(0)}}},
+                                  .leader_epochs = {leader_epoch}}};
+  }
+  ErrorCode mark(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
+    host.say(markers(topic, leader_epoch, coordinator));
+    const PeerMessage answer = host.hear();
+    EXPECT_EQ(answer.question, 9U);
+    return std::get<TransactionVerdict>(answer.what).errors.at(0);
+  }
+
+  WithOtherNode host;
+  std::string id = "i";
+  TransactionOf producer{ProducerId(77), ProducerEpoch(3)};
+};
+
+TEST_F(CoordinatorElsewhere, is_asked_before_the_first_record) {
+  for (const bool adds : {false, true}) {
+    producer.producer = ProducerId(adds ? 78 : 77);
+    send(adds ? kV2 : 11);
+    const PeerMessage asked = host.hear();
+    const auto& check = std::get<TransactionCheck>(asked.what);
+    EXPECT_EQ(check.id, id);
+    EXPECT_EQ(check.producer, producer);
+    EXPECT_EQ(check.adds, adds);
+    EXPECT_THAT(check.partitions, ElementsAre(TopicPartition{"a", PartitionIndex(0)}));
+    EXPECT_FALSE(host.has_answer(host.client));
+    answer(asked, ErrorCode::none);
+    EXPECT_EQ(heard(), ErrorCode::none);
+    send(adds ? kV2 : 11, 1);
+    EXPECT_THAT(host.hear_all(), IsEmpty()) << "the partition knows the transaction";
+    EXPECT_EQ(heard(), ErrorCode::none);
+  }
+}
+
+TEST_F(CoordinatorElsewhere, has_its_refusals_translated_for_producers) {
+  const std::pair<ErrorCode, ErrorCode> told[] = {
+      {ErrorCode::producer_fenced, ErrorCode::invalid_producer_epoch},
+      {ErrorCode::transaction_abortable, ErrorCode::transaction_abortable},
+      {ErrorCode::not_coordinator, ErrorCode::not_enough_replicas},
+      {ErrorCode::coordinator_load_in_progress, ErrorCode::not_enough_replicas},
+      {ErrorCode::concurrent_transactions, ErrorCode::not_enough_replicas},
+  };
+  for (const auto& [said, expected] : told) {
+    send(11);
+    answer(host.hear(), said);
+    EXPECT_EQ(heard(), expected) << error_name(said);
+  }
+}
+
+// The client repeats its batch, and this node asks anew.
+TEST_F(CoordinatorElsewhere, may_stay_silent_or_lose_its_link) {
+  send(11);
+  host.hear();
+  host.renew_link();
+  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
+  send(11);
+  const PeerMessage late = host.hear();
+  host.pass(Duration::from_s(3));
+  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
+  answer(late, ErrorCode::none);
+  EXPECT_THAT(host.read("a", false), IsEmpty());
+}
+
+// Trap: a coordinator that was replaced still believes that the transaction is open. A batch written on its word would
+// belong to a transaction that nobody ends.
+TEST_F(CoordinatorElsewhere, is_not_believed_once_a_newer_one_has_ended_a_transaction) {
+  ASSERT_EQ(mark("a", host.partition("a").leader_epoch, LeaderEpoch(6)), ErrorCode::none);
+  send(11);
+  answer(host.hear(), ErrorCode::none, LeaderEpoch(5));
+  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
+  send(11);
+  answer(host.hear(), ErrorCode::none, LeaderEpoch(6));
+  EXPECT_EQ(heard(), ErrorCode::none);
+}
+
+// A question about many partitions goes in parts. What is said about one of them may be old, whatever happens to the
+// others.
+TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_lost) {
+  Services services;
+  services.self = BrokerId(1);
+  services.image = host.broker().image();
+  TransactionRoute route(services);
+  TransactionCheck check{.id = id, .producer = producer, .partitions = {}};
+  constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
+  for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
+  TransactionVerdict told;
+  ASSERT_TRUE(route.check(check, [&](const TransactionVerdict& verdict) { told = verdict; }));
+  std::vector<PeerEnvelope> asked;
+  route.collect(asked);
+  ASSERT_EQ(asked.size(), 2U);
+  route.receive(WithOtherNode::kOther,
+                {.question = asked[0].message.question,
+                 .what = TransactionVerdict{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
+                                            .coordinator_epoch = LeaderEpoch(5)}});
+  route.peer_closed(WithOtherNode::kOther);
+  ASSERT_EQ(told.errors.size(), limits::kPeerPartitionsMax + 1);
+  EXPECT_EQ(told.errors.back(), ErrorCode::network_exception);
+  EXPECT_EQ(told.coordinator_epoch, LeaderEpoch(5));
+}
+
+TEST_F(CoordinatorElsewhere, has_markers_written_in_the_present_epoch_of_the_leader) {
+  host.cut_power();
+  host.start_again();  // in the next epoch
+  for (const std::string topic : {"a", "__consumer_offsets"}) {
+    host.offset_of("any");  // the coordinator of groups is loaded at its first use
+    const LeaderEpoch epoch = host.partition(topic).leader_epoch;
+    EXPECT_EQ(mark(topic, epoch + 1), ErrorCode::unknown_leader_epoch) << topic;
+    EXPECT_EQ(mark(topic, epoch + -1), ErrorCode::fenced_leader_epoch) << topic;
+    EXPECT_EQ(mark(topic, epoch), ErrorCode::none) << topic;
+  }
+  EXPECT_EQ(mark("nowhere", LeaderEpoch(0)), ErrorCode::unknown_topic_or_partition);
+}
+
+// The coordinator asks again by the next link. If the first request were still read after the second one was answered,
+// it would end half of the next transaction.
+TEST_F(CoordinatorElsewhere, has_no_marker_written_that_came_by_a_link_that_is_gone) {
+  send(11);
+  answer(host.hear(), ErrorCode::none);
+  ASSERT_EQ(heard(), ErrorCode::none);
+  host.cut_power();
+  host.start_again();
+  host.jobs_run = false;  // the log is still being recovered
+  host.say(markers("a", host.partition("a").leader_epoch));
+  host.renew_link();
+  host.jobs_run = true;
+  host.run_jobs();
+  EXPECT_THAT(host.hear_all(), IsEmpty());
+  EXPECT_THAT(host.read("a", true), IsEmpty());
+  EXPECT_THAT(host.read("a", false), ElementsAre("value"));
+  EXPECT_EQ(mark("a", host.partition("a").leader_epoch), ErrorCode::none);
+  EXPECT_THAT(host.read("a", true), ElementsAre("value"));
+}
+
+}  // namespace
+}  // namespace ottla

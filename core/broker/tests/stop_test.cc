@@ -1,0 +1,116 @@
+// What a broker waits for when it stops, and that it waits for nothing else.
+#include <gtest/gtest.h>
+
+#include "core/broker/tests/broker_testing.h"
+#include "core/wire/messages/19_create_topics.h"
+
+namespace ottla {
+namespace {
+
+// A client may go in any turn of the stop, after the host has asked for a buffer and read the end of the connection.
+// Nothing else comes after that, so only the broker's own deadline can wake it.
+TEST(Stop, needs_no_clock_when_the_last_client_goes) {
+  for (int turns = 0; turns < 12; ++turns) {
+    SCOPED_TRACE(turns);
+    BrokerHost host;
+    host.create_topic("t", 1);
+    const ConnectionId client = host.connect();
+    host.broker().stop(Duration::from_s(10));
+    for (int i = 0; i < turns && !host.broker().stopped(); ++i) host.turn();
+    (void)host.broker().receive_buffer(client);
+    host.broker().client_closed(client);
+    const Instant before = host.now();
+    host.settle();
+    EXPECT_TRUE(host.broker().stopped());
+    EXPECT_LT(host.now() - before, Duration::from_ms(10));
+  }
+}
+
+// The same holds for bytes that come during the stop, whose request is not begun any more.
+TEST(Stop, needs_no_clock_when_the_last_bytes_come) {
+  for (int turns = 0; turns < 12; ++turns) {
+    SCOPED_TRACE(turns);
+    BrokerHost host;
+    host.create_topic("t", 1);
+    const ConnectionId client = host.connect();
+    host.broker().stop(Duration::from_s(10));
+    for (int i = 0; i < turns && !host.broker().stopped(); ++i) host.turn();
+    if (!host.closed(client)) host.send(client, FetchOne("t", 0, 0).request, 12);
+    const Instant before = host.now();
+    host.settle();
+    EXPECT_TRUE(host.broker().stopped());
+    EXPECT_LT(host.now() - before, Duration::from_ms(10));
+  }
+}
+
+// It also holds for a client that never stops sending.
+TEST(Stop, needs_no_clock_when_bytes_keep_coming) {
+  BrokerHost host;
+  host.create_topic("t", 1);
+  const ConnectionId client = host.connect();
+  const std::string never_ends("\0\0\xff\xff\0\x12\0\0", 8);
+  host.send_bytes(client, BytesView::of(never_ends));
+  host.broker().stop(Duration::from_s(10));
+  const Instant before = host.now();
+  for (int turn = 0; turn < 100 && !host.broker().stopped(); ++turn) {
+    if (!host.closed(client)) host.send_bytes(client, BytesView::of("x"));
+    host.turn();
+  }
+  EXPECT_TRUE(host.broker().stopped());
+  EXPECT_LT(host.now() - before, Duration::from_ms(10));
+}
+
+// The host reports after the turn that the last answer was sent, and that counts at once.
+TEST(Stop, needs_no_clock_when_the_last_answer_is_sent) {
+  BrokerHost host;
+  host.create_topic("t", 1);
+  const ConnectionId client = host.connect();
+  FetchOne waiting("t", 0, 0);
+  waiting.request.max_wait_ms = 1'000'000;
+  host.send(client, waiting.request, 12);
+  host.settle();
+  host.broker().stop(Duration::from_s(10));
+  const Instant before = host.now();
+  host.settle();
+  EXPECT_TRUE(host.has_answer(client));
+  EXPECT_TRUE(host.broker().stopped());
+  EXPECT_LT(host.now() - before, Duration::from_ms(10));
+}
+
+// The controller gives nothing to brokers that stop, and would refuse the topic for good. So the client gets no answer,
+// and asks again when somebody is there.
+TEST(Stop, begins_no_request_when_no_other_broker_is_left) {
+  BrokerHost host;
+  const ConnectionId client = host.connect();
+  host.broker().stop(Duration::from_s(10));
+  wire::CreateTopicsRequest::Topic topic;
+  topic.name = "late";
+  topic.num_partitions = topic.replication_factor = 1;
+  wire::CreateTopicsRequest request;
+  request.topics = std::span(&topic, 1);
+  for (int turn = 0; turn < 100 && !host.broker().stopped(); ++turn) {
+    if (!host.closed(client)) host.send(client, request, 7);
+    host.turn();
+  }
+  EXPECT_TRUE(host.broker().stopped());
+  EXPECT_FALSE(host.has_answer(client));
+}
+
+// The client does not read its answer. The broker waits for it as long as it was told to, and no longer.
+TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
+  BrokerHost host;
+  host.create_topic("t", 1);
+  const ConnectionId client = host.connect();
+  host.keep_unsent = true;
+  host.send(client, FetchOne("t", 7, 0).request, 12);
+  host.settle();
+  host.broker().stop(Duration::from_s(2));
+  host.settle();
+  EXPECT_FALSE(host.broker().stopped());
+  EXPECT_GT(host.broker().next_deadline(), host.now());
+  host.pass(Duration::from_s(2));
+  EXPECT_TRUE(host.broker().stopped());
+}
+
+}  // namespace
+}  // namespace ottla

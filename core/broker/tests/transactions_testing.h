@@ -1,0 +1,75 @@
+// A broker whose clients write in transactions, one request at a time (broker_testing.h). There are topics "a" and "b";
+// each topic has one partition, __consumer_offsets included.
+//
+//   TransactionHost host;
+//   const TransactionOf producer = host.init("id");
+//   host.add("id", producer, "a");
+//   host.produce("a", producer, 0);
+//   host.end("id", producer, true);
+//   host.read("a", true);
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/broker/tests/broker_testing.h"
+#include "core/state_machine/tenant.h"
+
+namespace ottla {
+
+struct TransactionHost : BrokerHost {
+  explicit TransactionHost(Settings settings = {}, std::optional<std::vector<BrokerId>> voters = std::nullopt);
+  // Starts the broker again after a stop or a power cut, and connects anew.
+  void start_again();
+
+  // Each call sends a request and returns its result. Calls that return a code return errors, and the others fail the
+  // test.
+  ErrorCode init(const std::string& id, TransactionOf& producer, int32_t timeout_ms = 60'000);
+  TransactionOf init(const std::string& id);
+  ErrorCode add(const std::string& id, const TransactionOf& producer, const std::string& topic,
+                const std::vector<int32_t>& indexes = {0});
+  ErrorCode add_offsets(const std::string& id, const TransactionOf& producer, const std::string& group);
+  // From version 5 on `producer` gets the id and epoch for the next transaction.
+  ErrorCode end(const std::string& id, TransactionOf& producer, bool commit, wire::Version version = 4);
+  struct Produced {
+    std::string topic;
+    TransactionOf producer;
+    int32_t sequence = 0;
+    std::string value = "value";
+    std::string id = "id";
+    wire::Version version = 11;
+  };
+  ErrorCode produce(const Produced& what);
+  struct Marked {
+    std::string topic;
+    TransactionOf producer;
+    bool commit = true;
+    int32_t coordinator_epoch = 0;
+    int8_t transaction_version = 0;
+  };
+  void send_marker(const Marked& what);
+  ErrorCode mark(const Marked& what);
+  // The values of a topic. With `committed` the records of aborted transactions are left out, as clients do.
+  std::vector<std::string> read(const std::string& topic, bool committed);
+  const wire::FetchResponse::Partition& fetch(const std::string& topic, bool committed, int64_t from = 0);
+
+  ErrorCode commit_offset(const std::string& group, const TransactionOf& producer, int64_t offset,
+                          wire::Version version = 3, const std::string& id = "id");
+  static constexpr int64_t kUnstable = -2;
+  // The committed offset for topic "a", kUnstable while a transaction may change it, or nothing.
+  std::optional<int64_t> offset_of(const std::string& group, bool require_stable = true);
+
+  // Like ask(), but lets a moment pass if the broker waits for one.
+  template <wire::WireMessage R, wire::WireMessage M>
+  const R& ask_in_time(const M& request, wire::Version version) {
+    send(client, request, version);
+    settle();
+    for (int i = 0; i < 1000 && !has_answer(client); ++i) pass(Duration::from_ms(1));
+    return receive<R>(client);
+  }
+
+  ConnectionId client{0};
+};
+
+}  // namespace ottla

@@ -1,0 +1,73 @@
+// While a fetch waits, an append costs one look at the partition that moved, however many partitions the fetch names.
+#include <gtest/gtest.h>
+
+#include "core/broker/metrics.h"
+#include "core/broker/tests/broker_testing.h"
+
+namespace ottla {
+namespace {
+
+constexpr int32_t kPartitions = 3'000;
+constexpr int kAppends = 400;
+
+class WaitingCost : public testing::TestWithParam<bool> {
+ protected:
+  WaitingCost() : partitions(kPartitions) {
+    host.log().set_least(LogLevel::warn);
+    host.create_topic("t", kPartitions, {{"ottla.durability", "replicated"}});
+    producer = host.connect();
+    // Each partition has records, but not enough for an answer.
+    for (int32_t index = 0; index < kPartitions; ++index) append(index);
+    for (int32_t index = 0; index < kPartitions; ++index) {
+      partitions[static_cast<size_t>(index)].partition = index;
+      partitions[static_cast<size_t>(index)].partition_max_bytes = 1 << 20;
+    }
+    topic.topic = "t";
+    topic.partitions = partitions;
+    request.topics = std::span(&topic, 1);
+  }
+
+  void append(int32_t partition) {
+    const ProduceOne one("t", partition, make_batch());
+    ASSERT_EQ(only(host.ask<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+  }
+
+  BrokerHost host;
+  ConnectionId producer;
+  std::vector<wire::FetchRequest::Partition> partitions;
+  wire::FetchRequest::Topic topic;
+  wire::FetchRequest request;
+};
+
+TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
+  const ConnectionId client = host.connect();
+  request.max_wait_ms = 0;
+  request.min_bytes = 0;
+  if (GetParam()) {
+    request.session_epoch = 0;
+    request.session_id = host.ask<wire::FetchResponse>(client, request, 12).session_id;
+    ASSERT_NE(request.session_id, 0);
+    request.session_epoch = 1;
+    request.topics = {};
+  } else {
+    request.session_epoch = -1;
+  }
+  request.max_wait_ms = 1'000'000;
+  request.min_bytes = 100'000'000;
+  request.max_bytes = 200'000'000;
+  host.send(client, request, 12);
+  host.settle();
+  ASSERT_FALSE(host.has_answer(client));
+  const uint64_t before = host.broker().metrics().fetch_looks();
+  for (int i = 0; i < kAppends; ++i) append(i);
+  EXPECT_FALSE(host.has_answer(client));
+  const uint64_t looks = host.broker().metrics().fetch_looks() - before;
+  EXPECT_GE(looks, uint64_t{kAppends});
+  EXPECT_LT(looks, uint64_t{10 * kAppends}) << "a look at every partition would make " << kAppends * kPartitions;
+}
+
+INSTANTIATE_TEST_SUITE_P(, WaitingCost, testing::Bool(),
+                         [](const auto& one) { return one.param ? "in_a_session" : "without_a_session"; });
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,239 @@
+#include "core/client/tests/fake_group_testing.h"
+
+#include <algorithm>
+
+#include "core/client/tests/fake_frames_testing.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/09_offset_fetch.h"
+#include "core/wire/messages/10_find_coordinator.h"
+#include "core/wire/messages/11_join_group.h"
+#include "core/wire/messages/12_heartbeat.h"
+#include "core/wire/messages/13_leave_group.h"
+#include "core/wire/messages/14_sync_group.h"
+#include "core/wire/messages/68_consumer_group_heartbeat.h"
+
+namespace ottla::client_testing {
+
+std::vector<int16_t> FakeGroup::apis() const {
+  std::vector<int16_t> apis = {8, 9, 10, 11, 12, 13, 14};
+  if (serves_heartbeats) apis.push_back(68);
+  return apis;
+}
+
+std::optional<Bytes> FakeGroup::answer(const wire::RequestHeader& header, BytesView body,
+                                       const std::vector<Topic>& topics) {
+  switch (header.api_key) {
+    case 8: return commit(header, body);
+    case 9: return look_up(header, body);
+    case 11: return join(header, body);
+    case 12: return beat(header, body);
+    case 13: return leave(header, body);
+    case 14: return sync(header, body);
+    case 68: return new_beat(header, body, topics);
+    default: break;
+  }
+  OTTLA_ASSERT(header.api_key == 10, header.api_key);
+  wire::FindCoordinatorResponse response;
+  response.node_id = 7;
+  response.host = "broker";
+  response.port = 9092;
+  return frame_of(response, header);
+}
+
+FakeGroup::Member* FakeGroup::find(std::string_view id) {
+  const auto at = std::ranges::find(members_, id, &Member::id);
+  return at == members_.end() ? nullptr : &*at;
+}
+
+void FakeGroup::expel(size_t index) {
+  members_.erase(members_.begin() + static_cast<std::ptrdiff_t>(index));
+  preparing_ = true;
+}
+
+// --- The classic protocol
+
+std::optional<Bytes> FakeGroup::join(const wire::RequestHeader& header, BytesView body) {
+  wire::Arena arena;
+  const auto request = read_request<wire::JoinGroupRequest>(header, body, arena);
+  wire::JoinGroupResponse response;
+  if (request.member_id.empty()) {
+    const std::string id = "member-" + std::to_string(next_id_++);
+    response.member_id = std::string_view(id);
+    response.error_code = number(ErrorCode::member_id_required);
+    return frame_of(response, header);
+  }
+  if (find(request.member_id.view()) == nullptr) members_.push_back({.id = std::string(request.member_id.view())});
+  Member& member = *find(request.member_id.view());
+  if (!member.joining && !member.joined) {
+    member.joining = preparing_ = true;
+    member.protocols.clear();
+    for (const auto& one : request.protocols)
+      member.protocols.emplace_back(one.name.view(), one.metadata.view().text());
+  }
+  if (preparing_ && std::ranges::all_of(members_, &Member::joining)) {
+    ++generation_;
+    preparing_ = false;
+    completing_ = true;
+    assignor_ = members_.front().protocols.front().first;
+    for (Member& one : members_) {
+      one.joining = false;
+      one.joined = true;
+    }
+  }
+  if (!member.joined) return std::nullopt;
+  member.joined = false;
+  ++joins;
+  response.generation_id = generation_;
+  response.protocol_type = wire::String("consumer");
+  response.protocol_name = wire::String(std::string_view(assignor_));
+  response.leader = std::string_view(members_.front().id);
+  response.member_id = std::string_view(member.id);
+  const auto all = arena.array<wire::JoinGroupResponse::Member>(members_.size());
+  for (size_t i = 0; i < all.size(); ++i) {
+    all[i].member_id = std::string_view(members_[i].id);
+    for (const auto& [name, metadata] : members_[i].protocols) {
+      if (name == assignor_) all[i].metadata = BytesView::of(metadata);
+    }
+  }
+  if (&member == &members_.front()) response.members = all;
+  return frame_of(response, header);
+}
+
+std::optional<Bytes> FakeGroup::sync(const wire::RequestHeader& header, BytesView body) {
+  wire::Arena arena;
+  const auto request = read_request<wire::SyncGroupRequest>(header, body, arena);
+  wire::SyncGroupResponse response;
+  const Member* member = find(request.member_id.view());
+  if (member == nullptr) response.error_code = number(ErrorCode::unknown_member_id);
+  if (preparing_) response.error_code = number(ErrorCode::rebalance_in_progress);
+  if (response.error_code != 0) return frame_of(response, header);
+  for (const auto& share : request.assignments) {
+    completing_ = false;
+    if (Member* one = find(share.member_id.view())) one->share = share.assignment.view().text();
+  }
+  if (completing_) return std::nullopt;
+  response.protocol_type = wire::String("consumer");
+  response.protocol_name = wire::String(std::string_view(assignor_));
+  response.assignment = BytesView::of(member->share);
+  return frame_of(response, header);
+}
+
+Bytes FakeGroup::beat(const wire::RequestHeader& header, BytesView body) {
+  wire::Arena arena;
+  const auto request = read_request<wire::HeartbeatRequest>(header, body, arena);
+  wire::HeartbeatResponse response;
+  if (preparing_) response.error_code = number(ErrorCode::rebalance_in_progress);
+  if (find(request.member_id.view()) == nullptr) response.error_code = number(ErrorCode::unknown_member_id);
+  return frame_of(response, header);
+}
+
+Bytes FakeGroup::leave(const wire::RequestHeader& header, BytesView body) {
+  wire::Arena arena;
+  const auto request = read_request<wire::LeaveGroupRequest>(header, body, arena);
+  for (const auto& member : request.members) {
+    preparing_ |= std::erase_if(members_, [&](const Member& one) { return one.id == member.member_id.view(); }) > 0;
+  }
+  return frame_of(wire::LeaveGroupResponse(), header);
+}
+
+// --- The protocol of KIP-848. A partition belongs to the member whose turn it is, once nobody else owns it.
+
+Bytes FakeGroup::new_beat(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics) {
+  using Told = wire::ConsumerGroupHeartbeatResponse;
+  ++heartbeats;
+  wire::Arena arena;
+  const auto request = read_request<wire::ConsumerGroupHeartbeatRequest>(header, body, arena);
+  Told response;
+  response.heartbeat_interval_ms = heartbeat_interval_ms;
+  response.member_epoch = request.member_epoch;
+  const auto is_it = [&](const Member& one) { return one.id == request.member_id.view(); };
+  if (request.member_epoch < 0) {
+    std::erase_if(members_, is_it);
+    return frame_of(response, header);
+  }
+  if (find(request.member_id.view()) == nullptr) {
+    if (request.member_epoch > 0) {
+      response.error_code = number(ErrorCode::unknown_member_id);
+      return frame_of(response, header);
+    }
+    members_.push_back({.id = std::string(request.member_id.view())});
+  }
+  const auto self = std::ranges::find_if(members_, is_it);
+  if (request.topic_partitions) {
+    self->owned.clear();
+    for (const auto& topic : *request.topic_partitions)
+      self->owned[topic.topic_id].assign(topic.partitions.begin(), topic.partitions.end());
+  }
+  const auto turn = static_cast<int32_t>(self - members_.begin());
+  const auto given = arena.array<Told::TopicPartitions>(topics.size());
+  for (size_t i = 0; i < topics.size(); ++i) {
+    const auto partitions = arena.array<int32_t>(static_cast<size_t>(topics[i].partition_count));
+    size_t count = 0;
+    for (int32_t p = 0; p < topics[i].partition_count; ++p) {
+      const bool is_free = std::ranges::none_of(
+          members_, [&](Member& one) { return !is_it(one) && std::ranges::count(one.owned[topics[i].id], p) > 0; });
+      if (is_free && p % static_cast<int32_t>(members_.size()) == turn) partitions[count++] = p;
+    }
+    given[i].topic_id = topics[i].id;
+    given[i].partitions = partitions.first(count);
+  }
+  auto* assignment = arena.make<Told::Assignment>();
+  assignment->topic_partitions = given;
+  response.assignment = assignment;
+  response.member_epoch = 1;
+  return frame_of(response, header);
+}
+
+// --- Offsets
+
+Bytes FakeGroup::commit(const wire::RequestHeader& header, BytesView body) {
+  wire::Arena arena;
+  const auto request = read_request<wire::OffsetCommitRequest>(header, body, arena);
+  // Without members, anybody may commit.
+  const bool is_member = find(request.member_id.view()) != nullptr || (members_.empty() && request.member_id.empty());
+  const auto topics = arena.array<wire::OffsetCommitResponse::Topic>(request.topics.size());
+  for (size_t t = 0; t < topics.size(); ++t) {
+    const auto partitions = arena.array<wire::OffsetCommitResponse::Partition>(request.topics[t].partitions.size());
+    for (size_t p = 0; p < partitions.size(); ++p) {
+      const auto& asked = request.topics[t].partitions[p];
+      partitions[p].partition_index = asked.partition_index;
+      if (!is_member) partitions[p].error_code = number(ErrorCode::unknown_member_id);
+      if (!is_member) continue;
+      const TopicPartition partition{std::string(request.topics[t].name.view()), PartitionIndex(asked.partition_index)};
+      committed[partition] = Offset(asked.committed_offset);
+      commits.push_back(partition);
+    }
+    topics[t].name = request.topics[t].name;
+    topics[t].partitions = partitions;
+  }
+  wire::OffsetCommitResponse response;
+  response.topics = topics;
+  return frame_of(response, header);
+}
+
+Bytes FakeGroup::look_up(const wire::RequestHeader& header, BytesView body) {
+  using Told = wire::OffsetFetchResponse;
+  wire::Arena arena;
+  const auto request = read_request<wire::OffsetFetchRequest>(header, body, arena);
+  const auto& asked = request.groups[0].topics.or_empty();
+  const auto topics = arena.array<Told::Topic>(asked.size());
+  for (size_t t = 0; t < topics.size(); ++t) {
+    const auto partitions = arena.array<Told::Partition>(asked[t].partition_indexes.size());
+    for (size_t p = 0; p < partitions.size(); ++p) {
+      const int32_t index = asked[t].partition_indexes[p];
+      const auto found = committed.find({std::string(asked[t].name.view()), PartitionIndex(index)});
+      partitions[p].partition_index = index;
+      partitions[p].committed_offset = found == committed.end() ? -1 : found->second.value();
+    }
+    topics[t].name = asked[t].name;
+    topics[t].partitions = partitions;
+  }
+  Told::Group group;
+  group.group_id = request.groups[0].group_id;
+  group.topics = topics;
+  Told response;
+  response.groups = std::span(&group, 1);
+  return frame_of(response, header);
+}
+
+}  // namespace ottla::client_testing

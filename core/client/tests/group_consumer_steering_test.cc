@@ -1,0 +1,175 @@
+// Callers that steer: they hear of partitions, choose them, and go to other offsets.
+#include <gmock/gmock.h>
+
+#include "core/client/group_consumer.h"
+#include "core/client/tests/fake_broker_testing.h"
+
+namespace ottla {
+namespace {
+
+using client_testing::FakeWorld;
+using testing::ElementsAre;
+using Change = GroupConsumer::Change;
+
+const TopicPartition kFirst{"t", PartitionIndex(0)};
+const TopicPartition kSecond{"t", PartitionIndex(1)};
+
+class Steering : public testing::Test {
+ protected:
+  // Has one record for each millisecond in both partitions.
+  void SetUp() override {
+    world_.broker().create_topic("t", 2);
+    world_.broker().group.emplace();
+    Producer& producer = world_.client().add_producer({.linger = Duration()});
+    for (int i = 0; i < 10; ++i) {
+      for (const TopicPartition& partition : {kFirst, kSecond}) {
+        ASSERT_EQ(producer.append(partition, {.timestamp = Timestamp::from_ms(i)}, 0), ErrorCode::none);
+      }
+      ASSERT_TRUE(world_.run_until([&] { return producer.idle(); }));
+    }
+  }
+
+  GroupConsumer& add(const std::string& id) {
+    GroupConsumerOptions options;
+    options.member = {.group = "g", .id = id, .topics = {}, .chooses = true};
+    options.commits_by_itself = false;
+    options.tells_changes = true;
+    GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
+    world_.run(Duration::from_ms(1));
+    return consumer;
+  }
+  // The offsets that come within some time. The caller is done with them at once.
+  std::map<TopicPartition, std::vector<int64_t>> take(GroupConsumer& consumer) {
+    std::map<TopicPartition, std::vector<int64_t>> seen;
+    for (int i = 0; i < 300; ++i, world_.run(Duration::from_ms(1))) {
+      GroupConsumer::Taken taken;
+      if (!consumer.take(taken)) continue;
+      std::vector<int64_t> offsets;
+      DecompressionScratch scratch;
+      EXPECT_TRUE(for_each_record(taken.fetched, scratch, [&](const BatchView&, const RecordView& record) {
+                    offsets.push_back(record.offset().value());
+                  }).ok());
+      if (!consumer.hand_out(offsets) || offsets.empty()) continue;
+      const TopicPartition& partition = taken.fetched.partition;
+      consumer.done(partition, Offset(offsets.back() + 1));
+      seen[partition].insert(seen[partition].end(), offsets.begin(), offsets.end());
+    }
+    return seen;
+  }
+  std::vector<std::pair<TopicPartition, Change>> hear(GroupConsumer& consumer) {
+    EXPECT_TRUE(world_.run_until([&] { return consumer.has_changes(); }));
+    std::vector<std::pair<TopicPartition, Change>> heard;
+    for (const auto& [partition, change] : consumer.take_changes()) heard.emplace_back(partition, change);
+    return heard;
+  }
+  ErrorCode commit(GroupConsumer& consumer, const TopicPartition& partition, Offset next) {
+    std::optional<ErrorCode> answer;
+    consumer.commit({{partition, next}}, Duration::from_s(1), [&](ErrorCode error) { answer = error; });
+    EXPECT_TRUE(world_.run_until([&] { return answer.has_value(); }));
+    return answer.value_or(ErrorCode::timed_out);
+  }
+
+  FakeWorld world_{1};
+};
+
+TEST_F(Steering, callers_hear_of_partitions_before_their_first_record_and_may_begin_elsewhere) {
+  GroupConsumer& consumer = add("a");
+  consumer.subscribe(std::vector<std::string>{"t"});
+  ASSERT_TRUE(world_.run_until([&] { return consumer.has_changes(); }));
+  EXPECT_THAT(take(consumer), testing::IsEmpty()) << "the caller has not heard of the partitions";
+  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
+  EXPECT_TRUE(consumer.seek(kFirst, Offset(8)));
+  EXPECT_TRUE(consumer.seek(kSecond, Timestamp::from_ms(7)));
+  EXPECT_FALSE(consumer.seek({"t", PartitionIndex(2)}, Offset(0)));
+  auto seen = take(consumer);
+  EXPECT_THAT(seen[kFirst], ElementsAre(8, 9));
+  EXPECT_THAT(seen[kSecond], ElementsAre(7, 8, 9));
+}
+
+TEST_F(Steering, a_partition_goes_when_the_caller_has_dealt_with_that) {
+  GroupConsumer& first = add("a");
+  first.subscribe(std::vector<std::string>{"t"});
+  hear(first);
+  EXPECT_EQ(take(first).size(), 2U);
+  GroupConsumer& second = add("b");
+  second.subscribe(std::vector<std::string>{"t"});
+  const auto going = hear(first);
+  ASSERT_THAT(going, ElementsAre(std::pair(kSecond, Change::revoked)));
+  EXPECT_EQ(commit(first, kSecond, Offset(6)), ErrorCode::none);
+  world_.run(Duration::from_ms(300));
+  EXPECT_FALSE(second.has_changes()) << "the first caller still deals with it";
+  take(first);
+  EXPECT_THAT(hear(second), ElementsAre(std::pair(kSecond, Change::assigned)));
+  EXPECT_THAT(take(second)[kSecond], ElementsAre(6, 7, 8, 9));
+}
+
+TEST_F(Steering, callers_hear_what_was_lost_and_get_it_anew) {
+  GroupConsumer& consumer = add("a");
+  consumer.subscribe(std::vector<std::string>{"t"});
+  hear(consumer);
+  take(consumer);
+  world_.broker().group->expel(0);
+  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::lost), std::pair(kSecond, Change::lost)));
+  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
+  EXPECT_EQ(take(consumer).size(), 2U);
+}
+
+TEST_F(Steering, callers_choose_partitions_and_go_on_in_those_that_remain) {
+  GroupConsumer& consumer = add("a");
+  consumer.choose({kFirst});
+  EXPECT_THAT(take(consumer)[kFirst], testing::SizeIs(10));
+  EXPECT_EQ(consumer.position(kFirst), Offset(10));
+  consumer.choose({kFirst, kSecond});
+  EXPECT_FALSE(consumer.has_changes()) << "the caller knows what it has chosen";
+  auto seen = take(consumer);
+  EXPECT_EQ(seen.size(), 1U);
+  EXPECT_EQ(seen[kSecond].size(), 10U);
+  EXPECT_EQ(commit(consumer, kSecond, Offset(4)), ErrorCode::none);
+  EXPECT_EQ(world_.broker().group->member_count(), 0U);
+  consumer.choose({kFirst});
+  EXPECT_FALSE(consumer.position(kSecond));
+  consumer.choose({kFirst, kSecond});
+  EXPECT_THAT(take(consumer)[kSecond], testing::SizeIs(6));
+}
+
+TEST_F(Steering, a_paused_partition_gives_no_records_and_misses_none) {
+  GroupConsumer& consumer = add("a");
+  consumer.choose({kFirst, kSecond});
+  ASSERT_TRUE(world_.run_until([&] { return consumer.has_some(); }));
+  GroupConsumer::Taken taken;
+  ASSERT_TRUE(consumer.take(taken));
+  EXPECT_TRUE(consumer.pause(taken.fetched.partition, true));
+  EXPECT_FALSE(consumer.hand_out({})) << "what was on its way to the caller comes again";
+  EXPECT_EQ(take(consumer).size(), 1U);
+  EXPECT_TRUE(consumer.pause(taken.fetched.partition, false));
+  EXPECT_THAT(take(consumer)[taken.fetched.partition], testing::SizeIs(10));
+}
+
+TEST_F(Steering, whoever_goes_back_commits_that) {
+  GroupConsumer& consumer = add("a");
+  consumer.choose({kFirst});
+  take(consumer);
+  const auto commit_all = [&] {
+    std::optional<ErrorCode> answer;
+    consumer.commit(Duration::from_s(1), [&](ErrorCode error) { answer = error; });
+    EXPECT_TRUE(world_.run_until([&] { return answer.has_value(); }));
+    return world_.broker().group->committed.at(kFirst);
+  };
+  EXPECT_EQ(commit_all(), Offset(10));
+  consumer.seek(kFirst, Offset(3));
+  EXPECT_EQ(commit_all(), Offset(3));
+}
+
+TEST_F(Steering, a_pattern_finds_topics_that_come_later) {
+  GroupConsumerOptions options;
+  options.member = {.group = "g", .id = "a", .topics = {}, .chooses = true, .look_interval = Duration::from_ms(50)};
+  GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
+  consumer.subscribe(Pattern::compile("u.*", {.text_size_max = 9, .program_size_max = 99, .depth_max = 9}).value());
+  world_.run(Duration::from_ms(300));
+  EXPECT_EQ(world_.broker().group->member_count(), 0U) << "there is nothing to read";
+  world_.broker().create_topic("us", 1);
+  EXPECT_TRUE(world_.run_until([&] { return consumer.has({"us", PartitionIndex(0)}); }));
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,93 @@
+// Random histories of a controller that keeps losing to another one. At each offset its images must equal a replay of
+// the log. And brokers keep coming back, now and then with a new disk: a partition must not be led without the
+// directory that has its copy. A controller with a planted bug must break that, and the sound one must not.
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <string>
+
+#include "core/base/prng.h"
+#include "core/base/tests/planted_testing.h"
+#include "core/controller/tests/cluster_testing.h"
+#include "core/wire/messages/19_create_topics.h"
+
+namespace ottla {
+namespace {
+
+using namespace controller_testing;
+
+constexpr uint64_t kHistories = 50;
+
+bool images_equal_the_log(uint64_t seed) {
+  Prng prng(seed);
+  TestCluster cluster;
+  int32_t epoch = 1;
+  for (int step = 0; step < 40; ++step) {
+    const std::string name = "t" + std::to_string(step);
+    wire::CreateTopicsRequest::Topic topic;
+    topic.name = std::string_view(name);
+    topic.num_partitions = topic.replication_factor = 1;
+    wire::CreateTopicsRequest request;
+    request.topics = std::span(&topic, 1);
+    (void)cluster.send({TestCluster::forwarded(request, 7)});
+    if (prng.chance(1, 5)) {
+      cluster.lose_to_another(LeaderEpoch(++epoch), "other" + std::to_string(step), prng.chance(1, 2));
+      if (prng.chance(1, 2)) cluster.log.lead(LeaderEpoch(++epoch));
+    } else if (prng.chance(1, 2)) {
+      cluster.turn();
+    }
+    cluster.publish();
+  }
+  return std::ranges::all_of(cluster.images,
+                             [&](const ImagePtr& image) { return cluster.replayed(image->end()) == image->dump(); });
+}
+
+bool leaders_have_their_copies(uint64_t seed) {
+  Prng prng(seed);
+  TestCluster cluster(2);
+  uint8_t life = 100;
+  for (int step = 0; step < 20; ++step) {
+    const std::string name = "t" + std::to_string(step);
+    wire::CreateTopicsRequest::Topic topic;
+    topic.name = std::string_view(name);
+    topic.num_partitions = 1;
+    topic.replication_factor = static_cast<int16_t>(prng.between(1, 2));
+    wire::CreateTopicsRequest request;
+    request.topics = std::span(&topic, 1);
+    (void)cluster.ask({TestCluster::forwarded(request, 7)});
+
+    RegisterBroker again = TestCluster::registration(prng.chance(1, 2) ? 1 : 2, ++life);
+    if (prng.chance(1, 2)) again.directories = {Uuid{{3, static_cast<uint8_t>(again.id.value()), life}}};
+    cluster.runtime->broker_ended(again.id, cluster.image().find_broker(again.id)->incarnation);
+    cluster.pass(Duration::from_ms(200));
+    const ControllerResponse registered = cluster.ask({again});
+    if (registered.error != ErrorCode::none) return false;
+    const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
+    (void)cluster.ask({BrokerHeartbeat{again.id, epoch, cluster.image().end(), false, false}});
+
+    bool all_have = true;
+    cluster.image().for_each_topic([&](const TopicImage& one) {
+      const PartitionImage& partition = one.partitions[0];
+      if (partition.leader == kNoBroker) return true;
+      const auto& directories = cluster.image().find_broker(partition.leader)->directories;
+      all_have = std::ranges::find(directories, *partition.directory_of(partition.leader)) != directories.end();
+      return all_have;
+    });
+    if (!all_have) return false;
+  }
+  return true;
+}
+
+TEST(PlantedBug, breaks_a_history) {
+  for (uint64_t seed = 1; seed <= kHistories; ++seed) {
+    if (images_equal_the_log(seed) && leaders_have_their_copies(seed)) continue;
+    ASSERT_FALSE(kPlantedBug.empty()) << "seed " << seed;
+    std::printf("[ CAUGHT   ] %lu of %lu histories\n", static_cast<unsigned long>(seed),
+                static_cast<unsigned long>(kHistories));
+    return;
+  }
+  EXPECT_TRUE(kPlantedBug.empty()) << "not noticed within " << kHistories << " histories";
+}
+
+}  // namespace
+}  // namespace ottla

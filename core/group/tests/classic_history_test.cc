@@ -1,0 +1,109 @@
+// Random histories of classic groups.
+#include <gtest/gtest.h>
+
+#include "core/group/tests/group_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace group_testing;
+
+// Members come, leave, fall silent and come back, and the coordinator moves. Every request is answered once, and at
+// every batch the log says exactly what the coordinator knew.
+TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
+  int stable_seen = 0;
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    SCOPED_TRACE(seed);
+    Prng prng(seed);
+    GroupFixture fixture(seed);
+    fixture.context.settings.offset_retention = Duration::from_s(60);
+    fixture.context.settings.offset_check_interval = Duration::from_s(5);
+    std::vector<Member> members;
+    std::vector<QuestionPtr> questions;
+    struct Waiting {
+      JoinAs as;
+      QuestionPtr question;
+    };
+    std::vector<Waiting> joining;
+    for (int step = 0; step < 150; ++step) {
+      const std::string group = prng.chance(4, 5) ? "g" : "h";
+      switch (prng.below(12)) {
+        case 0:
+        case 1: {
+          JoinAs as{.group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
+          if (prng.chance(1, 3)) as.instance = "i" + std::to_string(prng.below(3));
+          QuestionPtr question = fixture.join(as);
+          if (!as.instance && error_of(question) == ErrorCode::member_id_required) {
+            as.member = std::string(question->read<wire::JoinGroupResponse>().member_id.view());
+            question = fixture.join(as);
+          }
+          joining.push_back({as, question});
+          questions.push_back(question);
+          break;
+        }
+        case 2:
+        case 3: {
+          if (members.empty()) break;
+          const Member& member = prng.pick(std::span(members));
+          const JoinAs as{.group = member.group,
+                          .member = member.id,
+                          .instance = member.instance,
+                          .protocols = {{"range", subscription_to({kTopicA})}},
+                          .rebalance_ms = 20'000};
+          joining.push_back({as, fixture.join(as)});
+          questions.push_back(joining.back().question);
+          break;
+        }
+        case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(15'000)))); break;
+        case 5:
+          if (!members.empty()) {
+            const Member& member = prng.pick(std::span(members));
+            fixture.leave(member.group, {{member.id, member.instance}});
+          }
+          break;
+        case 6:
+          if (prng.chance(1, 3)) fixture.fail_over();
+          break;
+        case 7:
+          if (prng.chance(1, 3)) {
+            const auto lost = fixture.commit_offset({.group = group, .id = ""}, kTopicA, 0, step);
+            fixture.log.fail_next_append(LogError::no_space);
+            fixture.runtime->flush();
+            questions.push_back(lost);
+            fixture.log.hold_reads(false);
+          }
+          break;
+        default:
+          if (!members.empty()) {
+            const Member& member = prng.pick(std::span(members));
+            questions.push_back(fixture.sync(member, {{member.id, "a" + std::to_string(step)}}));
+            fixture.commit_offset(member, kTopicA, static_cast<int32_t>(prng.below(4)), step);
+            fixture.heartbeat(member);
+          }
+          break;
+      }
+      for (auto at = joining.begin(); at != joining.end();) {
+        if (!at->question->answered()) {
+          ++at;
+          continue;
+        }
+        if (error_of(at->question) == ErrorCode::none) {
+          members.push_back(member_of(at->as, at->question));
+          if (prng.chance(3, 4)) questions.push_back(fixture.sync(members.back()));
+        }
+        at = joining.erase(at);
+      }
+      stable_seen += fixture.state_of("g") == "Stable" ? 1 : 0;
+      fixture.commit();
+    }
+    fixture.pass(Duration::from_s(400));  // all members are silent now
+    for (const QuestionPtr& question : questions) EXPECT_EQ(question->answers, 1);
+    EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
+    fixture.expect_every_prefix_equals_live();
+    if (testing::Test::HasFailure()) return;
+  }
+  EXPECT_GT(stable_seen, 2'500) << "of 30,000 steps";
+}
+
+}  // namespace
+}  // namespace ottla

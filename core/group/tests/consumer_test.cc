@@ -1,0 +1,314 @@
+// The consumer protocol, from the point of view of its members.
+#include <gtest/gtest.h>
+
+#include "core/group/tests/members_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace group_testing;
+
+TEST(ConsumerGroup, a_lone_member_gets_all_partitions_at_once) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA, kTopicB});
+  EXPECT_EQ(a.join(), ErrorCode::none);
+  EXPECT_EQ(a.epoch(), 1);
+  EXPECT_EQ(a.owned().size(), 8U);
+  EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
+  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_given_up) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  EXPECT_TRUE(b.owned().empty());
+  EXPECT_EQ(a.beat(false, false), ErrorCode::none) << "hears that it has to give up two";
+  EXPECT_EQ(a.epoch(), 1) << "does not reach the new epoch before that";
+  b.beat();
+  EXPECT_TRUE(b.owned().empty()) << "they are not given up yet";
+  EXPECT_EQ(fixture.groups().consumers().state("g"), "Reconciling");
+  a.obey();
+  a.beat();
+  EXPECT_EQ(a.epoch(), 2);
+  b.beat();
+  EXPECT_EQ(a.owned().size(), 2U);
+  EXPECT_EQ(b.owned().size(), 2U);
+  expect_no_shared_partitions({&a, &b});
+  EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerGroup, the_heartbeat_interval_is_short_while_the_group_changes) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  a.join();
+  EXPECT_EQ(a.interval_ms(), 500);
+  fixture.pass(Duration::from_s(31));
+  a.beat();
+  EXPECT_EQ(a.interval_ms(), 5000);
+}
+
+// The heartbeat interval is that of an embedded cluster, and the first member's next heartbeat may be due at any time
+// in it. A member that has given up partitions says so at once, as real clients do.
+TEST(ConsumerGroup, a_second_member_has_its_part_within_a_second) {
+  struct Living {
+    Consumer* member;
+    Instant due;
+  };
+  for (int64_t phase_ms = 0; phase_ms <= 500; phase_ms += 50) {
+    GroupFixture fixture;
+    fixture.context.settings.consumer_heartbeat_interval = Duration::from_ms(500);
+    Consumer a(fixture, "a", {kTopicA});
+    a.join();
+    for (int i = 0; i < 4; ++i) {
+      fixture.pass(Duration::from_s(10));
+      a.beat();
+    }
+    Consumer b(fixture, "b", {kTopicA});
+    const Instant start = fixture.now;
+    b.join();
+    Living both[] = {{&a, start + Duration::from_ms(phase_ms)}, {&b, start + Duration::from_ms(b.interval_ms())}};
+    while (b.owned().size() < 2 && fixture.now - start < Duration::from_s(3)) {
+      for (Living& one : both) {
+        if (fixture.now < one.due) continue;
+        const Partitions had = one.member->owned();
+        one.member->beat();
+        one.due =
+            fixture.now + (one.member->owned() == had ? Duration::from_ms(one.member->interval_ms()) : Duration());
+      }
+      if (b.owned().size() < 2) fixture.pass(Duration::from_ms(50));
+    }
+    EXPECT_LE((fixture.now - start).ms(), 1'000) << phase_ms;
+    EXPECT_EQ(a.owned().size(), 2U);
+  }
+}
+
+TEST(ConsumerGroup, partitions_of_members_that_leave_or_fall_silent_go_to_the_others) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  Consumer c(fixture, "c", {kTopicA});
+  a.join();
+  b.join();
+  c.join();
+  for (int i = 0; i < 4; ++i) {
+    for (Consumer* one : {&a, &b, &c}) one->beat();
+  }
+  expect_no_shared_partitions({&a, &b, &c});
+  EXPECT_EQ(a.owned().size() + b.owned().size() + c.owned().size(), 4U);
+  EXPECT_EQ(c.leave(), ErrorCode::none);
+  for (int i = 0; i < 5; ++i) {
+    fixture.pass(Duration::from_s(10));
+    EXPECT_EQ(a.beat(), ErrorCode::none);
+  }
+  EXPECT_EQ(a.owned().size(), 4U) << "b said nothing for 45 s";
+  EXPECT_EQ(b.beat(), ErrorCode::unknown_member_id);
+}
+
+TEST(ConsumerGroup, a_member_that_does_not_give_up_partitions_in_time_is_removed) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  for (int i = 0; i < 5; ++i) {
+    EXPECT_EQ(a.beat(false, false), ErrorCode::none);
+    b.beat();
+    fixture.pass(Duration::from_s(13));
+  }
+  EXPECT_EQ(a.beat(), ErrorCode::unknown_member_id) << "its rebalance timeout of 60 s is over";
+  b.beat();
+  EXPECT_EQ(b.owned().size(), 4U);
+}
+
+TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  a.join();
+  Consumer b(fixture, "b", {kTopicA});
+  b.join();
+  Member old = a.as_member();
+  a.beat();
+  a.beat();
+  EXPECT_EQ(a.epoch(), 2);
+  const auto stale = fixture.commit_offset(old, kTopicA, 0, 5);
+  const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
+  const auto outside = fixture.commit_offset({}, kTopicA, 0, 7);
+  fixture.commit();
+  const auto error = [](const QuestionPtr& question) {
+    return error_from_wire(question->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+  };
+  EXPECT_EQ(error(stale), ErrorCode::stale_member_epoch);
+  EXPECT_EQ(error(right), ErrorCode::none);
+  EXPECT_EQ(error(outside), ErrorCode::unknown_member_id);
+  EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 6);
+  const auto told = fixture.consumer_heartbeat({.member = "a", .epoch = 9, .topics = {}, .owned = {}});
+  EXPECT_EQ(error_from_wire(told->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
+            ErrorCode::fenced_member_epoch);
+}
+
+TEST(ConsumerGroup, a_member_that_missed_an_answer_may_repeat_its_heartbeat) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  a.beat();
+  a.beat();
+  const auto again = fixture.consumer_heartbeat({.member = "a", .epoch = 1, .topics = {}, .owned = a.owned()});
+  EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().error_code, 0);
+  EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().member_epoch, 2);
+}
+
+TEST(ConsumerGroup, a_static_member_that_leaves_for_a_while_gets_back_its_partitions) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA}, "one");
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  for (int i = 0; i < 3; ++i) {
+    a.beat();
+    b.beat();
+  }
+  const Partitions had = a.owned();
+  ASSERT_EQ(had.size(), 2U);
+  Consumer twin(fixture, "twin", {kTopicA}, "one");
+  EXPECT_EQ(twin.join(), ErrorCode::unreleased_instance_id);
+  EXPECT_EQ(a.leave(kLeaveForAWhileEpoch), ErrorCode::none);
+  b.beat();
+  EXPECT_EQ(b.owned().size(), 2U) << "the absent member keeps its partitions";
+  EXPECT_EQ(twin.join(), ErrorCode::none);
+  EXPECT_EQ(twin.owned(), had);
+  EXPECT_EQ(b.beat(), ErrorCode::none);
+  EXPECT_EQ(a.beat(), ErrorCode::fenced_instance_id);
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerGroup, requests_that_contradict_themselves_are_refused) {
+  GroupFixture fixture;
+  const auto error = [&](const ConsumerBeat& beat) {
+    return error_from_wire(fixture.consumer_heartbeat(beat)->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
+  };
+  EXPECT_EQ(error({.group = "", .member = "m", .topics = std::vector<std::string>{}, .owned = Partitions()}),
+            ErrorCode::invalid_request);
+  EXPECT_EQ(error({.member = "", .topics = std::vector<std::string>{}, .owned = Partitions()}),
+            ErrorCode::invalid_request);
+  EXPECT_EQ(error({.member = "m", .topics = {}, .owned = Partitions()}), ErrorCode::invalid_request);
+  EXPECT_EQ(error({.member = "m", .epoch = -3, .topics = {}, .owned = {}}), ErrorCode::invalid_request);
+  EXPECT_EQ(error({.member = "m", .epoch = -2, .topics = {}, .owned = {}}), ErrorCode::invalid_request);
+  EXPECT_EQ(error({.member = "m", .epoch = 5, .topics = {}, .owned = {}}), ErrorCode::group_id_not_found);
+  EXPECT_EQ(error({.member = "m", .topics = std::vector<std::string>{}, .owned = Partitions(), .assignor = "mine"}),
+            ErrorCode::unsupported_assignor);
+  EXPECT_EQ(fixture.groups().hard().dump(), "");
+}
+
+TEST(ConsumerGroup, a_group_has_one_protocol_and_may_change_it_when_it_is_empty) {
+  GroupFixture fixture;
+  const auto members = fixture.stable_group(1);
+  Consumer a(fixture, "a", {kTopicA});
+  EXPECT_EQ(a.join(), ErrorCode::group_id_not_found);
+  fixture.leave("g", {{members[0].id, std::nullopt}});
+  EXPECT_EQ(a.join(), ErrorCode::none);
+  EXPECT_EQ(error_of(fixture.join({.member = "x"})), ErrorCode::inconsistent_group_protocol)
+      << "its metadata is not a subscription";
+  a.leave();
+  EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
+  EXPECT_FALSE(fixture.groups().consumers().has("g"));
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerGroup, without_members_is_forgotten_once_it_has_no_offsets) {
+  GroupFixture fixture;
+  fixture.context.settings.offset_retention = Duration::from_s(100);
+  fixture.context.settings.offset_check_interval = Duration::from_s(10);
+  fixture.fail_over();  // so that the new settings hold from the first check on
+  Consumer a(fixture, "a", {}, {}, ".*");
+  EXPECT_EQ(a.join(), ErrorCode::none);
+  fixture.commit_offset(a.as_member(), kTopicA, 0, 5);
+  fixture.commit();
+  fixture.pass(Duration::from_s(20));
+  EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has a member";
+  EXPECT_EQ(a.leave(), ErrorCode::none);
+  fixture.pass(Duration::from_s(60));
+  EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has an offset";
+  fixture.pass(Duration::from_s(40));
+  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  fixture.expect_every_prefix_equals_live();
+
+  EXPECT_EQ(a.join(), ErrorCode::none) << "the group begins anew";
+  EXPECT_EQ(a.leave(), ErrorCode::none);
+  fixture.pass(Duration::from_s(10));
+  EXPECT_EQ(fixture.groups().hard().dump(), "") << "there is nothing to expire first";
+}
+
+// Members obey, dawdle, leave, die and come back, and the coordinator moves. Two members never own the same partition
+// at the same time. When all members obey for a while, every partition has an owner.
+TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settle_in_the_end) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    SCOPED_TRACE(seed);
+    Prng prng(seed);
+    GroupFixture fixture(seed);
+    std::vector<std::unique_ptr<Consumer>> all;
+    std::vector<Consumer*> alive;
+    int names = 0;
+    const auto expect_one_owner = [&] {
+      std::vector<const Consumer*> owners(alive.begin(), alive.end());
+      expect_no_shared_partitions(owners);
+    };
+    for (int step = 0; step < 120; ++step) {
+      switch (prng.below(10)) {
+        case 0:
+          if (alive.size() < 6) {
+            const auto topics =
+                prng.chance(1, 2) ? std::vector<std::string>{kTopicA} : std::vector<std::string>{kTopicA, kTopicB};
+            all.push_back(std::make_unique<Consumer>(fixture, "m" + std::to_string(names++), topics));
+            EXPECT_EQ(all.back()->join(), ErrorCode::none);
+            alive.push_back(all.back().get());
+          }
+          break;
+        case 1:
+          if (!alive.empty() && prng.chance(1, 2)) {
+            const size_t index = prng.below(alive.size());
+            EXPECT_EQ(alive[index]->leave(), ErrorCode::none);
+            alive.erase(alive.begin() + static_cast<std::ptrdiff_t>(index));
+          }
+          break;
+        case 2:
+          if (!alive.empty() && prng.chance(1, 3)) alive.erase(alive.begin());  // dies
+          break;
+        case 3:
+          if (prng.chance(1, 4)) fixture.fail_over();
+          break;
+        case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(2'000)))); break;
+        default:
+          if (!alive.empty()) {
+            EXPECT_EQ(alive[prng.below(alive.size())]->beat(), ErrorCode::none);
+          }
+          break;
+      }
+      expect_one_owner();
+      if (step % 10 == 9) {
+        for (Consumer* one : alive) EXPECT_EQ(one->beat(), ErrorCode::none);
+      }
+      if (testing::Test::HasFailure()) return;
+    }
+    if (alive.empty()) continue;
+    for (int i = 0; i < 12; ++i) {
+      fixture.pass(Duration::from_s(8));
+      for (Consumer* one : alive) EXPECT_EQ(one->beat(), ErrorCode::none);
+      expect_one_owner();
+    }
+    size_t owned = 0;
+    for (const Consumer* one : alive) owned += one->owned().size();
+    EXPECT_TRUE(owned == 4 || owned == 8) << owned;
+    EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
+    fixture.expect_every_prefix_equals_live();
+  }
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,132 @@
+// A coordinator of groups over a log in memory, and requests to it.
+//
+//   GroupFixture fixture;                          // topics kTopicA and kTopicB, with four partitions each
+//   auto joined = fixture.join_new({});            // the answer waits
+//   fixture.pass(Duration::from_s(3));
+//   joined->read<wire::JoinGroupResponse>();
+//
+// Requests and answers are encoded and decoded on their way, as between a client and a broker.
+#pragma once
+
+#include <gtest/gtest.h>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "core/base/prng.h"
+#include "core/group/group_coordinator.h"
+#include "core/metadata/tests/image_testing.h"
+#include "core/sim/seeded_entropy.h"
+#include "core/state_machine/tests/tenant_fixture_testing.h"
+
+namespace ottla::group_testing {
+
+inline const std::string kTopicA = metadata_testing::topic_name(0);
+inline const std::string kTopicB = metadata_testing::topic_name(1);
+
+// One request and what became of it. The test and the coordinator's reply share it.
+struct Question {
+  wire::Version version = 0;
+  int answers = 0;
+  std::optional<ErrorCode> refused;  // by the runtime, instead of the answer that was prepared
+  Bytes body;
+  wire::Arena of_request;
+  std::span<uint8_t> frame;  // in `of_request`; overwritten when the request is answered
+  wire::Arena of_answer;
+
+  [[nodiscard]] bool answered() const { return answers > 0; }
+  template <wire::WireMessage M>
+  M read() {
+    EXPECT_EQ(answers, 1);
+    M response;
+    OTTLA_ASSERT(wire::decode(body.view(), version, of_answer, response).ok());
+    return response;
+  }
+};
+using QuestionPtr = std::shared_ptr<Question>;
+
+struct JoinAs {
+  std::string group = "g";
+  std::string member = "";
+  std::optional<std::string> instance = {};
+  std::vector<std::pair<std::string, std::string>> protocols = {{"range", "r"}};
+  std::string type = "consumer";
+  wire::Version version = 9;
+  int32_t session_ms = 10'000;
+  int32_t rebalance_ms = 60'000;
+};
+
+// A heartbeat of the consumer protocol. Fields without a value are null in the request.
+struct ConsumerBeat {
+  std::string group = "g";
+  std::string member = "";
+  int32_t epoch = 0;
+  std::optional<std::string> instance = {};
+  std::optional<std::vector<std::string>> topics = {};
+  std::optional<Partitions> owned = {};
+  std::optional<std::string> assignor = {};
+  std::optional<std::string> pattern = {};
+};
+
+// A member in a generation.
+struct Member {
+  std::string group = "g";
+  std::string id;
+  int32_t generation = -1;
+  std::optional<std::string> instance = {};
+};
+
+class GroupFixture final : public tenant_testing::TenantFixture {
+ public:
+  explicit GroupFixture(uint64_t seed = 1);
+
+  GroupCoordinator& groups() { return static_cast<GroupCoordinator&>(tenant()); }
+  // The topics of the cluster become those of the image.
+  void set_image(ImagePtr image);
+  // Commits everything. Then, for each batch, compares the state of a coordinator that has read the log up to there
+  // with the state that the live one had at that point.
+  void expect_every_prefix_equals_live();
+
+  QuestionPtr join(const JoinAs& as);
+  // Asks for a member id first, then joins with it.
+  QuestionPtr join_new(JoinAs as);
+  QuestionPtr sync(const Member& member, const std::vector<std::pair<std::string, std::string>>& assignments = {});
+  ErrorCode heartbeat(const Member& member);
+  QuestionPtr consumer_heartbeat(const ConsumerBeat& beat);
+  QuestionPtr leave(const std::string& group,
+                    const std::vector<std::pair<std::string, std::optional<std::string>>>& members);
+  QuestionPtr commit_offset(const Member& member, const std::string& topic, int32_t partition, int64_t offset,
+                            wire::Version version = 9, const std::string& metadata = "");
+  QuestionPtr commit_in_transaction(int64_t producer, const Member& member, const std::string& topic, int32_t partition,
+                                    int64_t offset);
+  // Nothing: no offset is committed. kUnstable: an open transaction may change it.
+  static constexpr int64_t kUnstable = -2;
+  std::optional<int64_t> fetch_offset(const std::string& group, const std::string& topic, int32_t partition,
+                                      bool require_stable = false);
+  QuestionPtr delete_offset(const std::string& group, const std::string& topic, int32_t partition);
+  ErrorCode delete_group(const std::string& group);
+  static ReplyPtr plain_reply(const QuestionPtr& question);  // for operations that prepare no answer
+  std::string state_of(const std::string& group);
+
+  // A stable group with that many members. The first one in the answer leads.
+  std::vector<Member> stable_group(size_t count, const JoinAs& as = {});
+
+  sim::SeededEntropy entropy;
+  GroupContext context;
+
+ private:
+  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::string dump() override { return groups().hard().dump(); }
+};
+
+// The bytes of a subscription as "consumer" members send them.
+std::string subscription_to(const std::vector<std::string>& topics);
+std::string subscription_to(const std::vector<std::string>& topics, const Partitions& owned,
+                            const MetadataImage& image);
+ErrorCode error_of(const QuestionPtr& question);  // of a JoinGroup or a SyncGroup
+// The member that a JoinGroup made.
+Member member_of(const JoinAs& as, const QuestionPtr& joined);
+
+}  // namespace ottla::group_testing

@@ -1,0 +1,341 @@
+// Groups that change their protocol while they have members, from the point of view of the members.
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "core/group/tests/members_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace group_testing;
+
+// Lets every member act a few times, as its timers would make it do.
+void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& modern,
+            int rounds = 12) {
+  for (int i = 0; i < rounds; ++i) {
+    fixture.pass(Duration::from_ms(500));
+    for (ClassicConsumer* one : classic) one->step();
+    for (Consumer* one : modern) EXPECT_EQ(one->beat(), ErrorCode::none);
+  }
+}
+
+size_t owned_by_all(const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& modern) {
+  std::set<AssignedPartition> all;
+  size_t count = 0;
+  for (const ClassicConsumer* one : classic) {
+    all.insert(one->owned().begin(), one->owned().end());
+    count += one->owned().size();
+  }
+  for (const Consumer* one : modern) {
+    all.insert(one->owned().begin(), one->owned().end());
+    count += one->owned().size();
+  }
+  EXPECT_EQ(all.size(), count) << "two owners";
+  return count;
+}
+
+class Migration : public testing::TestWithParam<bool> {};  // whether classic members are cooperative
+
+TEST_P(Migration, a_group_is_upgraded_member_by_member) {
+  GroupFixture fixture;
+  fixture.context.settings.initial_delay = Duration();
+  ClassicConsumer a(fixture, {kTopicA, kTopicB}, GetParam());
+  ClassicConsumer b(fixture, {kTopicA, kTopicB}, GetParam());
+  a.join();
+  b.join();
+  settle(fixture, {&a, &b}, {});
+  ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
+  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+
+  Consumer c(fixture, "c", {kTopicA, kTopicB});
+  EXPECT_EQ(c.join(), ErrorCode::none);
+  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
+  settle(fixture, {&a, &b}, {&c});
+  EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 8U);
+  EXPECT_GE(c.owned().size(), 2U);
+  EXPECT_GE(a.owned().size(), 2U);
+  EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
+
+  a.leave();
+  Consumer d(fixture, "d", {kTopicA, kTopicB});
+  EXPECT_EQ(d.join(), ErrorCode::none);
+  settle(fixture, {&b}, {&c, &d});
+  EXPECT_EQ(owned_by_all({&b}, {&c, &d}), 8U);
+  b.leave();
+  settle(fixture, {}, {&c, &d});
+  EXPECT_EQ(owned_by_all({}, {&c, &d}), 8U);
+  EXPECT_EQ(c.owned().size(), 4U);
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_leaves) {
+  GroupFixture fixture;
+  fixture.context.settings.initial_delay = Duration();
+  Consumer c(fixture, "c", {kTopicA});
+  c.join();
+  ClassicConsumer a(fixture, {kTopicA}, GetParam());
+  ClassicConsumer b(fixture, {kTopicA}, GetParam());
+  a.join();
+  b.join();
+  settle(fixture, {&a, &b}, {&c});
+  EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 4U);
+  EXPECT_GE(a.owned().size(), 1U);
+  EXPECT_EQ(c.leave(), ErrorCode::none);
+  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(fixture.state_of("g"), "PreparingRebalance");
+  settle(fixture, {&a, &b}, {});
+  EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
+  EXPECT_EQ(fixture.state_of("g"), "Stable");
+  fixture.fail_over();
+  settle(fixture, {&a, &b}, {});
+  EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_falls_silent) {
+  GroupFixture fixture;
+  Consumer c(fixture, "c", {kTopicA});
+  c.join();
+  ClassicConsumer a(fixture, {kTopicA}, GetParam());
+  a.join();
+  settle(fixture, {&a}, {&c});
+  EXPECT_EQ(a.owned().size(), 2U);
+  for (int i = 0; i < 120; ++i) {
+    fixture.pass(Duration::from_ms(500));
+    a.step();
+  }
+  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(a.owned().size(), 4U);
+  EXPECT_EQ(c.beat(), ErrorCode::group_id_not_found);
+  fixture.expect_every_prefix_equals_live();
+}
+
+// A member of the consumer protocol joins at any moment of a classic rebalance.
+TEST_P(Migration, a_new_member_does_not_get_what_another_still_reads) {
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    SCOPED_TRACE(seed);
+    Prng prng(seed);
+    GroupFixture fixture(seed);
+    fixture.context.settings.initial_delay = Duration();
+    ClassicConsumer a(fixture, {kTopicA, kTopicB}, GetParam());
+    ClassicConsumer b(fixture, {kTopicA, kTopicB}, GetParam());
+    a.join();
+    b.join();
+    settle(fixture, {&a, &b}, {});
+    ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
+    // One of the two has to give up partitions when the third joins.
+    ClassicConsumer late(fixture, {kTopicA, kTopicB}, GetParam());
+    late.join();
+    std::vector<ClassicConsumer*> classic = {&a, &b, &late};
+    for (uint64_t steps = prng.below(16); steps > 0; --steps) prng.pick(std::span(classic))->step();
+    Consumer c(fixture, "c", {kTopicA, kTopicB});
+    EXPECT_EQ(c.join(), ErrorCode::none);
+    for (int i = 0; i < 5; ++i) {
+      EXPECT_EQ(c.beat(), ErrorCode::none);
+      owned_by_all({&a, &b, &late}, {&c});
+    }
+    settle(fixture, {&a, &b, &late}, {&c}, 20);
+    EXPECT_EQ(owned_by_all({&a, &b, &late}, {&c}), 8U);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Kinds, Migration, testing::Bool(),
+                         [](const auto& kind) { return kind.param ? "cooperative" : "eager"; });
+
+TEST(MigrationPolicy, decides_which_changes_of_the_protocol_are_allowed) {
+  GroupFixture fixture;
+  fixture.context.settings.may_upgrade = false;
+  ClassicConsumer a(fixture, {kTopicA}, false);
+  a.join();
+  settle(fixture, {&a}, {});
+  Consumer c(fixture, "c", {kTopicA});
+  EXPECT_EQ(c.join(), ErrorCode::group_id_not_found);
+  EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::none);
+  fixture.context.settings.may_upgrade = true;
+  fixture.context.settings.may_downgrade = false;
+  EXPECT_EQ(c.join(), ErrorCode::none);
+  EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress);
+  EXPECT_EQ(c.leave(), ErrorCode::none);
+  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer") << "although all its members are of the classic protocol";
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(MigrationPolicy, does_not_matter_to_groups_that_are_not_of_consumers) {
+  GroupFixture fixture;
+  const auto members = fixture.stable_group(1, {.protocols = {{"v1", "anything"}}, .type = "connect"});
+  Consumer c(fixture, "c", {kTopicA});
+  EXPECT_EQ(c.join(), ErrorCode::group_id_not_found);
+  EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
+  fixture.leave("g", {{members[0].id, std::nullopt}});
+  fixture.stable_group(1, {.group = "h", .protocols = {{"range", "no subscription"}}});
+  const auto told = fixture.consumer_heartbeat(
+      {.group = "h", .member = "m", .topics = std::vector<std::string>{kTopicA}, .owned = Partitions()});
+  EXPECT_EQ(error_from_wire(told->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
+            ErrorCode::group_id_not_found)
+      << "the subscription of its member cannot be read";
+}
+
+TEST(MixedGroup, classic_members_get_the_errors_of_the_classic_protocol) {
+  GroupFixture fixture;
+  Consumer c(fixture, "c", {kTopicA});
+  c.join();
+  ClassicConsumer a(fixture, {kTopicA}, true);
+  a.join();
+  settle(fixture, {&a}, {&c});
+  Member wrong = a.as_member();
+  ++wrong.generation;
+  EXPECT_EQ(fixture.heartbeat(wrong), ErrorCode::illegal_generation);
+  EXPECT_EQ(error_of(fixture.sync(wrong)), ErrorCode::illegal_generation);
+  const auto committed = fixture.commit_offset(wrong, kTopicA, 0, 5);
+  const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
+  fixture.commit();
+  const auto error = [](const QuestionPtr& question) {
+    return error_from_wire(question->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+  };
+  EXPECT_EQ(error(committed), ErrorCode::illegal_generation);
+  EXPECT_EQ(error(right), ErrorCode::none);
+  EXPECT_EQ(fixture.heartbeat({"g", "nobody", 1}), ErrorCode::unknown_member_id);
+  EXPECT_EQ(fixture.heartbeat(c.as_member()), ErrorCode::unknown_member_id) << "it speaks the other protocol";
+  EXPECT_EQ(error_of(fixture.join({.protocols = {{"mine", subscription_to({kTopicA})}}})),
+            ErrorCode::member_id_required);
+  EXPECT_EQ(error_of(fixture.join({.member = "x", .protocols = {{"mine", subscription_to({kTopicA})}}})),
+            ErrorCode::inconsistent_group_protocol);
+  EXPECT_EQ(error_of(fixture.join({.member = "x", .type = "connect"})), ErrorCode::inconsistent_group_protocol);
+}
+
+TEST(MixedGroup, a_classic_member_that_does_not_join_when_asked_is_removed) {
+  GroupFixture fixture;
+  Consumer c(fixture, "c", {kTopicA});
+  c.join();
+  ClassicConsumer a(fixture, {kTopicA}, true);
+  a.join();
+  settle(fixture, {&a}, {&c});
+  ASSERT_EQ(a.owned().size(), 2U);
+  Consumer d(fixture, "d", {kTopicA});
+  d.join();
+  for (int i = 0; i < 12; ++i) {  // it sends heartbeats, but does not join
+    EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress) << i;
+    EXPECT_EQ(c.beat(), ErrorCode::none);
+    EXPECT_EQ(d.beat(), ErrorCode::none);
+    fixture.pass(Duration::from_s(5));
+  }
+  EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::unknown_member_id) << "its 60 s are over";
+  settle(fixture, {}, {&c, &d});
+  EXPECT_EQ(c.owned().size() + d.owned().size(), 4U);
+  // It joins again as if it still had its partitions. It must hear that it has lost them.
+  const std::string owns = subscription_to({kTopicA}, a.owned(), *fixture.context.image);
+  const QuestionPtr joining =
+      fixture.join({.member = a.as_member().id, .protocols = {{"cooperative-sticky", owns}}, .session_ms = 45'000});
+  EXPECT_EQ(joining->read<wire::JoinGroupResponse>().error_code, static_cast<int16_t>(ErrorCode::unknown_member_id));
+}
+
+TEST(MixedGroup, a_static_member_changes_its_protocol_and_keeps_its_partitions) {
+  GroupFixture fixture;
+  Consumer b(fixture, "b", {kTopicA});
+  b.join();
+  ClassicConsumer a(fixture, {kTopicA}, true, "one");
+  a.join();
+  settle(fixture, {&a}, {&b});
+  const Partitions had = a.owned();
+  ASSERT_EQ(had.size(), 2U);
+  Consumer next(fixture, "next", {kTopicA}, "one");
+  EXPECT_EQ(next.join(), ErrorCode::none);
+  EXPECT_EQ(next.owned(), had);
+  EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::fenced_instance_id);
+  ClassicConsumer back(fixture, {kTopicA}, true, "one");
+  back.join();
+  EXPECT_EQ(back.owned(), had);
+  EXPECT_EQ(next.beat(), ErrorCode::fenced_instance_id);
+  fixture.expect_every_prefix_equals_live();
+}
+
+// Members of both protocols come, dawdle, leave and die, and the coordinator moves. Two members never own the same
+// partition at the same time.
+TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in_the_end) {
+  int changes = 0;
+  for (uint64_t seed = 1; seed <= 80; ++seed) {
+    SCOPED_TRACE(seed);
+    Prng prng(seed);
+    GroupFixture fixture(seed);
+    fixture.context.settings.initial_delay = Duration();
+    std::vector<std::unique_ptr<Consumer>> made_modern;
+    std::vector<std::unique_ptr<ClassicConsumer>> made_classic;
+    std::vector<Consumer*> modern;
+    std::vector<ClassicConsumer*> classic;
+    std::string type;
+    int names = 0;
+    const auto beat = [&](Consumer& one) {
+      if (const ErrorCode error = one.beat(); error != ErrorCode::none) {
+        EXPECT_TRUE(error == ErrorCode::unknown_member_id || error == ErrorCode::fenced_member_epoch ||
+                    error == ErrorCode::group_id_not_found)
+            << error_name(error);
+        EXPECT_EQ(one.join(), ErrorCode::none);
+      }
+    };
+    const auto everyone = [&] {
+      for (Consumer* one : modern) beat(*one);
+      for (ClassicConsumer* one : classic) one->step();
+    };
+    for (int step = 0; step < 150; ++step) {
+      switch (prng.below(12)) {
+        case 0:
+          if (modern.size() < 3) {
+            made_modern.push_back(
+                std::make_unique<Consumer>(fixture, "m" + std::to_string(names++), std::vector{kTopicA, kTopicB}));
+            modern.push_back(made_modern.back().get());
+            EXPECT_EQ(modern.back()->join(), ErrorCode::none);
+          }
+          break;
+        case 1:
+          if (classic.size() < 3) {
+            made_classic.push_back(
+                std::make_unique<ClassicConsumer>(fixture, std::vector{kTopicA, kTopicB}, seed % 2 == 0));
+            classic.push_back(made_classic.back().get());
+            classic.back()->join();
+          }
+          break;
+        case 2:
+          if (!modern.empty()) {
+            if (prng.chance(2, 3)) modern.front()->leave();
+            modern.erase(modern.begin());
+          }
+          break;
+        case 3:
+          if (!classic.empty() && prng.chance(1, 2)) {
+            if (prng.chance(2, 3)) classic.front()->leave();
+            classic.erase(classic.begin());
+          }
+          break;
+        case 4:
+          if (prng.chance(1, 4)) fixture.fail_over();
+          break;
+        case 5: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(1'500)))); break;
+        default:
+          if (!modern.empty() && prng.chance(1, 2)) beat(*modern[prng.below(modern.size())]);
+          if (!classic.empty() && prng.chance(1, 2)) classic[prng.below(classic.size())]->step();
+          break;
+      }
+      owned_by_all(classic, modern);
+      if (step % 6 == 5) everyone();
+      const auto listed = fixture.groups().list();
+      const std::string now = listed.empty() ? "" : std::string(listed[0].type);
+      if (now != type && !now.empty() && !type.empty() && !modern.empty() && !classic.empty()) ++changes;
+      type = now;
+      if (testing::Test::HasFailure()) return;
+    }
+    if (modern.empty() && classic.empty()) continue;
+    for (int i = 0; i < 200; ++i) {
+      fixture.pass(Duration::from_ms(700));
+      everyone();
+      owned_by_all(classic, modern);
+    }
+    EXPECT_EQ(owned_by_all(classic, modern), 8U);
+    fixture.expect_every_prefix_equals_live();
+    if (testing::Test::HasFailure()) return;
+  }
+  EXPECT_GT(changes, 40) << "changes of the protocol with members of both kinds";
+}
+
+}  // namespace
+}  // namespace ottla

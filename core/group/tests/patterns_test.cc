@@ -1,0 +1,122 @@
+// Subscriptions by expression.
+#include <gtest/gtest.h>
+
+#include "core/group/tests/members_testing.h"
+#include "core/metadata/tests/image_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace group_testing;
+using metadata_testing::cluster_of;
+
+std::set<TopicId> topics_of(const Consumer& consumer) {
+  std::set<TopicId> topics;
+  for (const AssignedPartition& one : consumer.owned()) topics.insert(one.topic);
+  return topics;
+}
+
+TEST(ConsumerPattern, a_member_reads_every_topic_that_matches) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {}, {}, "topic-.*");
+  EXPECT_EQ(a.join(), ErrorCode::none);
+  EXPECT_EQ(topics_of(a).size(), 2U);
+  EXPECT_EQ(a.owned().size(), 8U);
+  Consumer whole(fixture, "b", {}, {}, "opic-.*");
+  EXPECT_EQ(whole.join(), ErrorCode::none);
+  for (int i = 0; i < 3; ++i) {
+    a.beat();
+    whole.beat();
+  }
+  EXPECT_EQ(a.owned().size(), 8U) << "an expression has to match the whole name";
+  EXPECT_TRUE(whole.owned().empty());
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {}, {}, "topic-\\d+");
+  a.join();
+  ASSERT_EQ(a.owned().size(), 8U);
+  fixture.set_image(cluster_of(5, 4));
+  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.owned().size(), 20U) << "at the very next heartbeat";
+  EXPECT_EQ(a.epoch(), 2);
+  fixture.set_image(cluster_of(1, 4));
+  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.owned().size(), 4U);
+  const int32_t epoch = a.epoch();
+  fixture.set_image(fixture.context.image);
+  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.epoch(), epoch) << "nothing that it reads has changed";
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {}, {}, ".*-0*1");
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  EXPECT_NE(fixture.groups().hard().dump().find("pattern \"g\"\".*-0*1\" topics \"" + kTopicB), std::string::npos)
+      << fixture.groups().hard().dump();
+  fixture.fail_over();
+  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
+  EXPECT_EQ(a.epoch(), 2) << "the next coordinator finds the topics that were written";
+  EXPECT_EQ(a.leave(), ErrorCode::none);
+  EXPECT_EQ(fixture.groups().hard().dump().find("pattern \"g\""), std::string::npos)
+      << "no member subscribes by it any more";
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerPattern, names_and_an_expression_add_up_and_both_may_change) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA}, {}, "nothing");
+  a.join();
+  EXPECT_EQ(a.owned().size(), 4U);
+  a.subscribe({kTopicA}, "topic-.*");
+  EXPECT_EQ(a.beat(true), ErrorCode::none);
+  EXPECT_EQ(a.owned().size(), 8U);
+  a.subscribe({kTopicB});
+  EXPECT_EQ(a.beat(true), ErrorCode::none) << "an empty expression withdraws the previous one";
+  a.beat();
+  EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(ConsumerPattern, an_invalid_expression_is_refused_with_its_mistake) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {}, {}, "topic-(");
+  EXPECT_EQ(a.join(), ErrorCode::invalid_regular_expression);
+  EXPECT_EQ(a.message(), "SubscribedTopicRegex is not a regular expression: a group is not closed, at 6.");
+  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  Consumer bomb(fixture, "b", {}, {}, "((a{1000}){1000}){1000}");
+  EXPECT_EQ(bomb.join(), ErrorCode::invalid_regular_expression);
+  Consumer fine(fixture, "c", {}, {}, "topic-.*");
+  EXPECT_EQ(fine.join(), ErrorCode::none);
+  fine.subscribe({}, "[");
+  EXPECT_EQ(fine.beat(true), ErrorCode::invalid_regular_expression);
+  EXPECT_EQ(fine.beat(), ErrorCode::none) << "the member keeps the expression it had";
+}
+
+TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
+  GroupFixture fixture;
+  fixture.context.settings.offset_retention = Duration::from_s(60);
+  fixture.context.settings.offset_check_interval = Duration::from_s(10);
+  fixture.fail_over();
+  Consumer a(fixture, "a", {}, {}, kTopicA);
+  a.join();
+  fixture.commit_offset(a.as_member(), kTopicA, 0, 7);
+  fixture.commit_offset(a.as_member(), kTopicB, 0, 8);
+  for (int i = 0; i < 8; ++i) {
+    fixture.pass(Duration::from_s(20));
+    ASSERT_EQ(a.beat(), ErrorCode::none);
+  }
+  EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 7);
+  EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), std::nullopt);
+}
+
+}  // namespace
+}  // namespace ottla

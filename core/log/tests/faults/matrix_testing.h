@@ -1,0 +1,121 @@
+// The kit of the fault matrix. WrittenLife writes down what is true of a log after every batch, DiskImage holds the
+// files of a data directory as values, and start_on() checks what a start makes of damaged files.
+//
+//   WrittenLife life(settings);
+//   life.append({"a", "b"});                      // and notes what is true of the log now
+//   DiskImage image = life.image();
+//   image.files[path].resize(17);                 // damage
+//   const Found found = life.start_on(image);     // asserts that nothing wrong is served
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/log/tests/log_testing.h"
+
+namespace ottla::log_testing {
+
+// The files of a data directory, by path.
+struct DiskImage {
+  std::map<std::string, std::string> files;
+
+  static DiskImage of(Disk& disk);
+  void put_on(Disk& disk) const;  // an empty disk; the files are durable
+  [[nodiscard]] std::vector<std::string> paths(std::string_view prefix, std::string_view suffix) const;
+};
+
+// The positions at which the batches of a segment start, and the end of the last one.
+std::vector<size_t> batch_bounds(std::string_view segment);
+
+// Everything that a log says about itself and its records.
+struct LogFacts {
+  Offset log_start;
+  Offset log_end;
+  Offset stable_end;
+  std::map<int64_t, std::string> values;
+  std::vector<AbortedTransaction> aborted;
+  std::vector<EpochStart> epochs;
+  std::string producers;                       // as a snapshot
+  std::vector<std::optional<Offset>> by_time;  // for a few timestamps: the first record at or after each
+
+  // Asks a ready log, with cold reads where it needs them. Nothing when the log turned out damaged.
+  static std::optional<LogFacts> of(LogWorld& world, Log& log, const std::vector<Timestamp>& times);
+
+  friend bool operator==(const LogFacts&, const LogFacts&) = default;
+};
+std::string describe(const LogFacts& facts);
+
+// The result of a start on damaged files.
+struct Found {
+  enum Fate : uint8_t { served, quarantined } fate;
+  Offset log_end;       // if served
+  std::string trouble;  // if quarantined
+  std::string lines{};  // that the start has logged, if served
+};
+
+// The life of the partition t-0. A second one, "sound-0", is never damaged.
+class WrittenLife {
+ public:
+  static constexpr std::string_view kFolder = "t-0/";
+
+  explicit WrittenLife(const LogSettings& settings, uint64_t seed = 7);
+
+  LogWorld world;
+  Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
+
+  // --- The life. Timestamps rise from batch to batch.
+  void append(const std::vector<std::string>& values, const Producing& producing = {});
+  // Sends the next batch of an idempotent or transactional producer.
+  void produce(int64_t id, const std::vector<std::string>& values, bool transactional = false);
+  void end_transaction(int64_t id, bool commit);
+  void truncate(Offset end);
+  // Syncs and seals everything so far, and writes the checkpoints that say so.
+  void checkpoint();
+  // Does checkpoint(), then stops cleanly.
+  void stop();
+  // Does checkpoint(). From here on only what is in the log now counts: for use after compaction or retention.
+  void forget_the_past();
+
+  // --- What is to be found
+  [[nodiscard]] DiskImage image() { return DiskImage::of(world.disk); }
+  // Everything below was acknowledged.
+  [[nodiscard]] Offset promised_end() const { return promised_end_; }
+  [[nodiscard]] Offset log_end() const { return moments_.back().facts.log_end; }
+  // The end of the last batch up to which every byte is as it was written. Nothing when bytes are damaged that were
+  // written before the first noted batch.
+  [[nodiscard]] std::optional<Offset> intact_end(const DiskImage& image) const;
+
+  // Starts on the files, and fails the running test unless all of this holds:
+  //   The sound partition serves everything it had.
+  //   t-0 is either quarantined and says why, or in every respect as it was when its end was the one found.
+  //   If it is served, it takes what its producers send next, and has that after a crash.
+  Found start_on(const DiskImage& image);
+
+ private:
+  // A batch, and what was true of the log once it was written.
+  struct Moment {
+    std::string path;
+    size_t start = 0;
+    std::string bytes;
+    std::vector<Timestamp> times;
+    LogFacts facts;
+  };
+  void note(size_t start);
+  [[nodiscard]] std::vector<Timestamp> some_times() const;
+  void expect_sound(LogWorld& again) const;
+  static void expect_it_goes_on(LogWorld& again, std::map<int64_t, std::string> expected);
+
+  LogSettings settings_;
+  std::map<int64_t, int32_t> sequences_;
+  LogFacts sound_;
+  std::vector<Timestamp> times_;  // of the data batches
+  std::vector<Moment> moments_;
+  DiskImage past_;
+  Offset promised_end_{0};
+};
+
+}  // namespace ottla::log_testing

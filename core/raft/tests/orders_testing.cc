@@ -1,0 +1,279 @@
+#include "core/raft/tests/orders_testing.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+
+#include "core/raft/tests/toy_nodes_testing.h"
+
+namespace ottla::raft_testing {
+
+namespace {
+
+using namespace toy;
+
+// --- What is promised
+
+bool are_there(Bits those, const Node* nodes) {
+  for (int id = 0; id < kNodes; ++id) {
+    if (those.directory(id) != 0 && those.directory(id) != nodes[id].directory) return false;
+  }
+  return true;
+}
+
+// One disk at a time: the next one when the last one is no voter any more. A node that is only about to become a voter
+// may lose its disk at any time, because one that joins must not put the others at risk.
+bool may_lose_disk(const State& s, int id, const Orders& orders) {
+  int lost = 0;
+  for (const Node& node : s.nodes) lost += node.directory - 1;
+  if (lost == orders.disks || s.nodes[id].directory == kDirectories - 1) return false;
+  if (orders.any_disk) return true;
+  const Bits decided = latest_voters(s.committed);
+  const bool is_joining = s.committed.end > 0 && decided.directory(id) == 0;
+  if (!are_there(decided, s.nodes) || (decided.directory(id) != 0 && voters(decided).count() < 3)) return false;
+  for (const Node& node : s.nodes) {
+    const Bits its = latest_voters(node.log);
+    if (!are_there(node.said_empty, s.nodes)) return false;
+    if (common_end(node.log, s.committed) == node.log.end) continue;  // it is only behind
+    if (!are_there(its, s.nodes)) return false;
+    if (its.directory(id) != 0 && voters(its).count() < 3 && !is_joining) return false;
+  }
+  return true;
+}
+
+// Once all are up and hear each other: can one that leads commit, or one that is elected now?
+bool can_go_on(const State& s, const Orders& orders) {
+  if (std::all_of(s.nodes, s.nodes + kNodes, is_empty)) return true;  // they can found
+  const auto is_older = [](const Node& a, const Node& b) { return a.epoch < b.epoch; };
+  const int newest = std::max_element(s.nodes, s.nodes + kNodes, is_older)->epoch;
+  for (int turn = 0; turn < 2 * kNodes; ++turn) {
+    State then = s;
+    Node& me = then.nodes[turn % kNodes];
+    if (turn < kNodes && me.role != Role::leader) continue;
+    if (turn >= kNodes) {
+      if (!may_campaign(standing(me), voters(latest_voters(me.log)))) continue;
+      campaign(me, newest + 1);
+      for (Node& node : then.nodes) {
+        if (node.id != me.id && votes_for(node, me, may_vote)) vote(node, me);
+      }
+      if (!has_votes(me, then.nodes)) continue;
+      lead(me, orders);
+    }
+    me.synced_end = me.log.end;
+    for (Node& node : then.nodes) {
+      if (node.id != me.id && may_follow(standing(node), cluster_id(me.log), LeaderEpoch(me.epoch))) {
+        follow(node, me, me.log.end);
+      }
+    }
+    if (committed_end(me, then.nodes, orders) == me.log.end) return true;
+  }
+  return false;
+}
+
+const char* broken(const State& s, const Orders& orders) {
+  if (s.forked != 0) return "two histories are committed";
+  for (const Node& a : s.nodes) {
+    for (const Node& b : s.nodes) {
+      const bool both_lead = a.role == Role::leader && b.role == Role::leader && a.id < b.id;
+      if (both_lead && a.epoch == b.epoch && a.log.cluster == b.log.cluster) return "two lead in one epoch";
+    }
+  }
+  if (orders.any_disk) return nullptr;
+  for (const Node& me : s.nodes) {
+    if (is_empty(me) || s.committed.end == 0) continue;
+    if (me.log.cluster != s.committed.cluster) return "a node is in another cluster";
+    const bool is_new = me.role == Role::leader && me.epoch > s.committed_in;
+    if (is_new && common_end(me.log, s.committed) < s.committed.end) return "a leader lacks what was committed";
+  }
+  return can_go_on(s, orders) ? nullptr : "nobody can ever lead again";
+}
+
+// --- What can happen next
+
+std::string name(int id) { return {static_cast<char>('A' + id)}; }
+
+void accidents(const State& s, const Node& me, const Orders& orders, auto step) {
+  if (me.role != Role::follower || me.said_empty != Bits()) step(me, " restarts", restart);
+  if (may_lose_disk(s, me.id, orders)) step(me, " loses disk", lose_disk);
+  if (me.synced_end < me.log.end) step(me, " syncs", [](Node& then) { then.synced_end = then.log.end; });
+}
+
+void found_a_cluster(const State& s, const Node& me, const Orders& orders, auto step) {
+  if (!is_empty(me) || me.id != 0) return;
+  for (int id = 1; id < orders.founders; ++id) {
+    const Node& node = s.nodes[id];
+    if (!is_empty(node)) continue;
+    Founding heard = founding(me, orders);
+    heard_empty(heard, voter(node));
+    step(me, " hears " + name(id) + " empty", [&](Node& then) {
+      then.said_empty = bits(heard.said_empty);
+      then.said_empty_twice = bits(heard.said_empty_twice);
+    });
+  }
+  if (may_found(founding(me, orders))) step(me, " founds", [&](Node& then) { found(then, orders); });
+}
+
+void elect(const State& s, const Node& me, const Orders& orders, auto step) {
+  if (!may_campaign(standing(me), voters(latest_voters(me.log))) || me.log.end == orders.entries) return;
+  const auto would = [&](const Node& node) { return votes_for(node, me, would_vote); };
+  if (has_majority_of(me, s.nodes, would)) {
+    for (const Node& node : s.nodes) {  // it goes on from the newest epoch that it hears of when it asks
+      if (node.epoch < me.epoch || node.epoch >= orders.epochs) continue;
+      step(me, " campaigns e" + std::to_string(node.epoch + 1), [&](Node& then) { campaign(then, node.epoch + 1); });
+    }
+  }
+  if (me.role == Role::candidate && has_votes(me, s.nodes)) step(me, " leads", [&](Node& then) { lead(then, orders); });
+}
+
+void write(const State& s, const Node& me, const Orders& orders, auto step) {
+  if (me.role != Role::leader || me.log.end == orders.entries) return;
+  const auto appends = [&](const std::string& what, Bits next) {
+    step(me, what, [&](Node& then) { append(then, {me.epoch, next}, orders); });
+  };
+  if (orders.appends) appends(" appends", {});
+  const Leadership leader = leadership(me, orders);
+  const Nodes synced = synced_nodes(me, s.nodes);
+  const VoterSet& now = voters(latest_voters(me.log));
+  std::vector<Voter> ready;
+  for (const SyncedNode& node : synced) {
+    if (node.end == leader.log_end) ready.push_back(node.node);
+  }
+  const VoterSet next = next_voters(now, ready, static_cast<size_t>(orders.voters_max));
+  if (next != now && may_change_voters(leader, next, synced)) appends(" sets voters", bits(next));
+  for (int id = 0; orders.removals && id < kNodes; ++id) {
+    const VoterSet rest = now.without(BrokerId(id));
+    if (rest == now || rest.empty() || !may_change_voters(leader, rest, synced)) continue;
+    appends(" removes " + name(id), bits(rest));
+  }
+}
+
+// What `from` says reaches `me`. What a node sent in an earlier life is dropped once a later one has called, and a
+// founder calls everybody.
+void messages(const State& s, const Node& from, const Node& me, const Orders& orders, auto step) {
+  if (from.id == me.id || from.directory != s.nodes[from.id].directory) return;
+  const bool late = &from == &s.late;
+  const std::string how = late ? " late" : " of " + name(from.id);
+  if (from.role == Role::candidate && votes_for(me, from, may_vote)) {
+    step(me, " votes" + (late ? how : " for " + name(from.id)), [&](Node& then) { vote(then, from); });
+  }
+  if (from.role != Role::leader || !may_follow(standing(me), cluster_id(from.log), LeaderEpoch(from.epoch))) return;
+  const LogPosition now = position(me.log);
+  const EpochEnd there = end_of(from.log, now.epoch);
+  if (late && !may_continue(now, there)) {  // it is the answer to what the node had said by then
+    const Position said = s.late_asked[me.id];
+    const LogPosition then_said{.epoch = LeaderEpoch(said.end == 0 ? -1 : said.epoch), .end = Offset(said.end)};
+    const auto cut = cut_end(then_said, now, there, end_of(me.log, there.epoch));
+    if (!cut.has_value()) return;
+    step(me, " cuts late", [&](Node& then) {
+      enter(then, from.epoch, from.epoch == me.epoch ? me.voted : Bits());
+      then.log.truncate(std::max(1, static_cast<int>(cut->value())));
+      then.synced_end = then.log.end;
+    });
+    return;
+  }
+  const int sendable = static_cast<int>(sendable_end(leadership(from, orders)).value());
+  for (int end = std::max(common_end(me.log, from.log), 1); end <= sendable; ++end) {
+    step(me, " takes " + std::to_string(end) + how, [&](Node& then) { follow(then, from, end); });
+  }
+}
+
+void steps(const State& s, const Orders& orders, auto emit) {
+  const auto step = [&](const Node& me, const std::string& what, auto change) {
+    State next = s;
+    change(next.nodes[me.id]);
+    if (std::memcmp(&next, &s, sizeof(State)) != 0) emit(name(me.id) + what, next);
+  };
+  for (int id = 0; id < orders.founders + orders.joiners; ++id) {
+    const Node& me = s.nodes[id];
+    accidents(s, me, orders, step);
+    found_a_cluster(s, me, orders, step);
+    elect(s, me, orders, step);
+    write(s, me, orders, step);
+    for (const Node& from : s.nodes) messages(s, from, me, orders, step);
+    messages(s, s.late, me, orders, step);
+    State next = s;
+    if (me.role == Role::leader && committed_end(me, s.nodes, orders) > me.committed_end) {
+      commit(next, next.nodes[id], orders);
+      emit(name(id) + " commits " + std::to_string(next.nodes[id].committed_end), next);
+    }
+    if (!orders.late || me.role == Role::follower || s.late.role != Role::follower) continue;
+    next = s;
+    next.late = me;
+    for (int other = 0; other < kNodes; ++other) next.late_asked[other] = asked(s.nodes[other].log);
+    emit(name(id) + " sends late", next);
+  }
+}
+
+State start(const Orders& orders) {
+  State s;
+  for (int id = 0; id < kNodes; ++id) s.nodes[id].id = static_cast<uint8_t>(id);
+  if (!orders.founded) return s;
+  for (int id = 1; id < orders.founders; ++id) s.nodes[0].said_empty = s.nodes[0].said_empty.with(id, 1);
+  found(s.nodes[0], orders);
+  s.nodes[0].synced_end = 1;
+  for (int id = 1; id < orders.founders; ++id) follow(s.nodes[id], s.nodes[0], 1);
+  commit(s, s.nodes[0], orders);
+  return s;
+}
+
+// --- Telling
+
+std::string text(Bits those) {
+  std::string all;
+  for (int id = 0; id < kNodes; ++id) {
+    if (those.directory(id) != 0) all += name(id) + std::string(those.directory(id) - 1, '\'');
+  }
+  return all;
+}
+
+std::string text(const Node& me) {
+  constexpr const char* kDoes[] = {" in ", " asks ", " leads "};
+  std::string all = text(only(me)) + kDoes[static_cast<int>(me.role)] + std::to_string(me.epoch) + ":";
+  for (int i = 0; i < me.log.end; ++i) {
+    const Entry& entry = me.log.entries[i];
+    all += " " + std::to_string(entry.epoch) + (entry.voters == Bits() ? "" : "(" + text(entry.voters) + ")");
+  }
+  return all + std::string(all.size() < 31 ? 31 - all.size() : 1, ' ');
+}
+
+}  // namespace
+
+explore_testing::Found try_orders(const Orders& orders) {
+  constexpr uint64_t kStatesMax = 10'000'000;  // 1.6 GB
+  const auto next = [&](const State& s, auto emit) { steps(s, orders, emit); };
+  explore_testing::Found found = explore_testing::explore(
+      start(orders), next, [&](const State& s) { return broken(s, orders); }, kStatesMax);
+  State s = start(orders);
+  for (std::string& label : found.way) {
+    State after = s;
+    steps(s, orders, [&](const std::string& what, const State& then) { after = what == label ? then : after; });
+    s = after;
+    label.resize(std::max<size_t>(label.size(), 18), ' ');
+    for (int id = 0; id < orders.founders + orders.joiners; ++id) label += text(s.nodes[id]);
+    label.erase(label.find_last_not_of(' ') + 1);
+  }
+  return found;
+}
+
+const std::vector<Tried>& orders_that_show_bugs() {
+  static const std::vector<Tried> kAll = {
+      {"needs_own_log", {}},
+      {"second_node_votes", {.founders = 1, .joiners = 1, .disks = 1}},
+      {"founds_after_loss", {.founders = 1, .joiners = 2, .disks = 1}},
+      {"asks_once", {.disks = 2, .any_disk = true}},
+      {"founds_by_majority", {.disks = 1, .any_disk = true}},
+      {"leader_leaves", {.founded = true, .removals = true}},
+      {"swaps_directory", {.founded = true, .disks = 1}},
+      {"sends_unsynced_voters", {.founders = 1, .joiners = 2, .syncs_late = true}},
+      {"counts_unsynced_voters", {.founders = 1, .joiners = 2, .appends = true, .syncs_late = true}},
+      {"late_answer_cuts", {.founded = true, .entries = 3, .appends = true, .late = true}},
+      {"counts_old_epochs", {.founded = true, .epochs = 4, .appends = true}},
+      {"changes_too_early", {.founders = 4, .founded = true, .entries = 3, .removals = true}},
+      {"votes_twice", {.founded = true}},
+      {"ignores_directory", {.founded = true, .disks = 1}},
+      {"changes_blindly", {.founded = true, .disks = 1, .removals = true}},
+  };
+  return kAll;
+}
+
+}  // namespace ottla::raft_testing

@@ -1,0 +1,321 @@
+// The toy nodes of orders_testing.h: what they have, what the rules see of that, and what they do. All is made of
+// bytes, because the explorer compares states as bytes.
+#pragma once
+
+#include <algorithm>
+#include <array>
+
+#include "core/raft/rules.h"
+#include "core/raft/tests/orders_testing.h"
+
+namespace ottla::raft_testing::toy {
+
+inline constexpr int kNodes = 4;
+inline constexpr int kEntriesMax = 7;  // one more than any orders have, because can_go_on() needs it
+
+// --- What there is
+
+// Two bits for each node: the number of its directory, 0 if it does not vote.
+struct Bits {
+  uint8_t bits = 0;
+
+  [[nodiscard]] int directory(int id) const { return bits >> 2 * id & 3; }
+  [[nodiscard]] Bits with(int id, int directory) const {
+    return {static_cast<uint8_t>((bits & ~(3 << 2 * id)) | directory << 2 * id)};
+  }
+  bool operator==(const Bits&) const = default;
+};
+
+struct Entry {
+  uint8_t epoch = 0;
+  Bits voters;  // from here on; none: as before
+  bool operator==(const Entry&) const = default;
+};
+
+struct ToyLog {
+  uint8_t cluster = 0;  // made at the founding; 0: the log is empty
+  uint8_t end = 0;
+  Entry entries[kEntriesMax] = {};
+
+  void append(Entry entry) { entries[end++] = entry; }
+  void truncate(int to) {
+    while (end > to) entries[--end] = {};
+  }
+};
+
+struct Position {
+  uint8_t epoch = 0;
+  uint8_t end = 0;
+  bool operator==(const Position&) const = default;
+};
+
+enum class Role : uint8_t { follower, candidate, leader };
+
+struct Node {
+  uint8_t id = 0;
+  // On its disk, before anybody hears of it.
+  uint8_t directory = 1;
+  uint8_t epoch = 0;
+  Bits voted;
+  ToyLog log;
+  uint8_t synced_end = 0;  // below log.end only while it leads, and syncs late
+  // In its memory.
+  Role role = Role::follower;
+  uint8_t committed_end = 0;  // what it has committed in this epoch; 0: nothing yet
+  Bits said_empty;
+  Bits said_empty_twice;
+};
+
+struct State {
+  Node nodes[kNodes];
+  Node late;                    // as it was when it sent what is still under way
+  Position late_asked[kNodes];  // what each had said of its log by then
+  ToyLog committed;             // the most that ever was
+  uint8_t committed_in = 0;     // the epoch of the leader that did it
+  uint8_t forked = 0;           // something else is committed in its place
+};
+
+// --- The toys in the rules' words
+
+inline constexpr int kDirectories = 4;
+
+inline Voter voter(int id, int directory) {
+  if (directory == 0) return {};
+  Voter voter{.id = BrokerId(id), .directory = {}};
+  voter.directory.bytes[0] = static_cast<uint8_t>(id);
+  voter.directory.bytes[1] = static_cast<uint8_t>(directory);
+  return voter;
+}
+inline Voter voter(const Node& node) { return voter(node.id, node.directory); }
+
+// The rules are asked millions of times, so all sets are made once.
+inline const VoterSet& voters(Bits bits) {
+  static const auto kSets = [] {
+    std::array<VoterSet, 256> sets;
+    for (int i = 0; i < 256; ++i) {
+      for (int id = 0; id < kNodes; ++id) {
+        const int directory = Bits{static_cast<uint8_t>(i)}.directory(id);
+        if (directory != 0) sets[i].put(voter(id, directory));
+      }
+    }
+    return sets;
+  }();
+  return kSets[bits.bits];
+}
+
+inline Bits bits(const VoterSet& set) {
+  Bits bits;
+  for (const Voter& one : set) bits = bits.with(one.id.value(), one.directory.bytes[1]);
+  return bits;
+}
+
+inline Bits only(const Node& node) { return Bits().with(node.id, node.directory); }
+
+inline Uuid cluster_id(const ToyLog& log) {
+  Uuid id;
+  id.bytes[0] = log.cluster;
+  return id;
+}
+
+inline bool is_empty(const Node& node) { return node.log.end == 0; }
+inline int last_epoch(const ToyLog& log) { return log.end == 0 ? -1 : log.entries[log.end - 1].epoch; }
+inline LogPosition position(const ToyLog& log) {
+  return {.epoch = LeaderEpoch(last_epoch(log)), .end = Offset(log.end)};
+}
+inline Position asked(const ToyLog& log) { return {static_cast<uint8_t>(last_epoch(log)), log.end}; }
+
+// The end of the latest change of voters.
+inline int voters_end(const ToyLog& log) {
+  int end = log.end;
+  while (end > 0 && log.entries[end - 1].voters == Bits()) --end;
+  return end;
+}
+inline Bits latest_voters(const ToyLog& log) { return log.end == 0 ? Bits() : log.entries[voters_end(log) - 1].voters; }
+
+// As LeaderEpochs::end_of().
+inline EpochEnd end_of(const ToyLog& log, LeaderEpoch epoch) {
+  int end = log.end;
+  while (end > 0 && log.entries[end - 1].epoch > epoch.value()) --end;
+  if (end == 0) return {};
+  return {.epoch = LeaderEpoch(log.entries[end - 1].epoch), .end_offset = Offset(end)};
+}
+
+// Up to where two logs are the same.
+inline int common_end(const ToyLog& a, const ToyLog& b) {
+  int end = 0;
+  while (a.cluster == b.cluster && end < std::min(a.end, b.end) && a.entries[end] == b.entries[end]) ++end;
+  return end;
+}
+
+inline Standing standing(const Node& me) {
+  Voter voted;
+  for (int id = 0; id < kNodes; ++id) {
+    if (me.voted.directory(id) != 0) voted = voter(id, me.voted.directory(id));
+  }
+  return {.self = voter(me),
+          .cluster = cluster_id(me.log),
+          .epoch = LeaderEpoch(me.epoch),
+          .voted = voted,
+          .log = position(me.log)};
+}
+
+// As the candidate asks the node with this id: it names the directory that its own log knows.
+inline std::optional<VoteQuestion> question(const Node& candidate, int id) {
+  const Voter* asked_one = voters(latest_voters(candidate.log)).find(BrokerId(id));
+  if (asked_one == nullptr) return std::nullopt;
+  return VoteQuestion{.cluster = cluster_id(candidate.log),
+                      .asked = *asked_one,
+                      .candidate = voter(candidate),
+                      .epoch = LeaderEpoch(candidate.epoch),
+                      .log = position(candidate.log)};
+}
+
+// What the leader knows. Nobody notes votes or progress here: they are read off the disks that they speak of, because
+// whoever hears an answer late is like one who acts on it late.
+using Nodes = std::array<SyncedNode, kNodes>;
+inline Nodes synced_nodes(const Node& leader, const Node* nodes) {
+  Nodes synced;
+  for (int id = 0; id < kNodes; ++id) {
+    const Node& node = nodes[id];
+    const int end = node.epoch == leader.epoch ? common_end(node.log, leader.log) : 0;
+    synced[id] = {.node = voter(node), .end = Offset(id == leader.id ? leader.synced_end : end)};
+  }
+  return synced;
+}
+
+inline Leadership leadership(const Node& me, const Orders& orders) {
+  int epoch_start = 0;
+  while (epoch_start < me.log.end && me.log.entries[epoch_start].epoch != me.epoch) ++epoch_start;
+  const int changed = voters_end(me.log);
+  // A later leader knows that the first batch is committed, if that happened before the beginning.
+  const int committed = std::max<int>(me.committed_end, orders.founded && me.epoch > 1 ? 1 : 0);
+  return {.self = voter(me),
+          .epoch_start = Offset(epoch_start),
+          .committed_end = Offset(committed),
+          .voters_start = Offset(changed - 1),
+          .voters_end = Offset(changed),
+          .synced_end = Offset(me.synced_end),
+          .log_end = Offset(me.log.end)};
+}
+
+inline int committed_end(const Node& leader, const Node* nodes, const Orders& orders) {
+  const Leadership knows = leadership(leader, orders);
+  const Offset end = committed_end(knows, voters(latest_voters(leader.log)), synced_nodes(leader, nodes));
+  return end > knows.committed_end ? static_cast<int>(end.value()) : leader.committed_end;
+}
+
+// --- What a node does
+
+inline void step_down(Node& me) {
+  me.role = Role::follower;
+  me.committed_end = 0;
+  me.said_empty = me.said_empty_twice = {};
+}
+
+inline void restart(Node& me) {
+  step_down(me);
+  me.log.truncate(me.synced_end);
+}
+
+inline void enter(Node& me, int epoch, Bits voted) {
+  step_down(me);
+  me.synced_end = me.log.end;
+  me.epoch = static_cast<uint8_t>(epoch);
+  me.voted = voted;
+}
+
+inline void append(Node& me, Entry entry, const Orders& orders) {
+  me.log.append(entry);
+  if (!orders.syncs_late) me.synced_end = me.log.end;
+}
+
+inline Founding founding(const Node& me, const Orders& orders) {
+  return {.self = voter(me),
+          .configured = static_cast<size_t>(orders.founders),
+          .is_lowest = me.id == 0,
+          .joins = me.id >= orders.founders || (orders.founders == 1 && me.directory > 1),
+          .said_empty = voters(me.said_empty),
+          .said_empty_twice = voters(me.said_empty_twice)};
+}
+
+inline void found(Node& me, const Orders& orders) {
+  const Bits first = bits(first_voters(founding(me, orders)));
+  enter(me, 1, only(me));
+  me.role = Role::leader;
+  me.log.cluster = only(me).bits;
+  append(me, {me.epoch, first}, orders);
+}
+
+inline void campaign(Node& me, int epoch) {
+  enter(me, epoch, only(me));
+  me.role = Role::candidate;
+}
+
+inline void vote(Node& me, const Node& candidate) { enter(me, candidate.epoch, only(candidate)); }
+
+inline void lead(Node& me, const Orders& orders) {
+  me.role = Role::leader;
+  append(me, {me.epoch, {}}, orders);
+}
+
+// Asks until the follower's log is the beginning of the leader's, and cuts it where they differ.
+inline void agree(Node& me, const ToyLog& leader) {
+  for (;;) {
+    const LogPosition now = position(me.log);
+    const EpochEnd there = end_of(leader, now.epoch);
+    if (may_continue(now, there)) return;
+    me.log.truncate(static_cast<int>(cut_end(now, now, there, end_of(me.log, there.epoch))->value()));
+  }
+}
+
+// Takes the leader's entries up to `end`.
+inline void follow(Node& me, const Node& leader, int end) {
+  enter(me, leader.epoch, leader.epoch == me.epoch ? me.voted : Bits());
+  agree(me, leader.log);
+  me.log.cluster = leader.log.cluster;
+  while (me.log.end < end) me.log.append(leader.log.entries[me.log.end]);
+  me.synced_end = me.log.end;
+}
+
+inline void lose_disk(Node& me) {
+  const auto directory = static_cast<uint8_t>(me.directory + 1);
+  const uint8_t id = me.id;
+  me = {};
+  me.id = id;
+  me.directory = directory;
+}
+
+inline void commit(State& s, Node& leader, const Orders& orders) {
+  leader.committed_end = static_cast<uint8_t>(committed_end(leader, s.nodes, orders));
+  const auto has_copy = [&](const Node& node) { return node.log.cluster == s.committed.cluster; };
+  if (std::none_of(s.nodes, s.nodes + kNodes, has_copy)) {
+    s.committed = {};
+    s.committed_in = 0;
+  }
+  if (common_end(leader.log, s.committed) < std::min(leader.committed_end, s.committed.end)) s.forked = 1;
+  if (leader.committed_end > s.committed.end) {
+    s.committed = leader.log;
+    s.committed.truncate(leader.committed_end);
+  }
+  s.committed_in = std::max(s.committed_in, leader.epoch);
+}
+
+inline bool votes_for(const Node& me, const Node& candidate, const auto& rule) {
+  const auto asks = question(candidate, me.id);
+  return asks.has_value() && rule(standing(me), *asks);
+}
+
+// Whether the nodes that fit are a majority of the candidate's voters.
+inline bool has_majority_of(const Node& candidate, const Node* nodes, const auto& fits) {
+  std::array<Voter, kNodes> those;
+  for (int id = 0; id < kNodes; ++id) {
+    if (fits(nodes[id])) those[id] = voter(nodes[id]);
+  }
+  return has_majority(voters(latest_voters(candidate.log)), those);
+}
+
+inline bool has_votes(const Node& me, const Node* nodes) {
+  return has_majority_of(me, nodes, [&](const Node& node) { return node.epoch == me.epoch && node.voted == only(me); });
+}
+
+}  // namespace ottla::raft_testing::toy

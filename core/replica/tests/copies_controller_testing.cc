@@ -1,0 +1,140 @@
+// The controller of CopiesWorld: the real decisions, and a metadata log that is only a list.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "core/controller/partition_change.h"
+#include "core/metadata/delta.h"
+#include "core/replica/tests/copies_testing.h"
+#include "core/wire/codec.h"
+#include "core/wire/messages/44_incremental_alter_configs.h"
+#include "core/wire/records/metadata_topics.h"
+
+namespace ottla::replica_testing {
+
+OperationContext CopiesWorld::context() { return {*latest_, node_, sessions_, entropy_, latest_->end()}; }
+
+ControllerResponse CopiesWorld::ask_controller(const ControllerRequest& request) {
+  Outcome outcome = perform(context(), request);
+  EXPECT_EQ(outcome.response.error, ErrorCode::none) << outcome.response.message;
+  commit(std::move(outcome.records));
+  return std::move(outcome.response);
+}
+
+void CopiesWorld::commit(RecordList records) {
+  if (records.empty()) return;
+  const ImagePtr before = latest_;
+  MetadataDelta delta(latest_);
+  for (size_t i = 0; i < records.size(); ++i) {
+    const auto applied = delta.apply(latest_->end() + static_cast<int64_t>(i), LeaderEpoch(1), records[i]);
+    OTTLA_ASSERT(applied.ok(), applied.ok() ? std::string() : applied.error().text);
+  }
+  latest_ = *delta.finish();
+  log_.push_back(std::move(records));
+  if (before->find_topic(kTopic) == nullptr) return;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const PartitionImage& old = partition(*before, index);
+    const PartitionImage& now = partition(*latest_, index);
+    elections += old.leader_epoch == now.leader_epoch ? 0 : 1;
+    in_sync_changes += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
+    for (const BrokerId member : now.in_sync()) {
+      if (!contains(old.in_sync(), member)) look_at_copy(place(member), index, "is in sync in");
+    }
+  }
+  look_for_those_back();
+}
+
+// A broker counts as lost until it is in sync everywhere, in a new life.
+void CopiesWorld::look_for_those_back() {
+  std::erase_if(lost_, [&](const auto& lost) {
+    if (latest_->find_broker(id(lost.first))->epoch == lost.second.epoch) return false;
+    for (int32_t index = 0; index < kPartitions; ++index) {
+      const auto in_sync = partition(*latest_, index).in_sync();
+      if (std::ranges::find(in_sync, id(lost.first)) == in_sync.end()) return false;
+    }
+    return true;
+  });
+}
+
+InSyncAnswer CopiesWorld::decide(BrokerId leader, const InSyncRequest& request) {
+  std::vector<AlterPartition::Replica> members;
+  for (const InSyncRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
+  AlterPartition asked{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
+  asked.partitions.push_back({.topic = request.topic,
+                              .index = request.index,
+                              .leader_epoch = request.leader_epoch,
+                              .partition_epoch = request.partition_epoch,
+                              .in_sync = std::move(members),
+                              .on_disk = request.on_disk});
+  const ControllerResponse response = ask_controller({.what = std::move(asked)});
+  const ErrorCode error = std::get<InSyncSetsTaken>(response.what).errors.front();
+  const bool is_refused = error == ErrorCode::ineligible_replica || error == ErrorCode::eligible_leaders_not_available;
+  return is_refused ? InSyncAnswer::refused : InSyncAnswer::outdated;
+}
+
+// Questions and answers get lost, too. Then the leader hears that nobody knows.
+void CopiesWorld::answer_questions() {
+  for (size_t left = questions_.size(); left > 0; --left) {
+    Question question = std::move(questions_.front());
+    questions_.pop_front();
+    if (question.arrives > now_) {
+      questions_.push_back(std::move(question));
+      continue;
+    }
+    const bool is_lost = !is_calm_ && prng.chance(1, 10);
+    if (!question.answer.has_value()) {
+      question.answer = is_lost ? InSyncAnswer::none : decide(id(question.broker), question.request);
+      question.arrives = now_ + delay();
+      questions_.push_back(std::move(question));
+      continue;
+    }
+    Broker& broker = brokers_[question.broker];
+    if (!broker.is_up || broker.life != question.life) continue;
+    broker.world->replicas().answered(question.request, is_lost ? InSyncAnswer::none : *question.answer);
+  }
+}
+
+// Somebody gives the broker's copies a place on its new disk.
+void CopiesWorld::take_new_disk(size_t broker) {
+  RecordList records;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const PartitionImage& now = partition(*latest_, index);
+    std::vector<Uuid> directories(now.directories().begin(), now.directories().end());
+    const auto place = std::ranges::find(now.replicas(), id(broker)) - now.replicas().begin();
+    directories[static_cast<size_t>(place)] = brokers_[broker].directory;
+    wire::PartitionChangeRecord change;
+    change.topic_id = latest_->find_topic(kTopic)->id;
+    change.partition_id = index;
+    change.directories = directories;
+    records.add(change);
+  }
+  commit(std::move(records));
+}
+
+// Less is promised of a replicated topic, for older records, too.
+bool CopiesWorld::change_durability() {
+  if (persisted_ && lost_.size() >= kMinInSync) return false;
+  persisted_ = !persisted_;
+  using Request = wire::IncrementalAlterConfigsRequest;
+  Request::Config config;
+  config.name = "ottla.durability";
+  config.value = wire::String(persisted_ ? std::string_view("persisted") : std::string_view("replicated"));
+  Request::Resource topic;
+  topic.resource_type = 2;
+  topic.resource_name = std::string_view(kTopic);
+  topic.configs = std::span(&config, 1);
+  Request request;
+  request.resources = std::span(&topic, 1);
+  BytesBuffer body;
+  OTTLA_ASSERT(wire::encode(request, 1, body).ok());
+  ask_controller({ForwardedRequest{.api_key = 44,
+                                   .api_version = 1,
+                                   .body = body.freeze(),
+                                   .principal = {},
+                                   .client_id = {},
+                                   .client_host = {},
+                                   .timeout_ms = 1'000}});
+  return true;
+}
+
+}  // namespace ottla::replica_testing

@@ -1,0 +1,101 @@
+// The producers of CopiesWorld, and whether what they were promised holds.
+#include <algorithm>
+
+#include "core/replica/tests/copies_testing.h"
+
+namespace ottla::replica_testing {
+
+void CopiesWorld::produce(size_t broker) {
+  ReplicaWorld& world = *brokers_[broker].world;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    if (!prng.chance(1, 4)) continue;
+    Replica* replica = world.find(kTopic, index);
+    if (replica == nullptr || !replica->leads() || !replica->ready() || !replica->enough_in_sync()) continue;
+    const std::string value = std::to_string(++written_);
+    const auto appended =
+        replica->append({.batch = batch_of({value}, {}, world.wall), .max_timestamp = world.wall, .now = world.wall});
+    if (!appended.ok()) continue;
+    sent_.push_back({.broker = broker,
+                     .life = brokers_[broker].life,
+                     .partition = index,
+                     .epoch = replica->leader_epoch(),
+                     .offset = appended->last_offset,
+                     .value = value});
+  }
+}
+
+void CopiesWorld::look_at_producers() {
+  std::erase_if(sent_, [&](const Sent& sent) {
+    const Broker& broker = brokers_[sent.broker];
+    if (!broker.is_up || broker.life != sent.life) return true;
+    const Replica* replica = broker.world->find(kTopic, sent.partition);
+    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != sent.epoch) return true;
+    if (replica->high_watermark() <= sent.offset) return false;
+    ++acknowledged;
+    const auto [stored, is_new] = stored_[static_cast<size_t>(sent.partition)].emplace(sent.offset.value(), sent.value);
+    if (!is_new) broke("record " + sent.value + " was acknowledged in the place of " + stored->second);
+    return true;
+  });
+}
+
+// Whoever begins to lead must have all that was acknowledged, and so must who joins those in sync.
+void CopiesWorld::look_at_leaders(size_t broker) {
+  Broker& it = brokers_[broker];
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const Replica* replica = it.world->find(kTopic, index);
+    if (replica == nullptr || !replica->leads() || !replica->ready()) continue;
+    const auto [known, is_new] = it.led.try_emplace(index, replica->leader_epoch());
+    if (!is_new && known->second == replica->leader_epoch()) continue;
+    known->second = replica->leader_epoch();
+    look_at_copy(broker, index, "leads");
+  }
+}
+
+void CopiesWorld::look_at_copy(size_t broker, int32_t index, const std::string& part) {
+  Broker& it = brokers_[broker];
+  Replica* replica = it.is_up ? it.world->find(kTopic, index) : nullptr;
+  if (replica == nullptr || !replica->ready()) return;
+  const Values there = it.world->values(*replica, replica->log_end());
+  for (const auto& [offset, value] : stored_[static_cast<size_t>(index)]) {
+    const auto found = there.find(offset);
+    if (found != there.end() && found->second == value) continue;
+    return broke("broker " + std::to_string(id(broker).value()) + " " + part + " partition " + std::to_string(index) +
+                 ", whose epoch is " + std::to_string(replica->leader_epoch().value()) + ", without record " + value +
+                 " at " + std::to_string(offset));
+  }
+}
+
+std::string CopiesWorld::recover() {
+  produces = false;
+  is_calm_ = true;
+  for (size_t broker = 0; broker < kBrokers; ++broker) {
+    if (!brokers_[broker].is_up) start(broker);
+  }
+  const auto trouble = [&]() -> std::string {
+    for (int32_t index = 0; index < kPartitions; ++index) {
+      const PartitionImage& image = partition(*latest_, index);
+      const std::string name = "partition " + std::to_string(index);
+      if (image.leader == kNoBroker) return name + " has no leader";
+      if (image.in_sync().size() != kBrokers) return name + ": not all are in sync";
+      if (image.on_disk != persisted_) return name + ": the metadata are wrong about the disks";
+      std::optional<Values> all;
+      for (Broker& broker : brokers_) {
+        Replica* replica = broker.world->find(kTopic, index);
+        if (replica == nullptr || !replica->ready()) return name + ": a log is not ready";
+        if (replica->high_watermark() != replica->log_end()) return name + ": not everything is readable";
+        const Values values = broker.world->values(*replica, replica->log_end());
+        if (all.has_value() && *all != values) return name + ": the logs differ";
+        all = values;
+      }
+    }
+    return {};
+  };
+  std::string wrong = trouble();
+  for (int round = 0; round < 100 && !wrong.empty() && broken_.empty(); ++round) {
+    run(Duration::from_ms(100));
+    wrong = trouble();
+  }
+  return broken_.empty() ? wrong : broken_;
+}
+
+}  // namespace ottla::replica_testing

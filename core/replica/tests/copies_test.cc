@@ -1,0 +1,49 @@
+// Lives of partitions with three copies. The real ones, with clients and a metadata quorum, are in core/sim/world.
+#include <gtest/gtest.h>
+
+#include <cstdio>
+
+#include "core/replica/tests/copies_testing.h"
+
+namespace ottla::replica_testing {
+namespace {
+
+TEST(Copies, keep_every_acknowledged_record) {
+  CopiesCounts counts;
+  constexpr uint64_t kSeeds = 100;
+  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+    EXPECT_EQ(live_with_copies(seed, counts), "") << "seed " << seed;
+  }
+  std::printf(
+      "%zu records acknowledged, %zu elections, %zu changes of in-sync sets, %zu power cuts, %zu disks lost, "
+      "%zu changes of durability\n",
+      counts.acknowledged, counts.elections, counts.in_sync_changes, counts.power_cuts, counts.disks_lost,
+      counts.durability_changes);
+  EXPECT_GT(counts.acknowledged, 100 * kSeeds);
+  EXPECT_GT(counts.elections, kSeeds);
+  EXPECT_GT(counts.in_sync_changes, kSeeds);
+  EXPECT_GT(counts.power_cuts, kSeeds);
+  EXPECT_GT(counts.disks_lost, kSeeds / 2);
+  EXPECT_GT(counts.durability_changes, kSeeds);
+}
+
+TEST(Copies, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
+  CopiesWorld world(1, {});
+  world.run(Duration::from_s(1));
+  ASSERT_EQ(world.first_partition().leader, BrokerId(1));
+  world.damage_log(0);
+  world.run(Duration::from_s(1));
+  EXPECT_EQ(world.first_partition().leader, BrokerId(2));
+  EXPECT_EQ(world.first_partition().in_sync().size(), 2U);
+  EXPECT_EQ(world.broken(), "");
+
+  // Nobody else has everything any more.
+  world.kill(2);
+  world.run(Duration::from_s(5));
+  world.damage_log(1);
+  world.run(Duration::from_s(1));
+  EXPECT_EQ(world.first_partition().leader, BrokerId(2));
+}
+
+}  // namespace
+}  // namespace ottla::replica_testing

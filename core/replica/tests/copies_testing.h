@@ -1,0 +1,169 @@
+// Three brokers that have copies of the same partitions, on simulated disks, with links between them and a controller.
+// The brokers' replicas and the controller's decisions are the real ones. The metadata log is only a list, which each
+// broker reads at its own pace, and producers are calls. A millisecond passes at a time, and the seed decides all the
+// rest.
+//
+//   CopiesWorld world(seed, {.persisted = false});
+//   world.run(Duration::from_s(1));
+//   world.kill(0);
+//   world.run(Duration::from_s(1));
+//   EXPECT_EQ(world.recover(), "");     // all in sync, with equal logs
+//
+// Promised is what rules.h says: an acknowledged record is in the log of every later leader, at its offset, as long as
+// fewer than min.insync.replicas have lost their memory; or their disks, where the metadata say that all is on disks.
+// copies_promises_testing.cc checks that, and copies_controller_testing.cc has the controller.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/controller/operation.h"
+#include "core/replica/tests/replica_testing.h"
+
+namespace ottla::replica_testing {
+
+class CopiesWorld {
+ public:
+  static constexpr size_t kBrokers = 3;
+  static constexpr size_t kMinInSync = 2;
+
+  struct Options {
+    bool persisted = false;
+  };
+  CopiesWorld(uint64_t seed, const Options& options);
+  ~CopiesWorld();
+
+  // --- Accidents
+  void kill(size_t broker);
+  // These return false, and do nothing, if an acknowledged record might be lost by it.
+  bool cut_power(size_t broker);
+  bool lose_disk(size_t broker);
+  bool change_durability();
+  void start(size_t broker);
+  void drop_link(size_t one, size_t other);
+  void suspect(size_t broker);  // the controller fences it, though it lives
+  void damage_log(size_t broker);
+
+  // --- Time
+  void run(Duration time);
+  // Lets everything heal. Returns what is wrong then; empty if nothing is.
+  std::string recover();
+
+  [[nodiscard]] bool is_up(size_t broker) const { return brokers_[broker].is_up; }
+  [[nodiscard]] const PartitionImage& first_partition() const { return partition(*latest_, 0); }
+  [[nodiscard]] const std::string& broken() const { return broken_; }
+
+  Prng prng;
+  bool produces = true;
+  size_t acknowledged = 0;
+  size_t elections = 0;
+  size_t in_sync_changes = 0;
+
+ private:
+  static constexpr const char* kTopic = "t";
+  static constexpr int32_t kPartitions = 2;
+
+  struct Letter {
+    Instant arrives;
+    CopyMessage message;
+  };
+  struct Broker {
+    std::unique_ptr<ReplicaWorld> world;
+    bool is_up = false;
+    LifeEnd last_life = LifeEnd::killed;
+    int64_t epoch = -1;
+    uint8_t life = 0;
+    Uuid directory{};
+    bool has_new_disk = false;
+    size_t read = 0;  // of the metadata log
+    // The partitions that it led when it was last looked at.
+    std::map<int32_t, LeaderEpoch> led{};
+  };
+  // A leader's request to the controller, or the controller's answer.
+  struct Question {
+    Instant arrives;
+    size_t broker = 0;
+    uint8_t life = 0;
+    InSyncRequest request;
+    std::optional<InSyncAnswer> answer;
+  };
+  // A producer that waits for its record.
+  struct Sent {
+    size_t broker = 0;
+    uint8_t life = 0;
+    int32_t partition = 0;
+    LeaderEpoch epoch;
+    Offset offset;
+    std::string value;
+  };
+
+  // A broker that has lost its memory, and perhaps its disk, and is not back yet.
+  struct Lost {
+    int64_t epoch = -1;  // of the registration that has ended by that
+    bool disk = false;
+  };
+
+  static BrokerId id(size_t broker) { return BrokerId(static_cast<int32_t>(broker) + 1); }
+  static size_t place(BrokerId broker) { return static_cast<size_t>(broker.value()) - 1; }
+  void step();
+  void live(size_t broker);
+  void speak(size_t broker);
+  void end(size_t broker);
+  void produce(size_t broker);
+  void look_at_producers();
+  void look_at_leaders(size_t broker);
+  void look_at_copy(size_t broker, int32_t index, const std::string& part);
+  void look_for_those_back();
+  void format(size_t broker);
+  void take_new_disk(size_t broker);
+  [[nodiscard]] bool all_on_disk() const;
+  [[nodiscard]] bool bears(size_t broker, bool disk) const;
+
+  // copies_controller_testing.cc
+  [[nodiscard]] OperationContext context();
+  ControllerResponse ask_controller(const ControllerRequest& request);
+  void commit(RecordList records);
+  void answer_questions();
+  InSyncAnswer decide(BrokerId leader, const InSyncRequest& request);
+
+  const PartitionImage& partition(const MetadataImage& image, int32_t index) const;
+  [[nodiscard]] Duration delay() { return Duration::from_ms(prng.chance(1, 50) ? 100 : prng.between(1, 4)); }
+  void broke(const std::string& what);
+
+  bool persisted_;
+  Instant now_;
+  std::array<Broker, kBrokers> brokers_;
+  std::map<std::pair<size_t, size_t>, std::deque<Letter>> links_;  // by sender and receiver
+  SettingValues node_{SettingScope::node, SettingProfile::node};
+  sim::SeededEntropy entropy_;
+  BrokerSessions sessions_;
+  ImagePtr latest_ = MetadataImage::empty();
+  std::vector<RecordList> log_;
+  std::map<size_t, Instant> to_fence_;
+  std::deque<Question> questions_;
+  std::vector<Sent> sent_;
+  std::array<Values, 2> stored_;  // what was acknowledged, by partition
+  std::map<size_t, Lost> lost_;
+  uint64_t written_ = 0;
+  bool is_calm_ = false;
+  std::string broken_;
+};
+
+struct CopiesCounts {
+  size_t acknowledged = 0;
+  size_t elections = 0;
+  size_t in_sync_changes = 0;
+  size_t power_cuts = 0;
+  size_t disks_lost = 0;
+  size_t durability_changes = 0;
+};
+// A life in which anything may happen that the promise bears. Returns what went wrong, or nothing.
+std::string live_with_copies(uint64_t seed, CopiesCounts& counts);
+
+}  // namespace ottla::replica_testing

@@ -1,0 +1,48 @@
+// A follower's log and what its leader sends.
+#include "core/replica/following.h"
+
+#include <gtest/gtest.h>
+
+#include "core/replica/tests/replica_testing.h"
+
+namespace ottla {
+namespace {
+
+using replica_testing::ReplicaWorld;
+
+// This broker led in epoch 5 and wrote nothing. The next leader has a batch of epoch 0 that this one lacks.
+TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
+  ReplicaWorld world(1);
+  world.create_topic("t", 2);
+  ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
+  ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
+  ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
+  const Log& leader = world.ready("t", 0).log();
+  Log& log = world.ready("t", 1).log();
+  ASSERT_TRUE(log.begin_epoch(LeaderEpoch(5)).ok());
+
+  Following following(BrokerId(2), LeaderEpoch(6), TopicId(), PartitionIndex(1));
+  const auto asked = following.take_request(log, StreamNumber(1), 0, world.now);
+  ASSERT_TRUE(asked.has_value());
+  EXPECT_EQ(asked->last_epoch, LeaderEpoch(0));
+  following.answered({.stream = asked->stream,
+                      .verdict = CopyAnswer::Verdict::goes_on,
+                      .there = leader.epoch_end(LeaderEpoch(0)),
+                      .log_start = Offset(0)},
+                     log, world.now);
+  RecordsReader reader;
+  const auto read = reader.read(world.ready("t", 0).log(), Offset(1), Offset(2), 1000);
+  ASSERT_TRUE(read.ok() && read->has_value());
+  const CopiedBatches::Partition copied{.stream = asked->stream,
+                                        .start = Offset(1),
+                                        .batches = (*read)->batches,
+                                        .high_watermark = Offset(1),
+                                        .log_start = Offset(0)};
+  EXPECT_TRUE(following.take(copied, log, world.wall, world.now));
+  EXPECT_EQ(log.log_end(), Offset(2));
+  EXPECT_EQ(following.take_progress(log)->ends.log_end, Offset(2));
+  EXPECT_FALSE(following.take_progress(log).has_value());  // nothing has moved
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,217 @@
+// The leader of a partition with copies on the brokers 2 and 3: whom it believes, for whom it waits, and whom it asks
+// for.
+#include "core/replica/leading.h"
+
+#include <gtest/gtest.h>
+
+#include "core/replica/tests/replica_testing.h"
+
+namespace ottla {
+namespace {
+
+using replica_testing::ReplicaWorld;
+using Verdict = CopyAnswer::Verdict;
+
+constexpr LeaderEpoch kEpoch{0};  // of the log, too
+constexpr Duration kLagMax = Duration::from_s(3);
+
+class LeadingTest : public testing::Test {
+ protected:
+  LeadingTest() {
+    world_.create_topic("t", 1, {{"ottla.durability", "replicated"}});
+    append(4);
+    take_image({1, 2, 3}, 10);
+    leading_.begin_epoch(Offset(0), own());
+  }
+
+  void append(int count) {
+    for (int i = 0; i < count; ++i) ASSERT_TRUE(world_.append("t", 0, {"a"}).ok());
+  }
+  void take_image(const std::vector<int32_t>& in_sync, int32_t partition_epoch) {
+    ReplicaSets sets;
+    for (const int32_t id : {1, 2, 3}) sets.brokers.emplace_back(id);
+    for (const int32_t id : in_sync) sets.brokers.emplace_back(id);
+    sets.list_ends.fill(static_cast<uint16_t>(sets.brokers.size()));
+    sets.list_ends[ReplicaSets::replicas] = 3;
+    PartitionImage image;
+    image.leader = BrokerId(1);
+    image.leader_epoch = kEpoch;
+    image.partition_epoch = partition_epoch;
+    image.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+    leading_.take_image(image, 2);
+  }
+  Log& log() { return world_.ready("t").log(); }
+  Leading::Own own() {
+    return {.ends = {.log_end = log().log_end(), .synced_end = log().synced_end()},
+            .log_start = log().log_start(),
+            .high_watermark = high_watermark_,
+            .persisted = persisted_,
+            .now = now_};
+  }
+  Verdict open(int32_t follower, uint64_t stream, int64_t log_end, int64_t log_start = 0) {
+    const CopyRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
+                                       .leader_epoch = kEpoch,
+                                       .log_start = Offset(log_start),
+                                       .log_end = Offset(log_end),
+                                       .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
+    return leading_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
+  }
+  Offset hear(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
+    const CopyProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
+                                           .ends = {Offset(log_end), Offset(synced_end)}};
+    leading_.heard(BrokerId(follower), progress, own());
+    return high_watermark_ = leading_.next_high_watermark(own());
+  }
+  // The members of the set that the leader asks for now.
+  std::vector<int32_t> asks() {
+    leading_.look_at_in_sync(own(), kLagMax);
+    std::vector<int32_t> ids;
+    if (const auto request = leading_.take_request(now_)) {
+      for (const InSyncRequest::Member& one : request->members) ids.push_back(one.id.value());
+      says_on_disk_ = request->on_disk;
+    }
+    return ids;
+  }
+  using Ids = std::vector<int32_t>;
+
+  ReplicaWorld world_{1};
+  Instant now_ = Instant() + Duration::from_s(100);
+  Offset high_watermark_;
+  bool persisted_ = false;
+  bool says_on_disk_ = false;  // by its last request
+  Leading leading_{BrokerId(1), TopicId(), PartitionIndex(0)};
+};
+
+TEST_F(LeadingTest, waits_for_all_that_are_in_sync) {
+  ASSERT_EQ(open(2, 1, 0), Verdict::goes_on);
+  ASSERT_EQ(open(3, 1, 0), Verdict::goes_on);
+  EXPECT_EQ(hear(2, 1, 4), Offset(0));
+  EXPECT_EQ(hear(3, 1, 3), Offset(3));
+  EXPECT_EQ(hear(3, 1, 4), Offset(4));
+}
+
+TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
+  ASSERT_EQ(open(2, 1, 0), Verdict::goes_on);
+  ASSERT_EQ(open(3, 1, 0), Verdict::goes_on);
+  hear(2, 1, 4);
+  ASSERT_EQ(open(2, 2, 1), Verdict::goes_on);  // it has lost its tail
+  EXPECT_EQ(hear(2, 1, 4), Offset(0));
+  EXPECT_EQ(hear(3, 1, 4), Offset(0));
+  EXPECT_EQ(hear(2, 2, 2), Offset(2));
+}
+
+// An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
+TEST_F(LeadingTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
+  take_image({1, 2}, 11);
+  EXPECT_EQ(open(3, 1, 3, 3), Verdict::begins_anew);
+  EXPECT_EQ(open(3, 2, 0, 0), Verdict::goes_on);
+  EXPECT_EQ(open(2, 1, 3, 3), Verdict::goes_on) << "it may be elected, so its end must not fall";
+}
+
+TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
+  take_image({1, 2}, 11);
+  open(2, 1, 0);
+  open(3, 1, 0);
+  hear(2, 1, 4);
+  EXPECT_EQ(asks(), Ids());
+  EXPECT_EQ(hear(3, 1, 4), Offset(4));
+  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  append(1);
+  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  // The answer is lost, so the same request is repeated, and still counts.
+  leading_.answered(11, InSyncAnswer::none, now_);
+  now_ = now_ + Duration::from_s(1);
+  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  leading_.answered(11, InSyncAnswer::refused, now_);
+  EXPECT_EQ(hear(2, 1, 5), Offset(5));
+}
+
+TEST_F(LeadingTest, gives_up_a_follower_that_stays_behind) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  hear(2, 1, 4);
+  hear(3, 1, 4);
+  now_ = now_ + Duration::from_s(3600);  // nothing was written meanwhile, so nobody is behind
+  EXPECT_EQ(asks(), Ids());
+  append(1);
+  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  now_ = now_ + kLagMax - Duration::from_ms(1);
+  EXPECT_EQ(asks(), Ids());
+  EXPECT_EQ(leading_.next_look(kLagMax), now_ + Duration::from_ms(1));
+  now_ = now_ + Duration::from_ms(1);
+  EXPECT_EQ(asks(), (Ids{1, 2}));
+  EXPECT_EQ(hear(2, 1, 5), Offset(4));  // the controller may not have written it yet
+  take_image({1, 2}, 11);
+  EXPECT_EQ(hear(2, 1, 5), Offset(5));
+}
+
+// It is always a few records behind, but never for long with the same ones.
+TEST_F(LeadingTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  for (int64_t end = 4; end < 50; ++end) {
+    hear(2, 1, end);
+    hear(3, 1, end - 2);
+    append(1);
+    now_ = now_ + Duration::from_ms(500);
+    EXPECT_EQ(asks(), Ids());
+  }
+}
+
+// The topic becomes persisted. What was acknowledged before is in memories.
+TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  hear(2, 1, 4);
+  ASSERT_EQ(hear(3, 1, 4), Offset(4));
+  EXPECT_EQ(asks(), Ids());
+  persisted_ = true;
+  world_.set("t", "ottla.durability", "persisted");
+  hear(2, 1, 4, 4);
+  hear(3, 1, 4, 4);
+  EXPECT_EQ(asks(), Ids()) << "its own disk does not have it";
+  world_.settle();
+  hear(3, 1, 4, 3);
+  EXPECT_EQ(asks(), Ids());
+  hear(3, 1, 4, 4);
+  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  EXPECT_TRUE(says_on_disk_);
+
+  leading_.answered(10, InSyncAnswer::refused, now_);
+  EXPECT_EQ(asks(), Ids()) << "not at once";
+  const Instant later = leading_.next_look(kLagMax);
+  ASSERT_NE(later, Instant::never());
+  now_ = later;
+  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+}
+
+TEST_F(LeadingTest, tells_a_follower_where_it_differs) {
+  EXPECT_EQ(open(2, 1, 9), Verdict::diverges);
+  ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
+  EXPECT_EQ(open(2, 2, 2), Verdict::begins_anew);
+  EXPECT_EQ(open(2, 3, 4), Verdict::goes_on);
+}
+
+TEST_F(LeadingTest, sends_what_a_follower_lacks_and_then_the_high_watermark) {
+  open(2, 1, 1);
+  std::vector<BrokerId> woken;
+  const auto wake = [&](BrokerId follower, CopyAccount, CopyNews, bool) { woken.push_back(follower); };
+  leading_.wake_followers(own(), wake);
+  leading_.wake_followers(own(), wake);  // it waits already
+  EXPECT_EQ(woken, std::vector{BrokerId(2)});
+  const auto next = [&] { return leading_.next_piece(BrokerId(2), own(), log(), 1 << 20); };
+  Leading::Piece piece = next();
+  ASSERT_EQ(piece.what, Leading::Piece::What::batches);
+  EXPECT_EQ(piece.next.start, Offset(1));
+  EXPECT_EQ(BatchView::first_of(piece.next.batches)->base_offset(), Offset(1));
+  EXPECT_EQ(next().what, Leading::Piece::What::nothing);
+  high_watermark_ = Offset(4);
+  piece = next();
+  ASSERT_EQ(piece.what, Leading::Piece::What::batches);
+  EXPECT_TRUE(piece.next.batches.empty());
+  EXPECT_EQ(piece.next.high_watermark, Offset(4));
+}
+
+}  // namespace
+}  // namespace ottla

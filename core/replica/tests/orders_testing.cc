@@ -1,0 +1,512 @@
+#include "core/replica/tests/orders_testing.h"
+
+#include <cstdio>
+#include <cstring>
+#include <utility>
+
+#include "core/replica/remains.h"
+#include "core/replica/tests/toy_partition_testing.h"
+
+// Numbers go into fields of a few bits all the time, and fit.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+
+namespace ottla::replica_testing {
+
+namespace {
+
+using namespace toy;
+
+// --- What a broker does
+
+void cut(Broker& broker, int end) {
+  std::fill(broker.log + end, broker.log + kRecordsMax, Record{});
+  broker.synced_end = static_cast<uint8_t>(std::min<int>(broker.synced_end, end));
+  broker.high_watermark = static_cast<uint8_t>(std::min<int>(broker.high_watermark, end));
+}
+
+int high_watermark(int now, const State& s, int b) {
+  const Partition& partition = image(s, b);
+  return static_cast<int>(
+      next_high_watermark(Offset(now), known(s.brokers[b], partition), needed(partition), partition.persisted).value());
+}
+
+// After anything that moved here: the high watermark may rise, and producers get their answers.
+void advance(State& s, int b) {
+  Broker& broker = s.brokers[b];
+  const Partition& partition = image(s, b);
+  if (leads(s, b)) {
+    broker.said[b] = packed(ends(broker));
+    broker.high_watermark = static_cast<uint8_t>(high_watermark(broker.high_watermark, s, b));
+    const int synced = partition.persisted && latest(s).persisted ? high_watermark(0, s, b) : 0;
+    for (int offset = 0; offset < broker.high_watermark; ++offset) {
+      Readable& readable = s.readable[offset];
+      if (readable.record.id == 0) readable = {broker.log[offset], partition.leader_epoch, 0};
+      if (offset < synced) readable.on_disk = 1;
+    }
+  }
+  for (int id = 1; id <= s.produced; ++id) {
+    Waiting& waiting = s.waiting[id - 1];
+    if (!waiting.waits || waiting.broker != b) continue;
+    // The epoch comes first: in a later one the high watermark speaks of another record at that offset.
+    const Record there = broker.log[waiting.offset];
+    const bool leads_in_its_epoch = leads(s, b) && there.id == id && there.epoch == partition.leader_epoch;
+    if (leads_in_its_epoch && broker.high_watermark <= waiting.offset) continue;
+    if (leads_in_its_epoch && there.id != id) s.lied = 1;
+    waiting = {};
+  }
+}
+
+void begin_epoch(Broker& broker) {
+  broker.follows = broker.asked = broker.followers = broker.outdated = 0;
+  for (Ends& said : broker.said) said = packed(ends_in_new_epoch(ends(said)));
+}
+
+// The controller writes a new version. What was asked for under an older one is refused, and its sender hears so when
+// it hears of the version.
+void write(State& s, const Partition& partition) {
+  for (int b = 0; b < kBrokers; ++b) {
+    const bool joins = has(partition.in_sync & ~latest(s).in_sync & ~s.request.outdated, b);
+    if (joins && s.brokers[b].life == up) s.lost &= ~only(b);
+  }
+  if (s.request.under_way) s.brokers[latest(s).leader].asked = 0;
+  s.request = {};
+  s.versions[++s.latest] = partition;
+}
+
+// Whether what was promised must hold when this node loses its memory, or its disk, as well.
+bool is_promised(const State& s, int b, Life end) {
+  bool counts = end == disk_lost;  // a power cut takes nothing from a topic that is, and was, persisted
+  for (int v = 0; v <= s.latest; ++v) counts |= !s.versions[v].persisted;
+  for (const Readable& readable : s.readable) counts |= readable.record.id != 0 && !readable.on_disk;
+  return !counts || size(s.lost | only(b)) < latest(s).min_in_sync;
+}
+
+// --- What can happen
+
+struct Text {  // put together only when a way is told
+  const char* text;
+  int broker = 0;
+  int other = 0;
+  Set set = 0;
+  explicit operator std::string() const {
+    static constexpr const char* kSets[] = {"", "{1}", "{2}", "{1,2}", "{3}", "{1,3}", "{2,3}", "{1,2,3}"};
+    char told[100];
+    std::snprintf(told, sizeof told, text, broker + 1, other + 1);
+    return std::string(told) + kSets[set];
+  }
+};
+
+template <class Tell>
+class World {
+ public:
+  // In a calm world nothing fails, nobody is suspected or produces: only what heals happens.
+  World(const State& now, const Orders& orders, bool calm, Tell& tell)
+      : now_(now), orders_(orders), calm_(calm), tell_(tell) {}
+
+  void everything() {
+    const bool room = now_.latest + 1 < (calm_ ? kVersionsMax : orders_.versions);  // else somebody has to hear first
+    if (room) controller();
+    for (int b = 0; b < kBrokers; ++b) {
+      const Broker& broker = now_.brokers[b];
+      if (!calm_) failures(b);
+      if (broker.life != up) {
+        if (room) start(b);
+        continue;
+      }
+      if (broker.image < now_.latest) hears(b);
+      if (broker.synced_end < log_end(broker.log) && (orders_.persisted || orders_.durability_changes)) {
+        can({"%d syncs", b}, [&](State& next) {
+          next.brokers[b].synced_end = static_cast<uint8_t>(log_end(broker.log));
+          advance(next, b);
+        });
+      }
+      leads(now_, b) ? leader(b) : follower(b);
+    }
+  }
+
+ private:
+  template <class Change>
+  void can(Text text, Change change) {
+    State next = now_;
+    change(next);
+    tell_(text, tidy(next, orders_));
+  }
+
+  [[nodiscard]] Set living() const {
+    Set living = 0;
+    for (int b = 0; b < kBrokers; ++b) living |= now_.brokers[b].life == up ? only(b) : 0;
+    return living;
+  }
+
+  // Where the change leaves no leader, whoever may lead does: each in a world of its own, as if the controller had
+  // heard of nobody else. In one more world it has heard of nobody. Members of the in-sync set count as alive, because
+  // it has not noticed anything else.
+  template <class Change = void (*)(State&)>
+  void decides(
+      Text text, const Partition& changed, Change also = [](State&) {}) {
+    bool elected = false;
+    for (int b = 0; b < kBrokers && !changed.has_leader; ++b) {
+      BrokerId chosen = kNoBroker;
+      const Partition led =
+          after(changed, (living() | changed.in_sync) & only(b), b, [&](PartitionStanding& partition) {
+            chosen = electable(partition);
+            if (chosen != kNoBroker) ottla::lead(partition, chosen);
+          });
+      if (chosen != id(b)) continue;
+      elected = true;
+      can(text, [&](State& next) {
+        write(next, led);
+        also(next);
+      });
+    }
+    if (elected && calm_) return;
+    can(text, [&](State& next) {
+      if (std::memcmp(&changed, &latest(now_), sizeof changed) != 0) write(next, changed);
+      also(next);
+    });
+  }
+
+  Partition changed(auto change) { return after(latest(now_), living(), 0, change); }
+
+  void controller() {
+    const Partition& partition = latest(now_);
+    const int leader = partition.leader;
+    if (now_.request.under_way) answer_request();
+    if (!partition.has_leader) decides({"the controller finds a leader"}, partition);
+    if (!partition.has_leader) recover();
+    if (calm_) return;
+    for (int b = 0; b < kBrokers; ++b) {
+      if (!has(partition.in_sync, b)) continue;
+      // Perhaps wrongly: it leads on until it hears.
+      decides({"the controller gives up %d", b}, changed([&](auto& standing) { leave_in_sync(standing, id(b)); }));
+      if (partition.has_leader && leader != b) {
+        decides({"the controller lets %d lead", b}, changed([&](auto& standing) { ottla::lead(standing, id(b)); }));
+      }
+    }
+    if (orders_.moves) move();
+    if (orders_.durability_changes) change_durability();
+    if (!orders_.min_changes) return;
+    Partition next = partition;
+    next.min_in_sync = static_cast<uint8_t>(3 - partition.min_in_sync);
+    next = after(next, living(), 0, [&](auto& standing) { need_in_sync(standing, needed(next)); });
+    decides({"min.insync.replicas becomes %d", next.min_in_sync - 1}, next);
+  }
+
+  // Nobody has everything for certain. When all have told where their logs end, the one with the most leads.
+  void recover() {
+    const Partition& partition = latest(now_);
+    if ((partition.in_sync | partition.eligible) != 0) return;
+    const auto remains = [&](int b) {
+      const int end = log_end(now_.brokers[b].log);
+      return Remains{.topic = {},
+                     .index = {},
+                     .leader_epoch = {},
+                     .last_epoch = LeaderEpoch(end > 0 ? now_.brokers[b].log[end - 1].epoch : 0),
+                     .log_end = Offset(end)};
+    };
+    int most = -1;
+    for (int b = 0; b < kBrokers; ++b) {
+      if (!has(partition.assigned, b)) continue;
+      if (now_.brokers[b].life != up || now_.brokers[b].image < now_.latest) return;
+      if (most < 0 || has_more(remains(b), remains(most))) most = b;
+    }
+    const Partition led = changed([&](auto& standing) {
+      ottla::lead(standing, id(most));
+      standing.on_disk = false;
+    });
+    can({"the controller lets %d lead, which has the most", most}, [&](State& next) { write(next, led); });
+  }
+
+  void answer_request() {
+    const int leader = latest(now_).leader;
+    const Set added = now_.request.in_sync & ~latest(now_).in_sync;
+    bool grants = true;
+    for (int b = 0; b < kBrokers; ++b) grants &= !has(added, b) || may_add(has(now_.request.outdated, b) ? 1 : 2, 2);
+    if (!grants) {
+      can({"the controller refuses what %d asked for", leader}, [&](State& next) {
+        next.request = {};
+        if (may_forget_request(InSyncAnswer::refused)) next.brokers[leader].asked = 0;
+      });
+      return;
+    }
+    Partition next = changed([&](auto& standing) { set_in_sync(standing, members(now_.request.in_sync)); });
+    next.on_disk = now_.request.on_disk;
+    decides({"the controller does what %d asked for", leader}, next,
+            [&](State& then) { then.brokers[leader].asked = now_.brokers[leader].asked; });  // it has yet to hear
+  }
+
+  void move() {
+    const Partition& partition = latest(now_);
+    for (int b = 0; b < kBrokers; ++b) {
+      const bool leaves = has(partition.assigned, b);
+      bool may_leave = true;
+      Partition next = changed([&](auto& standing) {
+        if (!leaves) return;
+        may_leave = may_take_away(standing, id(b));
+        take_away(standing, id(b));
+      });
+      if (!may_leave) continue;
+      next.assigned ^= only(b);
+      decides({leaves ? "%d is to have no copy" : "%d is to have a copy", b}, next);
+    }
+  }
+
+  void change_durability() {
+    const Partition& partition = latest(now_);
+    if (partition.persisted && size(now_.lost) >= partition.min_in_sync) return;
+    Partition next = changed(
+        [&](auto& standing) { partition.persisted ? become_replicated(standing) : become_persisted(standing); });
+    next.persisted = !partition.persisted;
+    const auto promises = [&](State& then) {  // less, where it becomes replicated, for older records as well
+      for (Readable& readable : then.readable) readable.on_disk &= next.persisted;
+    };
+    decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, promises);
+  }
+
+  void ends_life(Text text, int b, Life end, int log_left) {
+    can(text, [&](State& next) {
+      Broker& broker = next.brokers[b];
+      cut(broker, log_left);
+      begin_epoch(broker);
+      std::fill_n(broker.said, kBrokers, Ends{});
+      broker.high_watermark = 0;  // the worst that its next life can find written down
+      broker.life = end;
+      const bool loses = end == power_lost && !(orders_.persisted && !orders_.durability_changes);
+      if (end == disk_lost || loses) next.lost |= only(b);
+      for (Waiting& waiting : next.waiting) {
+        if (waiting.broker == b) waiting = {};
+      }
+    });
+  }
+  void failures(int b) {
+    const Broker& broker = now_.brokers[b];
+    const int end = log_end(broker.log);
+    if (broker.life == up) ends_life({"the process of %d is killed", b}, b, killed, end);
+    if (orders_.power_cuts && broker.life <= killed && is_promised(now_, b, power_lost)) {
+      for (int left = broker.synced_end; left <= end; ++left) {
+        ends_life({left < end ? "%d loses power, and what it had not synced" : "%d loses power", b}, b, power_lost,
+                  left);
+      }
+    }
+    if (orders_.disk_losses && broker.life <= killed && is_promised(now_, b, disk_lost)) {
+      ends_life({"%d loses its disk", b}, b, disk_lost, 0);
+    }
+  }
+
+  void start(int b) {
+    constexpr LifeEnd kEnds[] = {LifeEnd::killed, LifeEnd::killed, LifeEnd::power_lost, LifeEnd::disk_lost};
+    const LifeEnd last = kEnds[now_.brokers[b].life];
+    const Partition next = changed([&](auto& standing) { begin_life(standing, id(b), last); });
+    decides({"%d starts again", b}, next, [&](State& then) {
+      Broker& broker = then.brokers[b];
+      broker.life = up;
+      broker.synced_end = static_cast<uint8_t>(log_end(broker.log));  // what only the system had is synced first
+      broker.image = then.latest;
+      for (Broker& other : then.brokers) other.outdated |= other.followers & only(b);
+      if (then.request.under_way) then.request.outdated |= only(b);
+    });
+  }
+
+  void hears(int b) {
+    State next = now_;
+    ++next.brokers[b].image;
+    next.brokers[b].asked = 0;
+    if (image(next, b).leader_epoch != image(now_, b).leader_epoch) begin_epoch(next.brokers[b]);
+    if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
+    advance(next, b);
+    const bool begins = leads(next, b) && !leads(now_, b);
+    tell_(Text{begins ? "%d begins to lead" : "%d hears from the controller", b}, tidy(next, orders_));
+  }
+
+  void leader(int b) {
+    const Broker& leader = now_.brokers[b];
+    const Partition& partition = image(now_, b);
+    const int end = log_end(leader.log);
+    if (!calm_ && now_.produced < orders_.records) {
+      can({"%d appends record %d", b, now_.produced}, [&](State& next) {
+        const uint8_t record = ++next.produced;
+        next.brokers[b].log[end] = {partition.leader_epoch, record};
+        next.waiting[record - 1] = {static_cast<uint8_t>(b), static_cast<uint8_t>(end), 1};
+        advance(next, b);
+      });
+    }
+    if (leader.asked != 0 && may_forget_request(InSyncAnswer::none)) {
+      can({"%d waits no more for an answer", b}, [&](State& next) {
+        next.brokers[b].asked = 0;
+        advance(next, b);
+      });
+    }
+    // One request at a time, for whichever set. With an old image it would ask in vain.
+    if (leader.asked == 0 && !now_.request.under_way && leader.image == now_.latest) ask(b);
+  }
+
+  void ask(int b) {
+    const Broker& leader = now_.brokers[b];
+    const Partition& partition = image(now_, b);
+    const Offset epoch_start = end_of(leader.log, partition.leader_epoch - 1).end_offset;
+    const auto may_join = [&](int f, bool persisted) {
+      return may_join_in_sync(ends(leader.said[f]), Offset(leader.high_watermark), epoch_start, persisted);
+    };
+    Set may = partition.in_sync;
+    // Nobody is eligible then who has not said so.
+    bool synced = partition.persisted && enough_in_sync(known(leader, partition), needed(partition));
+    for (int f = 0; f < kBrokers; ++f) {
+      if (has(partition.in_sync, f)) synced &= may_join(f, true);
+      const bool follows = has(leader.followers & partition.assigned, f) && !(calm_ && has(leader.outdated, f));
+      if (follows && may_join(f, partition.persisted)) may |= only(f);
+    }
+    for (Set in_sync = 1; in_sync <= kEverybody; ++in_sync) {
+      const bool on_disk = partition.on_disk || (synced && size(in_sync) >= partition.min_in_sync);
+      if (!has(in_sync, b) || (in_sync & ~may) != 0 || (calm_ && (partition.in_sync & ~in_sync) != 0)) continue;
+      if (in_sync == partition.in_sync && on_disk == partition.on_disk) continue;
+      can({"%d asks for the in-sync set ", b, 0, in_sync}, [&](State& next) {
+        next.brokers[b].asked = in_sync;
+        next.request = {in_sync, static_cast<uint8_t>(leader.outdated & in_sync), on_disk, 1};
+      });
+    }
+  }
+
+  void follower(int b) {
+    const Broker& broker = now_.brokers[b];
+    const Partition& partition = image(now_, b);
+    const int l = partition.leader;
+    if (!has(partition.assigned, b) || !leads(now_, l)) return;
+    if (image(now_, l).leader_epoch != partition.leader_epoch) return;
+    if (!broker.follows) return open_stream(b, l);
+    const Broker& leader = now_.brokers[l];
+    const int end = log_end(broker.log);
+    const bool record = end < log_end(leader.log);
+    const int known_end = std::min<int>(leader.high_watermark, end + record);
+    if (record || known_end > broker.high_watermark) {
+      can({record ? "%d gets a record from %d" : "%d gets the high watermark from %d", b, l}, [&](State& next) {
+        if (record) next.brokers[b].log[end] = leader.log[end];
+        next.brokers[b].high_watermark = static_cast<uint8_t>(std::max<int>(broker.high_watermark, known_end));
+        advance(next, b);
+      });
+    }
+    const Ends has_now = packed(ends_to_tell(ends(broker), partition.persisted));
+    if (std::memcmp(&has_now, &leader.said[b], sizeof has_now) == 0) return;
+    can({"%d tells %d its ends", b, l}, [&](State& next) {
+      next.brokers[l].said[b] = has_now;
+      advance(next, l);
+    });
+  }
+
+  void open_stream(int b, int l) {
+    const Broker& broker = now_.brokers[b];
+    const int end = log_end(broker.log);
+    const EpochEnd there = end_of(now_.brokers[l].log, end > 0 ? broker.log[end - 1].epoch : 0);
+    const EpochEnd own = end_of(broker.log, there.epoch.value());
+    const int point = static_cast<int>(truncation_point(Offset(end), there, own).value());
+    if (point < end) {
+      can({"%d cuts its log", b}, [&](State& next) {
+        next.cut_readable = point < broker.high_watermark;
+        cut(next.brokers[b], point);
+      });
+      return;
+    }
+    can({"%d follows %d", b, l}, [&](State& next) {
+      next.brokers[b].follows = 1;
+      next.brokers[l].followers |= only(b);
+      next.brokers[l].outdated &= ~only(b);
+      next.brokers[l].said[b] = packed(ends_to_tell(ends(broker), image(now_, b).persisted));
+      advance(next, l);
+    });
+  }
+
+  const State& now_;
+  const Orders& orders_;
+  const bool calm_;
+  Tell& tell_;
+};
+
+// --- What is promised
+
+bool recovers(State s, const Orders& orders) {
+  bool moved = true;
+  for (int step = 0; step < 100 && std::exchange(moved, false); ++step) {
+    State next = s;
+    auto first = [&](const Text&, const State& to) {
+      if (!moved && std::memcmp(&to, &s, sizeof to) != 0) {
+        next = to;
+        moved = true;
+      }
+    };
+    World(s, orders, true, first).everything();
+    s = next;
+  }
+  const Partition& partition = latest(s);
+  const Broker& leader = s.brokers[partition.leader];
+  const bool all_readable = leader.high_watermark == log_end(leader.log);
+  return !moved && partition.has_leader && partition.in_sync == partition.assigned && all_readable;
+}
+
+const char* broken(const State& s) {
+  if (s.lied) return "a producer hears 'stored' of a record that is gone";
+  if (s.cut_readable) return "a follower cuts what was readable";
+  for (int b = 0; b < kBrokers; ++b) {
+    const Broker& broker = s.brokers[b];
+    for (int offset = 0; offset < kRecordsMax; ++offset) {
+      const Readable& readable = s.readable[offset];
+      const Record here = broker.log[offset];
+      if (offset < broker.high_watermark && !(here == readable.record)) return "logs differ below the high watermark";
+      const bool must = readable.record.id != 0 && leads(s, b) && image(s, b).leader_epoch > readable.epoch;
+      if (must && !(here == readable.record)) return "a later leader lacks an acknowledged record";
+      for (int other = 0; other < b; ++other) {
+        const Record there = s.brokers[other].log[offset];
+        if (here.epoch == there.epoch && here.id != there.id) return "two leaders append in one epoch";
+      }
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+explore_testing::Found try_orders(const Orders& orders, uint64_t states_max) {
+  State first;
+  std::memset(&first, 0, sizeof first);
+  first.versions[0] = {.leader = 0,
+                       .has_leader = 1,
+                       .leader_epoch = 1,
+                       .persisted = orders.persisted,
+                       .in_sync = kEverybody,
+                       .eligible = 0,
+                       .min_in_sync = 2,
+                       .assigned = kEverybody,
+                       .on_disk = orders.persisted};
+  const auto steps = [&](const State& s, auto tell) { World(s, orders, false, tell).everything(); };
+  uint64_t looked_at = 0;  // the states on its way to health are looked at with it
+  const auto is_broken = [&](const State& s) -> const char* {
+    if (const char* promise = broken(s)) return promise;
+    if (++looked_at % 32 != 0 || recovers(s, orders)) return nullptr;
+    return "the partition does not recover";
+  };
+  return explore_testing::explore(first, steps, is_broken, states_max, same);
+}
+
+const std::vector<Tried>& orders_that_show_bugs() {
+  static const std::vector<Tried> kAll = {
+      {"believes_earlier_epochs", {.records = 2}},
+      {"asked_do_not_count", {}},
+      {"ignores_restarts", {}},
+      {"believes_every_memory", {}},
+      {"moves_below_min", {}},
+      {"tells_one_end", {.durability_changes = true}},
+      {"asked_are_enough", {}},
+      {"forgets_its_request", {}},
+      {"joins_below_epoch", {}},
+      {"joins_before_sync", {.persisted = true}},
+      {"ignores_synced_logs", {.persisted = true, .disk_losses = true}},
+      {"believes_disks_at_once", {.durability_changes = true}},
+      {"eligible_outlive_min", {.power_cuts = false, .min_changes = true}},
+      {"moves_to_too_few", {.moves = true}},
+      {"moves_in_old_epoch", {.moves = true}},
+  };
+  return kAll;
+}
+
+}  // namespace ottla::replica_testing
+
+#pragma GCC diagnostic pop

@@ -1,0 +1,52 @@
+// Tries the rules of replication (rules.h) in every order in which three brokers, a controller and accidents can meet:
+// elections, copying and cutting of logs, in-sync sets, kills, power cuts, lost disks, wrong suspicions, late news.
+//
+// The rules are the real ones. The brokers around them are toys that share one partition with a record or two. Failures
+// are not counted: versions of the partition and leader epochs are named from the oldest that still matters, so the
+// world comes back to where it was, and "all" orders are runs of any length.
+//
+// Promised are:
+//   no loss       an acknowledged record is in the log of every later leader, while fewer than min.insync.replicas
+//                 nodes have lost power (of a persisted topic: their disk). A node counts until it is in sync again
+//   one history   logs agree below every high watermark, a follower never cuts what was readable, and no two leaders
+//                 append in one epoch
+//   true answers  a producer hears "stored" of its own record only
+//   no wedge      once all nodes are up and reach each other, all are in sync and everything is readable. This is
+//                 played through in one state of 32
+//
+// A batch and a report take one step each. One that is late is one whose step comes late: nobody looks at what is on
+// its way, and a stream ends with the epoch and with either node's life. A node does nothing with its copy before its
+// image has its own registration, which the controller's runtime sees to.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/base/tests/explore_testing.h"
+
+namespace ottla::replica_testing {
+
+// What is tried, and how far.
+struct Orders {
+  int records = 1;
+  int versions = 2;          // of the partition, that are in use at a time: how late a broker may hear
+  bool persisted = false;    // the topic's durability
+  bool power_cuts = true;    // a machine forgets what it had not synced
+  bool disk_losses = false;  // a node comes back with an empty directory
+  bool moves = false;        // the assignment changes
+  bool durability_changes = false;
+  bool min_changes = false;  // min.insync.replicas becomes 1, and 2 again
+};
+
+struct Tried {
+  const char* name;
+  Orders orders;
+};
+
+// Stops at the first broken promise.
+explore_testing::Found try_orders(const Orders& orders, uint64_t states_max = 30'000'000);
+
+// The orders that show each planted bug of the rules; without the bug, every promise holds in them.
+const std::vector<Tried>& orders_that_show_bugs();
+
+}  // namespace ottla::replica_testing

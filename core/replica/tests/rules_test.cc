@@ -1,0 +1,122 @@
+#include "core/replica/rules.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <vector>
+
+#include "core/base/prng.h"
+#include "core/replica/tests/orders_testing.h"
+
+namespace ottla {
+namespace {
+
+ReplicaEnds ends(int64_t log_end, int64_t synced_end) { return {Offset(log_end), Offset(synced_end)}; }
+
+// The leader has 9, an in-sync follower 7, and a third one, which the leader has asked for, 5.
+TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
+  std::array replicas{KnownReplica{.ends = ends(9, 6), .in_sync = true},
+                      KnownReplica{.ends = ends(7, 7), .in_sync = true}, KnownReplica{.ends = ends(5, 5)}};
+  EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, false), Offset(7));
+  EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, true), Offset(6));
+  EXPECT_EQ(next_high_watermark(Offset(8), replicas, 2, false), Offset(8));
+  EXPECT_EQ(next_high_watermark(Offset(2), replicas, 3, false), Offset(2));
+  replicas[2].asked = true;
+  EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, false), Offset(5));
+  EXPECT_EQ(next_high_watermark(Offset(2), replicas, 3, false), Offset(2));
+}
+
+TEST(ReplicaRules, need_no_more_in_sync_than_there_were_before_copies_are_added) {
+  EXPECT_EQ(needed_in_sync(2, 3, 0), 2U);
+  EXPECT_EQ(needed_in_sync(2, 1, 0), 1U);
+  EXPECT_EQ(needed_in_sync(2, 3, 2), 1U);
+  EXPECT_EQ(needed_in_sync(0, 3, 0), 1U);
+  EXPECT_EQ(needed_in_sync(2, 2, 2), 1U);
+}
+
+TEST(ReplicaRules, begin_at_the_leaders_start_where_nothing_can_be_compared) {
+  EXPECT_TRUE(begins_anew(Offset(0), Offset(4), Offset(5)));
+  EXPECT_TRUE(begins_anew(Offset(0), Offset(5), Offset(5)));
+  EXPECT_FALSE(begins_anew(Offset(5), Offset(5), Offset(5)));
+  EXPECT_FALSE(begins_anew(Offset(0), Offset(6), Offset(5)));
+  EXPECT_FALSE(begins_anew(Offset(0), Offset(0), Offset(0)));
+}
+
+// A log is given here as the epochs of its records.
+LeaderEpochs known_from(const std::vector<int32_t>& records) {
+  LeaderEpochs result;
+  for (size_t i = 0; i < records.size(); ++i) result.assign(LeaderEpoch(records[i]), Offset(static_cast<int64_t>(i)));
+  return result;
+}
+
+// Two logs were equal at first. Then came epochs that only one of them, or neither, heard of. The follower must end up
+// with exactly the records that both have.
+TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
+  size_t asked_again = 0;
+  for (uint64_t seed = 1; seed <= 2'000; ++seed) {
+    Prng prng(seed);
+    std::vector<int32_t> leader;
+    std::vector<int32_t> follower;
+    int32_t epoch = 0;
+    for (uint64_t left = prng.below(8); left > 0; --left) {
+      epoch += static_cast<int32_t>(prng.between(1, 2));
+      const bool together = leader == follower;
+      auto& writes = prng.chance(1, 2) ? leader : follower;
+      auto& hears = &writes == &leader ? follower : leader;
+      const size_t count = prng.below(3) + 1;
+      const size_t heard = together ? prng.below(count + 1) : 0;
+      writes.insert(writes.end(), count, epoch);
+      hears.insert(hears.end(), heard, epoch);
+    }
+    const auto common = std::ranges::mismatch(leader, follower).in1 - leader.begin();
+
+    LeaderEpochs leaders = known_from(leader);
+    const Offset leader_end(std::ssize(leader));
+    leaders.assign(LeaderEpoch(epoch + 1), leader_end);  // it leads now
+    LeaderEpochs own = known_from(follower);
+    Offset end(std::ssize(follower));
+    size_t questions = 0;
+    for (bool goes_on = false; !goes_on; ++questions) {
+      const EpochEnd there = leaders.end_of(own.latest(), leader_end);
+      goes_on = end == Offset(0) || (there.epoch == own.latest() && there.end_offset >= end);
+      const Offset cut = goes_on ? end : truncation_point(end, there, own.end_of(there.epoch, end));
+      ASSERT_TRUE(goes_on || cut < end) << "seed " << seed << ": it would ask for ever";
+      end = cut;
+      own.truncate_end(end);
+    }
+    EXPECT_EQ(end, Offset(common)) << "seed " << seed;
+    asked_again += questions > 2 ? 1 : 0;
+  }
+  EXPECT_GT(asked_again, 0U);
+}
+
+TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
+  std::array copies{PartitionCopy{.broker = BrokerId(1), .in_sync = true, .available = true}};
+  PartitionStanding partition{.copies = copies, .leader = BrokerId(1)};
+  begin_life(partition, BrokerId(1), LifeEnd::power_lost);
+  EXPECT_EQ(partition.leader, kNoBroker);
+  EXPECT_EQ(electable(partition), BrokerId(1));
+}
+
+// Every state within the bounds of each line was seen.
+TEST(ReplicaRules, keep_their_promises_in_every_order) {
+  const replica_testing::Tried kTried[] = {
+      {"a replicated topic", {}},
+      {"a replicated topic, lost disks", {.disk_losses = true}},
+      {"a persisted topic, lost disks", {.persisted = true, .disk_losses = true}},
+      {"copies come and go", {.moves = true}},
+      {"min.insync.replicas changes", {.power_cuts = false, .min_changes = true}},
+      {"the durability changes", {.durability_changes = true}},
+  };
+  for (const auto& [name, orders] : kTried) {
+    const auto found = replica_testing::try_orders(orders);
+    const std::string told = describe(name, found);
+    std::fputs(told.c_str(), stdout);
+    EXPECT_TRUE(found.holds()) << told;
+  }
+}
+
+}  // namespace
+}  // namespace ottla

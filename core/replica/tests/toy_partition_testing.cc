@@ -1,0 +1,111 @@
+#include "core/replica/tests/toy_partition_testing.h"
+
+#include <cstring>
+#include <utility>
+
+// Numbers go into fields of a few bits all the time, and fit.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+
+namespace ottla::replica_testing::toy {
+
+State tidy(State s, const Orders& orders) {
+  int oldest = s.latest;
+  for (int b = 0; b < kBrokers; ++b) {
+    Broker& broker = s.brokers[b];
+    if (broker.life != up) broker.image = s.latest;
+    // A follower looks at nothing but the leader, and at its own place in the assignment.
+    while (broker.image < s.latest && !leads(s, b) && !orders.moves &&
+           s.versions[broker.image + 1].leader_epoch == image(s, b).leader_epoch) {
+      ++broker.image;
+    }
+    oldest = std::min<int>(oldest, broker.image);
+  }
+  for (int v = 0; v < s.latest; ++v) {
+    Partition& partition = s.versions[v];
+    const Broker& leader = s.brokers[partition.leader];
+    partition.eligible = 0;
+    if (!partition.has_leader || leader.image > v || leader.life != up) partition.in_sync = 0;
+  }
+  std::rotate(s.versions, s.versions + oldest, s.versions + kVersionsMax);
+  s.latest -= oldest;
+  std::fill(s.versions + s.latest + 1, s.versions + kVersionsMax, Partition{});
+  for (Broker& broker : s.brokers) broker.image -= oldest;
+
+  const auto each_epoch = [&](auto visit) {
+    for (int v = 0; v <= s.latest; ++v) s.versions[v].leader_epoch = visit(s.versions[v].leader_epoch);
+    for (Broker& broker : s.brokers) {
+      for (Record& record : broker.log) record.epoch = visit(record.epoch);
+    }
+    for (Readable& readable : s.readable) {
+      readable.record.epoch = visit(readable.record.epoch);
+      readable.epoch = readable.epoch < s.versions[0].leader_epoch ? 0 : visit(readable.epoch);
+    }
+  };
+  uint32_t used = 1;
+  each_epoch([&](int epoch) {
+    used |= 1U << epoch;
+    return static_cast<uint8_t>(epoch);
+  });
+  each_epoch([&](int epoch) { return static_cast<uint8_t>(std::popcount(used & ((1U << epoch) - 1))); });
+  return s;
+}
+
+namespace {
+
+using Names = int[kBrokers];
+
+State renamed(const State& s, const Names& to) {
+  const auto set = [&](int from) {
+    return static_cast<Set>((from & 1) << to[0] | (from >> 1 & 1) << to[1] | (from >> 2 & 1) << to[2]);
+  };
+  State next = s;
+  for (int b = 0; b < kBrokers; ++b) {
+    Broker& broker = next.brokers[to[b]];
+    broker = s.brokers[b];
+    for (int f = 0; f < kBrokers; ++f) broker.said[to[f]] = s.brokers[b].said[f];
+    broker.asked = set(broker.asked);
+    broker.followers = set(broker.followers);
+    broker.outdated = set(broker.outdated);
+  }
+  for (int v = 0; v <= next.latest; ++v) {
+    Partition& one = next.versions[v];
+    one.leader = static_cast<uint8_t>(to[one.leader]);
+    one.in_sync = set(one.in_sync);
+    one.eligible = set(one.eligible);
+    one.assigned = set(one.assigned);
+  }
+  next.request.in_sync = set(next.request.in_sync);
+  next.request.outdated = set(next.request.outdated);
+  next.lost = set(next.lost);
+  for (Waiting& waiting : next.waiting) waiting.broker = static_cast<uint8_t>(waiting.waits ? to[waiting.broker] : 0);
+  return next;
+}
+
+}  // namespace
+
+// The brokers are sorted by what is cheap to compare, and where that is equal the least state is taken.
+State same(const State& s) {
+  static constexpr Names kNames[] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
+  uint64_t keys[kBrokers] = {};
+  for (int b = 0; b < kBrokers; ++b) {
+    const Broker& one = s.brokers[b];
+    std::memcpy(&keys[b], one.log, sizeof one.log);
+    keys[b] = keys[b] << 8 | one.synced_end << 6 | one.high_watermark << 4 | one.life << 2 | one.follows;
+    keys[b] = keys[b] << 8 | one.image << 4 | (latest(s).leader == b) << 1 | has(latest(s).in_sync, b);
+  }
+  State least = s;
+  bool found = false;
+  for (const Names& to : kNames) {
+    uint64_t sorted[kBrokers];
+    for (int b = 0; b < kBrokers; ++b) sorted[to[b]] = keys[b];
+    if (!std::is_sorted(sorted, sorted + kBrokers)) continue;
+    const State next = renamed(s, to);
+    if (!std::exchange(found, true) || std::memcmp(&next, &least, sizeof next) < 0) least = next;
+  }
+  return least;
+}
+
+}  // namespace ottla::replica_testing::toy
+
+#pragma GCC diagnostic pop

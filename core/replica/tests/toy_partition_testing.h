@@ -1,0 +1,178 @@
+// The toys of orders_testing.h: a partition, three brokers that have copies of it, and what the rules see of them. All
+// is made of bits, because the explorer keeps millions of states and compares them as bytes.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+
+#include "core/replica/rules.h"
+#include "core/replica/tests/orders_testing.h"
+
+// Numbers go into fields of a few bits all the time, and fit.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+
+namespace ottla::replica_testing::toy {
+
+inline constexpr int kBrokers = 3;
+inline constexpr int kRecordsMax = 3;
+inline constexpr int kVersionsMax = 5;
+
+using Set = uint8_t;  // of brokers, a bit for each
+inline constexpr Set kEverybody = (1 << kBrokers) - 1;
+constexpr Set only(int broker) { return static_cast<Set>(1 << broker); }
+constexpr bool has(Set set, int broker) { return (set & only(broker)) != 0; }
+constexpr int size(Set set) { return std::popcount(set); }
+
+// --- What there is
+
+struct Record {
+  uint8_t epoch : 4, id : 4;  // id 0: there is none
+  friend bool operator==(Record a, Record b) { return a.epoch == b.epoch && a.id == b.id; }
+};
+using ToyLog = Record[kRecordsMax];
+
+struct Ends {
+  uint8_t log_end : 4, synced_end : 4;
+};
+
+// As the metadata log has it. Each change is a new version: a partition epoch.
+struct Partition {
+  uint8_t leader : 2, has_leader : 1, leader_epoch : 4, persisted : 1;  // has_leader 0: `leader` was the last
+  uint8_t in_sync : 3, eligible : 3, min_in_sync : 2;
+  uint8_t assigned : 3, on_disk : 5;
+};
+
+enum Life : uint8_t { up, killed, power_lost, disk_lost };
+
+struct Broker {
+  ToyLog log;
+  Ends said[kBrokers];                                                // to this leader, in its epoch; by itself too
+  uint8_t synced_end : 2, high_watermark : 2, life : 2, follows : 2;  // follows: its log agrees with its leader's
+  uint8_t image : 4, asked : 4;         // the version that it goes by, and the in-sync set that it has asked for
+  uint8_t followers : 4, outdated : 4;  // who has a stream from it, and who of them has started again since, unnoticed
+};
+
+// AlterPartition, on its way. It is dropped when the partition changes first, because it would be refused.
+struct Request {
+  uint8_t in_sync : 3, outdated : 3, on_disk : 1, under_way : 1;
+};
+// The producer of a record.
+struct Waiting {
+  uint8_t broker : 2, offset : 2, waits : 4;
+};
+// A record that was acknowledged or could be read, and the epoch in which that began.
+struct Readable {
+  Record record;
+  uint8_t epoch : 4, on_disk : 4;
+};
+
+struct State {
+  Broker brokers[kBrokers];
+  Partition versions[kVersionsMax];
+  Request request;
+  Readable readable[kRecordsMax];
+  Waiting waiting[kRecordsMax];
+  uint8_t latest : 4, produced : 4;
+  uint8_t lost : 4, lied : 2, cut_readable : 2;  // lost: whose power or disk went, until it is in sync again
+};
+
+inline const Partition& latest(const State& s) { return s.versions[s.latest]; }
+inline const Partition& image(const State& s, int b) { return s.versions[s.brokers[b].image]; }
+inline bool leads(const State& s, int b) {
+  return s.brokers[b].life == up && image(s, b).has_leader && image(s, b).leader == b;
+}
+
+// --- The toys in the rules' words
+
+inline int log_end(const ToyLog& log) {
+  return static_cast<int>(std::find_if(log, log + kRecordsMax, [](Record one) { return one.id == 0; }) - log);
+}
+
+// As LeaderEpochs::end_of(). There is no epoch 0 in a log.
+inline EpochEnd end_of(const ToyLog& log, int epoch) {
+  int end = log_end(log);
+  while (end > 0 && log[end - 1].epoch > epoch) --end;
+  return {.epoch = LeaderEpoch(end > 0 ? log[end - 1].epoch : 0), .end_offset = Offset(end)};
+}
+
+inline ReplicaEnds ends(Ends toy) { return {.log_end = Offset(toy.log_end), .synced_end = Offset(toy.synced_end)}; }
+inline Ends packed(const ReplicaEnds& ends) {
+  return {static_cast<uint8_t>(ends.log_end.value()), static_cast<uint8_t>(ends.synced_end.value())};
+}
+inline ReplicaEnds ends(const Broker& broker) {
+  return {.log_end = Offset(log_end(broker.log)), .synced_end = Offset(broker.synced_end)};
+}
+
+inline size_t needed(const Partition& partition) {
+  return needed_in_sync(partition.min_in_sync, static_cast<size_t>(size(partition.assigned)), 0);
+}
+
+inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Partition& partition) {
+  std::array<KnownReplica, kBrokers> known;
+  for (int b = 0; b < kBrokers; ++b) {
+    known[b] = {.ends = ends(leader.said[b]), .in_sync = has(partition.in_sync, b), .asked = has(leader.asked, b)};
+  }
+  return known;
+}
+
+inline BrokerId id(int broker) { return BrokerId(broker + 1); }
+
+// What becomes of the partition by a change(PartitionStanding&). `living`: whom the controller takes to be alive. The
+// broker `first` is preferred as leader.
+inline Partition after(const Partition& before, Set living, int first, auto change) {
+  std::array<PartitionCopy, kBrokers> copies;
+  size_t count = 0;
+  for (int i = 0; i < kBrokers; ++i) {
+    const int b = (first + i) % kBrokers;
+    if (!has(before.assigned, b)) continue;
+    copies[count++] = {.broker = id(b),
+                       .in_sync = has(before.in_sync, b),
+                       .eligible = has(before.eligible, b),
+                       .available = has(living, b)};
+  }
+  PartitionStanding standing{.copies = std::span(copies).first(count),
+                             .leader = before.has_leader ? id(before.leader) : kNoBroker,
+                             .last_leader = before.has_leader ? kNoBroker : id(before.leader),
+                             .on_disk = before.on_disk != 0,
+                             .needed = needed(before)};
+  change(standing);
+  Partition after = before;
+  after.in_sync = after.eligible = 0;
+  for (const PartitionCopy& copy : standing.copies) {
+    const Set one = only(copy.broker.value() - 1);
+    after.in_sync |= copy.in_sync ? one : 0;
+    after.eligible |= copy.eligible ? one : 0;
+  }
+  after.has_leader = standing.leader != kNoBroker;
+  after.leader = static_cast<uint8_t>((after.has_leader ? standing.leader : standing.last_leader).value() - 1);
+  after.leader_epoch += standing.new_epoch;
+  after.on_disk = standing.on_disk;
+  return after;
+}
+
+inline std::span<const BrokerId> members(Set set) {
+  static const auto kSets = [] {
+    std::array<std::array<BrokerId, kBrokers>, kEverybody + 1> sets;
+    for (int one = 0; one <= kEverybody; ++one) {
+      size_t count = 0;
+      for (int b = 0; b < kBrokers; ++b) {
+        if (has(static_cast<Set>(one), b)) sets[one][count++] = id(b);
+      }
+    }
+    return sets;
+  }();
+  return std::span(kSets[set]).first(static_cast<size_t>(size(set)));
+}
+
+// --- What makes two states one
+
+// Versions and epochs are counted from the oldest that matters. What nobody will look at again is cleared.
+State tidy(State s, const Orders& orders);
+// Which broker is which does not matter.
+State same(const State& s);
+
+}  // namespace ottla::replica_testing::toy
+
+#pragma GCC diagnostic pop

@@ -1,0 +1,130 @@
+// The work on logs that no request asks for: retention and compaction.
+#include "core/replica/upkeep.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "core/replica/tests/replica_testing.h"
+
+namespace ottla {
+namespace {
+
+using replica_testing::ReplicaWorld;
+using replica_testing::Values;
+
+TEST(Upkeep, deletes_old_segments_of_used_and_unused_logs) {
+  for (const bool in_use : {true, false}) {
+    ReplicaWorld world(20);
+    world.create_topic("t", 1, {{"segment.bytes", "1048576"}, {"retention.ms", "3600000"}, {"segment.ms", "1000"}});
+    for (int i = 0; i < 4; ++i) {
+      ASSERT_TRUE(world.append("t", 0, {"v" + std::to_string(i)}).ok());
+      world.wall = world.wall + Duration::from_s(10);
+    }
+    world.settle();
+    if (!in_use) world.restart();
+    for (int i = 0; i < 8; ++i) {
+      world.pass(Duration::from_s(1000));
+      world.settle();
+    }
+    for (int i = 0; i < 10; ++i) {
+      world.pass(Duration::from_ms(100));
+      world.settle();
+    }
+    EXPECT_EQ(world.ready("t").log_start(), Offset(4)) << in_use;
+    EXPECT_EQ(world.ready("t").log_end(), Offset(4));
+    world.crash();
+    EXPECT_EQ(world.ready("t").log_start(), Offset(4)) << "after a crash";
+    EXPECT_EQ(world.values("t"), Values());
+    const auto next = world.append("t", 0, {"next"});
+    ASSERT_TRUE(next.ok());
+    EXPECT_EQ(next->first_offset, Offset(4));
+  }
+}
+
+TEST(Upkeep, deletes_segments_of_a_log_that_is_too_large_and_their_files_later) {
+  ReplicaWorld world(21, {.node = {{"log.segment.delete.delay.ms", "60000"}}});
+  world.create_topic("t", 1, {{"segment.bytes", "1048576"}, {"retention.bytes", "3000000"}});
+  for (int i = 0; i < 8; ++i) {
+    ASSERT_TRUE(world.append("t", 0, {std::string(900'000, 'x')}).ok());
+    world.settle();
+  }
+  const auto files = [&] {
+    size_t count = 0;
+    const auto entries = world.disk().list("t-0");
+    for (const DirectoryEntry& entry : *entries) count += entry.name.ends_with(".log") ? 1 : 0;
+    return count;
+  };
+  EXPECT_EQ(files(), 8U);
+  world.pass(Duration::from_s(31));
+  world.settle();
+  EXPECT_EQ(world.ready("t").log_start(), Offset(4));
+  EXPECT_EQ(files(), 8U);
+  for (int i = 0; i < 3; ++i) {
+    world.pass(Duration::from_s(61));
+    world.settle();
+  }
+  EXPECT_EQ(files(), 4U);
+  EXPECT_EQ(world.values("t").size(), 4U);
+}
+
+TEST(Upkeep, leaves_empty_unused_partitions_alone) {
+  ReplicaWorld world(22);
+  world.create_topic("t", 50);
+  world.restart();
+  for (int i = 0; i < 10; ++i) {
+    world.pass(Duration::from_s(100));
+    world.settle();
+  }
+  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+}
+
+TEST(Upkeep, compacts_and_remembers_how_far) {
+  ReplicaWorld world(23);
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "1000"}});
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_TRUE(world.append("t", 0, {"k" + std::to_string(i % 3) + "=" + std::to_string(i)}).ok());
+    world.wall = world.wall + Duration::from_s(2);
+    world.settle();
+  }
+  const auto keys = [&] {
+    const Values values = world.values("t");
+    return std::count_if(values.begin(), values.end(), [](const auto& one) { return one.second.starts_with("k0="); });
+  };
+  EXPECT_EQ(keys(), 10);
+  for (int i = 0; i < 4; ++i) {
+    world.pass(Duration::from_s(31));
+    world.settle();
+  }
+  EXPECT_LE(keys(), 2);  // the active segment is not compacted
+  const Values before = world.values("t");
+  EXPECT_EQ(before.rbegin()->second, "k2=29");
+  world.restart();
+  EXPECT_TRUE(world.disk().status("cleaner-offset-checkpoint").ok());
+  EXPECT_EQ(world.values("t"), before);
+  world.crash();
+  EXPECT_EQ(world.values("t"), before);
+}
+
+TEST(Upkeep, loses_nothing_when_the_broker_stops_during_a_compaction) {
+  for (int steps = 0; steps < 25; ++steps) {
+    ReplicaWorld world(24 + static_cast<uint64_t>(steps));
+    world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "1000"}});
+    for (int i = 0; i < 12; ++i) {
+      ASSERT_TRUE(world.append("t", 0, {"k" + std::to_string(i % 3) + "=" + std::to_string(i)}).ok());
+      world.wall = world.wall + Duration::from_s(2);
+      world.settle();
+    }
+    world.pass(Duration::from_s(31));
+    for (int i = 0; i < steps; ++i) world.step();
+    world.replicas().stop();
+    world.restart();
+    const Values values = world.values("t");
+    EXPECT_FALSE(world.read_error.has_value());
+    EXPECT_EQ(values.count(9) + values.count(10) + values.count(11), 3U) << steps;
+    EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").trouble();
+  }
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,136 @@
+// Checks what a lab says against what its nodes have, in random states.
+#include <regex>
+
+#include "core/sim/lab/tests/lab_testing.h"
+
+namespace ottla::sim {
+namespace {
+
+constexpr uint64_t kSeeds = 20;
+constexpr int kStates = 50;  // of each seed
+
+class Explain : public LabTest {
+ protected:
+  struct Node {
+    bool alive;
+    std::string role;
+    int64_t end;  // that counts for the topic's durability
+    int64_t high_watermark;
+    bool in_sync;
+  };
+  // The last row of each node.
+  std::map<int64_t, Node> nodes() {
+    std::map<int64_t, Node> found;
+    const Table history = table("history orders");
+    const auto& roles = column(history, "role");
+    for (size_t i = 0; i < history.size(); ++i) {
+      const auto from = static_cast<size_t>(roles.bounds[i]);
+      found[column(history, "node").wholes[i]] = {
+          .alive = column(history, "alive").yes_nos[i] != 0,
+          .role = roles.text.substr(from, static_cast<size_t>(roles.bounds[i + 1]) - from),
+          .end = column(history, is_persisted_ ? "synced_end" : "log_end").wholes[i],
+          .high_watermark = column(history, "high_watermark").wholes[i],
+          .in_sync = column(history, "in_sync").yes_nos[i] != 0};
+    }
+    return found;
+  }
+  static std::set<int64_t> named_nodes(const std::string& text) {
+    std::set<int64_t> found;
+    const std::regex name("[Nn]ode ([0-9])");
+    for (std::sregex_iterator at(text.begin(), text.end(), name), end; at != end; ++at)
+      found.insert(std::stoll((*at)[1]));
+    return found;
+  }
+
+  // Does something at random that is possible.
+  void disturb(Prng& prng) {
+    const std::string node = std::to_string(prng.between(1, 3));
+    const std::string other = std::to_string(prng.between(1, 3));
+    const char* const verbs[] = {"kill ", "power-cut ", "restart ", "restart ", "resume ", "pause "};
+    const std::string line =
+        prng.chance(1, 4) ? (prng.chance(1, 2) ? "cut " : "heal ") + node + " " + other : verbs[prng.below(6)] + node;
+    (void)lab_->act(line);  // some are refused
+  }
+
+  bool is_persisted_ = false;
+
+  // Returns the kind of answer.
+  std::string check(const std::string& said) {
+    const auto all = nodes();
+    std::smatch found;
+    if (std::regex_search(said, found, std::regex("^The high watermark stands at ([0-9]+)(.*)$"))) {
+      const int64_t stands = std::stoll(found[1]);
+      const std::string why = found[2];
+      const auto leader =
+          std::ranges::find_if(all, [](const auto& one) { return one.second.role == "leader" && one.second.in_sync; });
+      EXPECT_TRUE(leader != all.end());
+      EXPECT_TRUE(std::ranges::any_of(
+          all, [&](const auto& one) { return one.second.role == "leader" && one.second.high_watermark == stands; }));
+      if (why.starts_with(", the end of the log")) {
+        for (const auto& [id, node] : all) EXPECT_TRUE(!node.in_sync || node.end >= stands) << id;
+        return "everything";
+      }
+      if (why.ends_with("(min.insync.replicas).")) {
+        for (const auto& [id, node] : all) EXPECT_EQ(node.in_sync, named_nodes(why).contains(id)) << id;
+        return "too few";
+      }
+      // Whoever is blamed has just that. Everybody else who is in sync has more.
+      std::map<int64_t, int64_t> blamed;
+      const std::regex blame(
+          "node ([0-9])(, which [^,]*,)? is in sync and (does not answer|(cannot say that it )?has ([0-9]+))");
+      for (std::sregex_iterator at(why.begin(), why.end(), blame), end; at != end; ++at) {
+        blamed[std::stoll((*at)[1])] = (*at)[5].matched ? std::stoll((*at)[5]) : -1;
+      }
+      EXPECT_EQ(blamed.empty(), why.starts_with(" and is about to rise"));
+      for (const auto& [id, node] : all) {
+        if (!node.in_sync) {
+          EXPECT_FALSE(blamed.contains(id));
+        } else if (!blamed.contains(id)) {
+          EXPECT_GT(node.end, stands) << id;
+        } else if (blamed[id] >= 0) {
+          EXPECT_EQ(node.end, blamed[id]) << id;
+        }
+      }
+      return blamed.empty() ? "about to rise" : "one lacks something";
+    }
+    const std::set<int64_t> named = named_nodes(said);
+    if (said.find("has no leader") != std::string::npos) {
+      EXPECT_FALSE(lab_->act("leader orders").ok());
+      return "no leader";
+    }
+    EXPECT_EQ(act("leader orders"), std::to_string(*named.begin()));
+    if (said.find("have not missed it yet") != std::string::npos) {
+      EXPECT_NE(act("state " + std::to_string(*named.begin())), "runs");
+      return "not missed";
+    }
+    EXPECT_TRUE(said.ends_with("is about to begin."));
+    EXPECT_NE(all.at(*named.begin()).role, "leader");
+    return "about to begin";
+  }
+};
+
+TEST_F(Explain, says_what_is_so_in_a_thousand_random_states) {
+  std::map<std::string, int> kinds;
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Prng prng(seed);
+    is_persisted_ = seed % 2 == 0;
+    open({.seed = seed,
+          .node_count = 3,
+          .settings = {{"min.insync.replicas", seed % 3 == 0 ? "2" : "1"},
+                       {"ottla.default.durability", is_persisted_ ? "persisted" : "replicated"}}});
+    act("topic orders replication_factor=3");
+    act("writer orders every_ms=2");
+    for (int state = 0; state < kStates && !HasFailure(); ++state) {
+      if (prng.chance(1, 2)) disturb(prng);
+      act("run " + Step::text_of(Duration::from_us(prng.between(0, prng.chance(1, 8) ? 1'000'000 : 5'000))));
+      const std::string said = act("explain orders");
+      SCOPED_TRACE("seed " + std::to_string(seed) + " at " + act("now") + " ms: " + said);
+      ++kinds[check(said)];
+    }
+  }
+  EXPECT_EQ(kinds.size(), 7U);
+  for (const auto& [kind, count] : kinds) std::printf("%5d %s\n", count, kind.c_str());
+}
+
+}  // namespace
+}  // namespace ottla::sim

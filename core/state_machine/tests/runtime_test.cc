@@ -1,0 +1,341 @@
+#include "core/state_machine/runtime.h"
+
+#include <gtest/gtest.h>
+
+#include "core/record/control_records.h"
+#include "core/state_machine/tests/runtime_testing.h"
+
+namespace ottla {
+namespace {
+
+using tenant_testing::RuntimeFixture;
+using tenant_testing::Told;
+using tenant_testing::ToldReply;
+using State = TenantRuntime::State;
+using Plain = std::map<std::string, int>;
+
+constexpr LeaderEpoch kFirst{1};
+
+TEST(TenantRuntime, an_answer_goes_out_when_its_records_are_committed) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told told;
+  fixture.set("a", 1, told);
+  EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}})) << "replayed at once";
+  EXPECT_EQ(fixture.counters().committed(), Plain());
+  EXPECT_TRUE(fixture.runtime.flush());
+  EXPECT_FALSE(fixture.runtime.flush());
+  EXPECT_EQ(told.sent, 0);
+  fixture.log.commit();
+  EXPECT_EQ(told.sent, 1);
+  EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
+}
+
+TEST(TenantRuntime, an_operation_that_only_reads_waits_for_the_records_that_it_saw) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told nothing_to_see;
+  fixture.counters().ask(nothing_to_see);
+  EXPECT_EQ(nothing_to_see.sent, 1) << "everything is committed already";
+  Told told;
+  fixture.set("a", 1, told);
+  Told looked;
+  fixture.counters().ask(looked);
+  fixture.runtime.flush();
+  EXPECT_EQ(looked.sent, 0);
+  fixture.log.commit();
+  EXPECT_EQ(looked.sent, 1);
+}
+
+TEST(TenantRuntime, operations_of_a_turn_share_a_batch_until_it_is_full) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  const size_t before = fixture.log.batch_count();
+  Told told;
+  for (int i = 0; i < 10; ++i) fixture.set("name", i, told);
+  fixture.runtime.flush();
+  EXPECT_EQ(fixture.log.batch_count(), before + 1);
+  for (int i = 0; i < 10; ++i) fixture.set(std::string(300, 'n'), i, told);
+  fixture.runtime.flush();
+  EXPECT_EQ(fixture.log.batch_count(), before + 1 + 5) << "two records of that size fit a batch";
+  fixture.log.commit();
+  EXPECT_EQ(told.sent, 20);
+}
+
+TEST(TenantRuntime, records_too_large_for_a_batch_are_refused_and_change_nothing) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told told;
+  fixture.set(std::string(1000, 'n'), 1, told);
+  EXPECT_EQ(told.error, ErrorCode::message_too_large);
+  EXPECT_EQ(fixture.counters().newest(), Plain());
+  EXPECT_FALSE(fixture.runtime.flush());
+}
+
+TEST(TenantRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told kept;
+  fixture.set("a", 1, kept);
+  fixture.runtime.flush();  // appended, not committed
+  Told lost;
+  Told waiting;
+  fixture.counters().wait("b", waiting);
+  fixture.set("a", 2, lost);
+  fixture.log.fail_next_append(LogError::no_space);
+  fixture.runtime.flush();
+  EXPECT_EQ(lost.error, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(waiting.refused, 1);
+  EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}}));
+  EXPECT_EQ(fixture.counters().rolled_back_count(), 1);
+  fixture.log.commit();
+  EXPECT_EQ(kept.sent, 1);
+  Told after;
+  fixture.set("a", 3, after);
+  fixture.runtime.flush();
+  fixture.log.commit();
+  EXPECT_EQ(after.sent, 1);
+  EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 3}}));
+}
+
+TEST(TenantRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operation_refuses_the_rest) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told told[5];
+  fixture.log.fail_next_append(LogError::no_space);
+  for (Told& one : told) fixture.counters().set({{std::string(300, 'n'), 1}}, one);
+  fixture.runtime.flush();
+  for (Told& one : told) EXPECT_EQ(one.refused + one.sent, 1);
+  for (Told& one : told) EXPECT_EQ(one.error, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(fixture.counters().newest(), Plain());
+}
+
+TEST(TenantRuntime, lost_leadership_refuses_every_request_and_drops_the_state) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told appended;
+  Told gathered;
+  Told waiting;
+  fixture.set("a", 1, appended);
+  fixture.runtime.flush();
+  fixture.set("b", 1, gathered);
+  fixture.counters().wait("c", waiting);
+  fixture.log.lose();
+  EXPECT_EQ(fixture.runtime.state(), State::idle);
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::not_coordinator);
+  for (const Told* told : {&appended, &gathered, &waiting}) {
+    EXPECT_EQ(told->refused, 1);
+    EXPECT_EQ(told->error, ErrorCode::not_coordinator);
+  }
+  fixture.lead(LeaderEpoch(2));
+  EXPECT_EQ(fixture.counters().newest(), Plain()) << "neither was committed";
+}
+
+TEST(TenantRuntime, a_refused_append_may_show_that_leadership_is_lost) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told told;
+  fixture.set("a", 1, told);
+  fixture.log.fail_next_append(LogError::epoch_too_old);
+  fixture.runtime.flush();
+  EXPECT_EQ(told.error, ErrorCode::not_coordinator);
+  EXPECT_EQ(fixture.runtime.state(), State::idle);
+  fixture.log.lose();
+}
+
+TEST(TenantRuntime, serves_once_the_whole_log_is_committed_and_read) {
+  RuntimeFixture fixture;
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::not_coordinator);
+  fixture.log.hold_reads(true);
+  fixture.log.lead(kFirst);
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::coordinator_load_in_progress) << "its own start is not committed";
+  fixture.log.commit();
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::coordinator_load_in_progress) << "the disk is slow";
+  EXPECT_EQ(fixture.runtime.next_deadline(), Instant::never()) << "it waits for a call of the log";
+  fixture.log.hold_reads(false);
+  fixture.tick();
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::none);
+  EXPECT_EQ(fixture.counters().loaded_count(), 1);
+}
+
+TEST(TenantRuntime, a_long_log_is_read_a_step_a_turn) {
+  RuntimeFixture fixture(1);  // reads one batch a step
+  fixture.lead();
+  Told told;
+  for (int i = 0; i < 20; ++i) {
+    fixture.set("a" + std::to_string(i % 3), i, told);
+    fixture.runtime.flush();
+  }
+  fixture.log.commit();
+  const Plain before = fixture.counters().newest();
+  fixture.log.lose();
+  fixture.log.lead(LeaderEpoch(2));
+  fixture.log.commit();
+  int turns = 0;
+  while (fixture.runtime.check() == ErrorCode::coordinator_load_in_progress) {
+    ASSERT_LT(++turns, 100);
+    EXPECT_EQ(fixture.runtime.next_deadline(), Instant()) << "at once";
+    fixture.tick();
+  }
+  EXPECT_GE(turns, 18);
+  EXPECT_EQ(fixture.counters().committed(), before);
+  EXPECT_EQ(fixture.maker.made, 2);
+}
+
+TEST(TenantRuntime, a_reply_is_refused_when_its_commit_takes_too_long) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told told;
+  fixture.set("a", 1, told);
+  fixture.runtime.flush();
+  EXPECT_EQ(fixture.runtime.next_deadline(), Instant() + Duration::from_s(5));
+  fixture.tick(Instant() + Duration::from_ms(4999));
+  EXPECT_EQ(told.refused, 0);
+  fixture.tick(Instant() + Duration::from_s(5));
+  EXPECT_EQ(told.error, ErrorCode::coordinator_not_available);
+  fixture.log.commit();
+  EXPECT_EQ(told.sent, 0);
+  EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
+}
+
+TEST(TenantRuntime, records_of_another_writer_are_read_before_the_next_operation) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  RuntimeFixture tool;  // an administrator's tool, which makes a batch of its own
+  tool.lead();
+  Told told;
+  tool.set("a", 7, told);
+  tool.runtime.flush();
+  tool.log.commit();
+  const auto foreign = tool.log.read(Offset(1), 1000);
+  ASSERT_TRUE(fixture.log.append(kFirst, (*foreign)->batches).ok());
+  Told ours;
+  fixture.counters().set({{"b", 1}}, ours);
+  EXPECT_EQ(ours.error, ErrorCode::coordinator_load_in_progress);
+  fixture.runtime.flush();
+  fixture.log.commit();
+  fixture.tick();
+  ASSERT_EQ(fixture.runtime.check(), ErrorCode::none);
+  EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 7}}));
+}
+
+TEST(TenantRuntime, records_of_a_transaction_get_their_own_batch_and_take_effect_when_it_ends) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  const TransactionOf transaction{ProducerId(5), ProducerEpoch(2)};
+  Told plain;
+  Told of_transaction;
+  fixture.set("a", 1, plain);
+  fixture.counters().set({{"b", 1}}, of_transaction, transaction);
+  fixture.runtime.flush();
+  fixture.log.commit();
+  EXPECT_EQ(plain.sent + of_transaction.sent, 2);
+  EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}}));
+
+  BatchBuilder builder;
+  BytesBuffer out;
+  append_transaction_end({.type = ControlRecordType::commit,
+                          .marker = {},
+                          .producer_id = transaction.producer,
+                          .producer_epoch = transaction.epoch,
+                          .timestamp = Timestamp::from_ms(1)},
+                         builder, out);
+  fixture.log.lose();
+  fixture.log.lead(LeaderEpoch(2));
+  ASSERT_TRUE(fixture.log.append(LeaderEpoch(2), out.freeze()).ok());
+  fixture.log.commit();
+  fixture.tick();
+  ASSERT_EQ(fixture.runtime.check(), ErrorCode::none);
+  EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}, {"b", 1}})) << "the records and the marker were loaded";
+}
+
+TransactionEnd end_of(const TransactionOf& transaction, bool commit) {
+  return {.type = commit ? ControlRecordType::commit : ControlRecordType::abort,
+          .marker = {},
+          .producer_id = transaction.producer,
+          .producer_epoch = transaction.epoch,
+          .timestamp = Timestamp()};
+}
+
+TEST(TenantRuntime, a_marker_has_the_same_effect_when_it_is_written_and_when_it_is_loaded) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  const TransactionOf first{ProducerId(5), ProducerEpoch(2)};
+  const TransactionOf second{ProducerId(6), ProducerEpoch(0)};
+  Told told;
+  fixture.counters().set({{"a", 1}}, told, first);
+  fixture.counters().set({{"b", 1}}, told, second);
+  fixture.set("c", 1, told);  // gathered and not appended yet; the markers have to follow it
+  for (const auto& [transaction, commit] : {std::pair(first, true), std::pair(second, false)}) {
+    ReplyPtr reply = std::make_unique<ToldReply>(told);
+    EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, commit), 0, reply), ErrorCode::none);
+  }
+  fixture.set("d", 1, told);
+  fixture.runtime.flush();
+  EXPECT_EQ(told.sent, 0);
+  const Plain ended{{"a", 1}, {"c", 1}, {"d", 1}};
+  EXPECT_EQ(fixture.counters().newest(), ended);
+  EXPECT_EQ(fixture.counters().committed(), Plain());
+  fixture.log.commit();
+  EXPECT_EQ(told.sent, 6);
+  EXPECT_EQ(fixture.counters().committed(), ended);
+  fixture.log.lose();
+  fixture.lead(LeaderEpoch(2));
+  EXPECT_EQ(fixture.counters().newest(), ended);
+}
+
+TEST(TenantRuntime, a_marker_that_the_log_refuses_changes_nothing) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  const TransactionOf transaction{ProducerId(5), ProducerEpoch(2)};
+  Told told;
+  fixture.counters().set({{"a", 1}}, told, transaction);
+  fixture.runtime.flush();
+  const std::pair<LogError, ErrorCode> refusals[] = {
+      {LogError::producer_fenced, ErrorCode::invalid_producer_epoch},
+      {LogError::coordinator_fenced, ErrorCode::transaction_coordinator_fenced},
+      {LogError::no_space, ErrorCode::coordinator_not_available},
+      {LogError::epoch_too_old, ErrorCode::not_coordinator}};
+  for (const auto& [why, told_as] : refusals) {
+    fixture.log.fail_next_append(why);
+    Told marker;
+    ReplyPtr reply = std::make_unique<ToldReply>(marker);
+    EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, true), 0, reply), told_as);
+    EXPECT_NE(reply, nullptr) << "the caller still has to answer";
+    EXPECT_EQ(fixture.counters().newest(), Plain());
+  }
+  fixture.set("b", 1, told);
+  fixture.runtime.flush();
+  fixture.log.commit();
+  EXPECT_EQ(told.sent, 2);
+  EXPECT_EQ(fixture.counters().committed(), (Plain{{"b", 1}}));
+}
+
+TEST(TenantRuntime, a_marker_behind_lost_records_is_refused) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told lost;
+  fixture.set("a", 1, lost);
+  fixture.log.fail_next_append(LogError::no_space);
+  Told marker;
+  ReplyPtr reply = std::make_unique<ToldReply>(marker);
+  EXPECT_EQ(fixture.runtime.end_transaction(end_of({ProducerId(5), ProducerEpoch(0)}, true), 0, reply),
+            ErrorCode::coordinator_not_available);
+  fixture.runtime.flush();
+  EXPECT_EQ(lost.refused, 1);
+  EXPECT_EQ(fixture.counters().rolled_back_count(), 1);
+}
+
+TEST(TenantRuntime, abandoning_the_log_ends_the_tenant) {
+  RuntimeFixture fixture;
+  fixture.lead();
+  Told waiting;
+  fixture.counters().wait("a", waiting);
+  fixture.runtime.abandon();
+  EXPECT_EQ(waiting.error, ErrorCode::not_coordinator);
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::not_coordinator);
+  fixture.log.observe(nullptr);
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,73 @@
+#include "core/state_machine/tests/tenant_fixture_testing.h"
+
+#include <gtest/gtest.h>
+#include <algorithm>
+
+#include "core/base/assert.h"
+
+namespace ottla::tenant_testing {
+
+void TenantFixture::start(std::string name) {
+  runtime = std::make_unique<TenantRuntime>(
+      TenantRuntime::Options{
+          .name = std::move(name), .maker = this, .log = &log, .sink = &sink, .batch_size_max = 1'000'000},
+      now, wall);
+  lead();
+}
+
+void TenantFixture::lead() {
+  epoch_ += 1;
+  log.lead(epoch_);
+  log.commit();
+  runtime->tick(now, wall);
+  OTTLA_ASSERT(runtime->check() == ErrorCode::none);
+}
+
+Tenant& TenantFixture::tenant() {
+  OTTLA_ASSERT(runtime->check() == ErrorCode::none);
+  return runtime->tenant();
+}
+
+void TenantFixture::commit() {
+  if (runtime->flush()) dumps_.emplace_back(log.log_end(), dump());
+  log.commit();
+}
+
+void TenantFixture::pass(Duration time) {
+  const Instant end = now + time;
+  while (now < end) {
+    const Duration step = std::min(end - now, step_);
+    now = now + step;
+    wall = wall + step;
+    runtime->tick(now, wall);
+    settle();
+  }
+}
+
+void TenantFixture::fail_over() {
+  commit();
+  log.lose();
+  lead();
+}
+
+void TenantFixture::compare_every_prefix(const std::function<void(const BatchView& batch)>& replay,
+                                         const std::function<void(const std::string& live)>& compare) {
+  commit();
+  const auto whole = log.read(Offset(0), SIZE_MAX);
+  BytesView rest = (*whole)->batches;
+  size_t compared = 0;
+  while (!rest.empty()) {
+    const auto batch = BatchView::first_of(rest);
+    replay(*batch);
+    for (const auto& [end, live] : dumps_) {
+      if (end != batch->next_offset()) continue;
+      compare(live);
+      ++compared;
+    }
+    rest = rest.from(batch->size());
+  }
+  compare(dump());
+  EXPECT_GT(compared, 0U);
+}
+
+}  // namespace ottla::tenant_testing

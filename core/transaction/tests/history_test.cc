@@ -1,0 +1,163 @@
+// Random histories. Producers of both versions, fenced ones among them, send requests in any order and repeat them.
+// Time passes, partitions refuse markers or are slow, appends fail and coordinators change. What must hold:
+//
+//   the state is what the log says, after every batch and after compaction
+//   a transaction that was answered as committed is committed in all its partitions
+//   no epoch is given to two producers
+//   in the end no transaction is open
+#include "core/base/prng.h"
+#include "core/transaction/tests/transaction_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace transaction_testing;
+
+struct Client {
+  std::string id;
+  TransactionOf producer;
+  int16_t speaks = 0;
+  std::vector<TopicPartition> inside;  // partitions whose addition was acknowledged
+};
+
+class History {
+ public:
+  History(uint64_t seed, int16_t level) : fixture(level), prng_(seed), level_(level) {}
+
+  void step() {
+    const std::string id = prng_.chance(2, 3) ? "t" : "u";
+    switch (prng_.below(24)) {
+      case 0: return come(id, std::nullopt);
+      case 1: return clients_.empty() ? come(id, std::nullopt) : come_again(Client(client()));
+      case 2:
+      case 3:
+      case 4: return clients_.empty() ? come(id, std::nullopt) : add(client());
+      case 5:
+      case 6:
+      case 7:
+        if (!clients_.empty()) end(client(), prng_.chance(2, 3));
+        return;
+      case 8:
+        return fixture.pass(Duration::from_ms(static_cast<int64_t>(prng_.below(prng_.chance(1, 3) ? 12'000 : 2'000))));
+      case 9:
+        if (prng_.chance(1, 3)) fixture.fail_over();
+        return;
+      case 10:
+        fixture.markers.hold = !fixture.markers.hold;
+        return prng_.chance(1, 2) ? fixture.markers.take_waiting() : fixture.markers.drop_waiting();
+      case 11:
+        fixture.markers.refusals.clear();
+        if (prng_.chance(1, 3)) fixture.markers.refusals[partition()] = ErrorCode::not_leader_or_follower;
+        return;
+      case 12:
+        if (fixture.runtime->flush()) fixture.log.commit();
+        if (!clients_.empty()) (void)fixture.ask_end(client().id, client().producer, true);
+        fixture.log.fail_next_append(LogError::no_space);  // this one, or the next if nothing was written
+        fixture.runtime->flush();
+        return;
+      case 13:
+      case 14:
+      case 15:
+      case 16:
+        if (!clients_.empty()) add(client());
+        return;
+      case 17:
+      case 18:
+      case 19:
+        if (!clients_.empty()) end(client(), true);
+        return;
+      default: return fixture.settle();
+    }
+  }
+
+  void finish() {
+    fixture.markers.hold = false;
+    fixture.markers.refusals.clear();
+    fixture.markers.take_waiting();
+    fixture.pass(Duration::from_s(30));
+    for (const char* id : {"t", "u"}) {
+      const TransactionPtr last = fixture.find(id);
+      if (last != nullptr) {
+        EXPECT_FALSE(last->open()) << id;
+      }
+    }
+    for (const auto& [producer, partition] : promised_) {
+      EXPECT_EQ(fixture.markers.end_of(producer, partition), true) << partition.text();
+    }
+    fixture.expect_every_prefix_equals_live();
+  }
+  [[nodiscard]] size_t promise_count() const { return promised_.size(); }
+
+  TransactionFixture fixture;
+
+ private:
+  // Picks the newest client more often than older ones, which may be fenced.
+  Client& client() { return prng_.chance(3, 4) ? clients_.back() : clients_[prng_.below(clients_.size())]; }
+  TopicPartition partition() {
+    const auto index = static_cast<int32_t>(prng_.below(4));
+    return {metadata_testing::topic_name(prng_.below(2)), PartitionIndex(index)};
+  }
+
+  void come(const std::string& id, const std::optional<Client>& as) {
+    std::optional<TransactionOf> known;
+    if (as) known = as->producer;
+    const auto answer = fixture.init(id, known, Duration::from_s(10));
+    if (answer->error() != ErrorCode::none) return;
+    const TransactionOf given = answer->producer();
+    if (!as) {
+      const auto number = std::pair(given.producer.value(), given.epoch.value());
+      EXPECT_TRUE(given_.insert(number).second) << "given twice";
+    }
+    const int16_t speaks = as ? as->speaks : prng_.chance(1, 2) ? level_ : int16_t{0};
+    clients_.push_back({id, given, speaks, {}});
+    if (clients_.size() > 6) clients_.erase(clients_.begin());
+  }
+
+  void come_again(const Client& as) { come(as.id, as); }
+
+  void add(Client& client) {
+    fixture.client_version = client.speaks;
+    const TopicPartition added = partition();
+    if (fixture.add(client.id, client.producer, {added})->error() == ErrorCode::none) client.inside.push_back(added);
+  }
+
+  void end(Client& client, bool commits) {
+    fixture.client_version = client.speaks;
+    const auto answer = fixture.end(client.id, client.producer, commits);
+    if (prng_.chance(1, 4)) return;  // the answer is lost
+    if (answer->error() != ErrorCode::none) return;
+    const TransactionOf next = answer->producer();
+    const bool v2 = client.speaks >= kTransactionsV2;
+    const TransactionOf marked{client.producer.producer, client.producer.epoch + (v2 ? 1 : 0)};
+    if (commits && v2) {
+      for (const TopicPartition& partition : client.inside) promised_.emplace_back(marked, partition);
+    }
+    client.inside.clear();
+    if (v2) client.producer = next;
+  }
+
+  Prng prng_;
+  int16_t level_;
+  std::vector<Client> clients_;
+  std::set<std::pair<int64_t, int16_t>> given_;
+  std::vector<std::pair<TransactionOf, TopicPartition>> promised_;
+};
+
+TEST(TransactionHistories, keep_every_promise) {
+  size_t promises = 0;
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    SCOPED_TRACE(seed);
+    History history(seed, seed % 5 == 0 ? int16_t{1} : kTransactionsV2);
+    for (int step = 0; step < 150; ++step) {
+      history.step();
+      if (testing::Test::HasFailure()) return;
+    }
+    history.finish();
+    promises += history.promise_count();
+    if (testing::Test::HasFailure()) return;
+  }
+  EXPECT_GT(promises, 500U);
+}
+
+}  // namespace
+}  // namespace ottla

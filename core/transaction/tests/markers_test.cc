@@ -1,0 +1,182 @@
+// Markers reach every partition of a transaction, whatever happens, without a request from the producer.
+#include <gmock/gmock.h>
+
+#include "core/transaction/tests/transaction_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace transaction_testing;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+TransactionOf raised(TransactionOf producer) { return {producer.producer, producer.epoch + 1}; }
+
+TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  fixture.markers.refusals = {{kB1, ErrorCode::not_leader_or_follower}};
+  fixture.end("t", producer, true);
+  EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), true);
+  EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kB1));
+  fixture.pass(Duration::from_s(10));
+  EXPECT_EQ(fixture.status("t"), "PrepareCommit");
+  // The pauses grow from 20 ms to a second.
+  EXPECT_GT(fixture.markers.asked().size(), 10U);
+  EXPECT_LT(fixture.markers.asked().size(), 20U);
+  EXPECT_THAT(fixture.markers.asked().back().partitions, ElementsAre(kB1));
+  fixture.markers.refusals.clear();
+  fixture.pass(Duration::from_s(2));
+  EXPECT_EQ(fixture.markers.end_of(raised(producer), kB1), true);
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+}
+
+TEST(TransactionMarkers, are_requested_again_when_no_answer_comes) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0});
+  fixture.markers.hold = true;
+  fixture.end("t", producer, false);
+  fixture.pass(Duration::from_s(60));
+  EXPECT_EQ(fixture.markers.asked().size(), 1U);  // one request at a time
+  fixture.markers.hold = false;
+  fixture.markers.drop_waiting();
+  fixture.pass(Duration::from_s(1));
+  EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+}
+
+TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_newer_epoch) {
+  TransactionFixture fixture;
+  const TransactionOf producer =
+      fixture.begin("t", {kA0, {"deleted", PartitionIndex(0)}, {kA0.topic, PartitionIndex(99)}});
+  fixture.markers.refusals = {{kA0, ErrorCode::invalid_producer_epoch}};
+  fixture.end("t", producer, true);
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+  EXPECT_THAT(fixture.markers.asked().at(0).partitions, ElementsAre(kA0));
+}
+
+TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  fixture.markers.refusals = {{kB1, ErrorCode::unknown_topic_or_partition}};
+  fixture.end("t", producer, true);
+  fixture.pass(Duration::from_s(5));
+  EXPECT_EQ(fixture.status("t"), "PrepareCommit");  // the coordinator's image still has it
+  fixture.context.image = metadata_testing::cluster_of(1, 4);
+  fixture.pass(Duration::from_s(2));
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+}
+
+TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0});
+  fixture.markers.refusals = {{kA0, ErrorCode::transaction_coordinator_fenced}};
+  fixture.end("t", producer, true);
+  const LeaderEpoch first = fixture.markers.asked().back().coordinator_epoch;
+  EXPECT_EQ(first, fixture.log.leading());
+  fixture.markers.refusals.clear();
+  fixture.fail_over();
+  fixture.settle();
+  EXPECT_GT(fixture.markers.asked().back().coordinator_epoch, first);
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+}
+
+TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
+  for (const bool commits : {true, false}) {
+    TransactionFixture fixture;
+    const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+    fixture.markers.hold = true;
+    const TransactionOf next = fixture.end("t", producer, commits)->producer();
+    fixture.fail_over();
+    fixture.markers.hold = false;
+    fixture.markers.take_waiting();  // the old coordinator's request: nobody takes the answers
+    EXPECT_EQ(fixture.status("t"), commits ? "PrepareCommit" : "PrepareAbort");
+    fixture.settle();
+    EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
+    EXPECT_EQ(fixture.markers.asked().size(), 2U);
+    EXPECT_EQ(fixture.markers.end_of(next, kB1), commits);
+    EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
+    fixture.expect_every_prefix_equals_live();
+  }
+}
+
+TEST(TransactionMarkers, complete_the_transaction_after_its_last_record_was_lost) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0});
+  fixture.markers.hold = true;
+  fixture.end("t", producer, true);
+  fixture.log.fail_next_append(LogError::no_space);
+  fixture.markers.take_waiting();
+  fixture.runtime->flush();  // loses the record of the end
+  EXPECT_EQ(fixture.status("t"), "PrepareCommit");
+  fixture.markers.hold = false;
+  fixture.pass(Duration::from_s(2));
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+}
+
+TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
+  for (const int16_t level : {int16_t{0}, int16_t{1}, kTransactionsV2}) {
+    TransactionFixture fixture(level);
+    const TransactionOf producer = fixture.begin("t", {kA0}, Duration::from_s(10));
+    fixture.pass(Duration::from_ms(9'500));
+    EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);  // does not prolong it
+    EXPECT_EQ(fixture.status("t"), "Ongoing");
+    fixture.pass(Duration::from_ms(500));
+    EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+    EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), false);
+    EXPECT_EQ(fixture.markers.end_of(raised(producer), kB1), false);
+    EXPECT_EQ(fixture.add("t", producer, {kA0})->error(), ErrorCode::producer_fenced);
+    const bool v2 = level == kTransactionsV2;
+    EXPECT_EQ(fixture.end("t", producer, true)->error(),
+              v2 ? ErrorCode::invalid_txn_state : ErrorCode::producer_fenced);
+    fixture.expect_every_prefix_equals_live();
+  }
+}
+
+TEST(TransactionTimeouts, survive_a_change_of_coordinator_and_a_wall_clock_that_jumps) {
+  TransactionFixture fixture;
+  fixture.begin("t", {kA0}, Duration::from_s(10));
+  fixture.pass(Duration::from_s(6));
+  fixture.fail_over();
+  fixture.pass(Duration::from_ms(3'500));
+  EXPECT_EQ(fixture.status("t"), "Ongoing");
+  fixture.pass(Duration::from_ms(500));
+  EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+
+  fixture.begin("u", {kA0}, Duration::from_s(10));
+  fixture.wall = fixture.wall + Duration::from_s(-100'000);
+  fixture.fail_over();
+  fixture.pass(Duration::from_s(10));
+  EXPECT_EQ(fixture.status("u"), "CompleteAbort");
+}
+
+TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_epochs_are_used_up) {
+  TransactionFixture fixture;
+  const TransactionOf last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
+  fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
+  EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
+  fixture.ids_left = 0;
+  fixture.pass(Duration::from_s(5));
+  EXPECT_EQ(fixture.status("t"), "Ongoing");
+  fixture.ids_left = 1;
+  fixture.pass(Duration::from_s(2));
+  EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+  EXPECT_EQ(fixture.find("t")->epoch, ProducerEpoch(0));
+  EXPECT_EQ(fixture.markers.end_of(raised(last), kA0), false);
+}
+
+TEST(TransactionTimeouts, abort_again_when_the_first_abort_is_lost) {
+  TransactionFixture fixture;
+  fixture.begin("t", {kA0}, Duration::from_s(1));
+  fixture.now = fixture.now + Duration::from_s(1);
+  fixture.wall = fixture.wall + Duration::from_s(1);
+  fixture.log.fail_next_append(LogError::no_space);
+  fixture.runtime->tick(fixture.now, fixture.wall);
+  fixture.runtime->flush();
+  EXPECT_EQ(fixture.status("t"), "Ongoing");
+  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
+  fixture.settle();
+  EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+}
+
+}  // namespace
+}  // namespace ottla

@@ -1,0 +1,162 @@
+// InitProducerId.
+#include "core/transaction/tests/transaction_testing.h"
+
+namespace ottla {
+namespace {
+
+using namespace transaction_testing;
+
+TransactionOf raised(TransactionOf producer, int16_t by = 1) { return {producer.producer, producer.epoch + by}; }
+
+constexpr ProducerEpoch kLastGiven{INT16_MAX - 1};
+
+TEST(TransactionalProducers, get_an_id_and_an_epoch_that_rises_with_each_new_producer) {
+  TransactionFixture fixture;
+  const auto asked = fixture.ask_init("t");
+  EXPECT_FALSE(asked->answered());  // the record may still be lost
+  fixture.commit();
+  const TransactionOf first = asked->producer();
+  EXPECT_EQ(first.epoch, ProducerEpoch(0));
+  EXPECT_EQ(fixture.init("t")->producer(), raised(first));
+  EXPECT_NE(fixture.init("u")->producer().producer, first.producer);
+  fixture.fail_over();
+  EXPECT_EQ(fixture.init("t")->producer(), raised(first, 2));
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(TransactionalProducers, need_a_transactional_id_and_a_valid_timeout) {
+  TransactionFixture fixture;
+  EXPECT_EQ(fixture.init("")->error(), ErrorCode::invalid_request);
+  for (const int64_t ms : {int64_t{0}, int64_t{-1}, int64_t{900'001}}) {
+    EXPECT_EQ(fixture.init("t", std::nullopt, Duration::from_ms(ms))->error(), ErrorCode::invalid_transaction_timeout);
+  }
+  EXPECT_EQ(fixture.status("t"), "TRANSACTIONAL_ID_NOT_FOUND");
+}
+
+TEST(TransactionalProducers, are_told_to_retry_while_no_producer_id_is_at_hand) {
+  TransactionFixture fixture;
+  fixture.ids_left = 0;
+  EXPECT_EQ(fixture.init("t")->error(), ErrorCode::coordinator_load_in_progress);
+  fixture.ids_left = 1;
+  EXPECT_EQ(fixture.init("t")->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.init("t")->error(), ErrorCode::none);  // needs a new epoch only
+}
+
+// KIP-360.
+TEST(TransactionalProducers, get_the_next_epoch_after_an_error_and_may_ask_for_it_twice) {
+  TransactionFixture fixture;
+  const TransactionOf first = fixture.init("t")->producer();
+  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));
+  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));  // the answer was lost
+  fixture.fail_over();
+  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));
+  EXPECT_EQ(fixture.init("t", raised(first))->producer(), raised(first, 2));
+  EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
+  fixture.expect_every_prefix_equals_live();
+}
+
+TEST(TransactionalProducers, are_fenced_when_another_took_over_their_id) {
+  TransactionFixture fixture;
+  const TransactionOf first = fixture.init("t")->producer();
+  const TransactionOf second = fixture.init("t")->producer();
+  EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.init("t", TransactionOf{ProducerId(7), ProducerEpoch(0)})->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.init("t", second)->producer(), raised(second));
+}
+
+// The coordinator forgets ids that expire.
+TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_was_forgotten) {
+  TransactionFixture fixture;
+  const TransactionOf given = fixture.init("t", TransactionOf{ProducerId(7), ProducerEpoch(3)})->producer();
+  EXPECT_EQ(given.epoch, ProducerEpoch(0));
+  EXPECT_NE(given.producer, ProducerId(7));
+}
+
+TEST(TransactionalProducers, get_a_new_id_when_the_epochs_are_used_up) {
+  for (const bool goes_on : {true, false}) {
+    TransactionFixture fixture;
+    const TransactionOf last{ProducerId(5), kLastGiven};
+    fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
+    std::optional<TransactionOf> known;
+    if (goes_on) known = last;
+    const TransactionOf next = fixture.init("t", known)->producer();
+    EXPECT_NE(next.producer, last.producer);
+    EXPECT_EQ(next.epoch, ProducerEpoch(0));
+    fixture.fail_over();
+    const auto again = fixture.init("t", last);
+    if (goes_on) {
+      EXPECT_EQ(again->producer(), next);
+    } else {
+      EXPECT_EQ(again->error(), ErrorCode::producer_fenced);
+    }
+    fixture.expect_every_prefix_equals_live();
+  }
+}
+
+TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_them) {
+  for (const int16_t level : {int16_t{0}, int16_t{1}, kTransactionsV2}) {
+    TransactionFixture fixture(level);
+    const TransactionOf old = fixture.begin("t", {kA0, kB1});
+    fixture.markers.hold = true;
+    EXPECT_EQ(fixture.init("t")->error(), ErrorCode::concurrent_transactions);
+    EXPECT_EQ(fixture.status("t"), "PrepareAbort");
+    EXPECT_EQ(fixture.init("t")->error(), ErrorCode::concurrent_transactions);
+    // The old producer is fenced for good, but Kafka does not look at its epoch before the abort is complete.
+    EXPECT_EQ(fixture.add("t", old, {kA3})->error(), ErrorCode::concurrent_transactions);
+    EXPECT_EQ(fixture.end("t", old, true)->error(), ErrorCode::concurrent_transactions);
+    fixture.markers.take_waiting();
+    fixture.settle();
+    EXPECT_EQ(fixture.status("t"), "CompleteAbort");
+    EXPECT_EQ(fixture.markers.end_of(raised(old), kA0), false);
+    EXPECT_EQ(fixture.markers.end_of(raised(old), kB1), false);
+    EXPECT_EQ(fixture.init("t")->producer(), raised(old, 2));
+    EXPECT_EQ(fixture.add("t", old, {kA3})->error(), ErrorCode::producer_fenced);
+    EXPECT_EQ(fixture.end("t", old, true)->error(), ErrorCode::producer_fenced);
+    fixture.expect_every_prefix_equals_live();
+  }
+}
+
+TEST(TransactionalProducers, do_not_abort_their_new_transaction_by_an_old_request) {
+  TransactionFixture fixture;
+  const TransactionOf first = fixture.init("t")->producer();
+  const TransactionOf next = fixture.init("t", first)->producer();
+  EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.status("t"), "Ongoing");
+  EXPECT_EQ(fixture.end("t", next, true)->error(), ErrorCode::none);
+}
+
+TEST(TransactionalProducers, are_told_to_retry_while_a_transaction_is_ending) {
+  TransactionFixture fixture;
+  const TransactionOf producer = fixture.begin("t", {kA0});
+  fixture.markers.hold = true;
+  const TransactionOf next = fixture.end("t", producer, true)->producer();
+  EXPECT_EQ(fixture.init("t")->error(), ErrorCode::concurrent_transactions);
+  EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::concurrent_transactions);
+  EXPECT_EQ(fixture.coordinator().verify("t", next, kA0), ErrorCode::concurrent_transactions);
+  fixture.markers.take_waiting();
+  fixture.settle();
+  EXPECT_EQ(fixture.init("t")->producer(), raised(next));
+}
+
+TEST(TransactionalProducers, are_forgotten_after_a_while_unless_they_have_an_open_transaction) {
+  TransactionFixture fixture;
+  fixture.context.settings.id_retention = Duration::from_s(100);
+  fixture.context.settings.id_check_interval = Duration::from_s(10);
+  fixture.fail_over();  // intervals count from a load
+  fixture.init("unused");
+  const TransactionOf producer = fixture.begin("open", {kA0}, Duration::from_s(900));
+  fixture.pass(Duration::from_s(90));
+  EXPECT_EQ(fixture.status("unused"), "Empty");
+  fixture.pass(Duration::from_s(30));
+  EXPECT_EQ(fixture.status("unused"), "TRANSACTIONAL_ID_NOT_FOUND");
+  EXPECT_EQ(fixture.status("open"), "Ongoing");
+  EXPECT_EQ(fixture.end("open", producer, true)->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.status("open"), "CompleteCommit");
+  fixture.pass(Duration::from_s(120));
+  EXPECT_EQ(fixture.status("open"), "TRANSACTIONAL_ID_NOT_FOUND");
+  fixture.expect_every_prefix_equals_live();
+}
+
+}  // namespace
+}  // namespace ottla

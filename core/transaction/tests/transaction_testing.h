@@ -1,0 +1,114 @@
+// A coordinator of transactions on a log in memory, producers that ask it, and partitions that take its markers.
+//
+//   TransactionFixture fixture;                                      // transactions v2; topics of four partitions
+//   const TransactionOf producer = fixture.begin("t", {kA0, kB1});   // init, add
+//   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::none);
+//   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+#pragma once
+
+#include <gtest/gtest.h>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/metadata/tests/image_testing.h"
+#include "core/state_machine/tests/tenant_fixture_testing.h"
+#include "core/transaction/transaction_coordinator.h"
+
+namespace ottla::transaction_testing {
+
+inline const TopicPartition kA0{metadata_testing::topic_name(0), PartitionIndex(0)};
+inline const TopicPartition kA3{metadata_testing::topic_name(0), PartitionIndex(3)};
+inline const TopicPartition kB1{metadata_testing::topic_name(1), PartitionIndex(1)};
+
+// One request and the answer to it.
+class Question {
+ public:
+  [[nodiscard]] bool answered() const { return answers_ > 0; }
+  // Both expect that the request was answered, and only once.
+  [[nodiscard]] ErrorCode error() const;
+  [[nodiscard]] TransactionOf producer() const;
+
+ private:
+  friend class TestReply;
+  int answers_ = 0;
+  TransactionAnswer answer_;
+};
+using QuestionPtr = std::shared_ptr<Question>;
+
+// Partitions that take markers, at once or on demand. They keep what they took, and fail the test if one transaction
+// gets two different ends.
+class TestMarkers final : public MarkerChannel {
+ public:
+  void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
+  void take_waiting();
+  void drop_waiting();  // requests that wait are never answered
+
+  bool hold = false;                             // requests wait for take_waiting()
+  std::map<TopicPartition, ErrorCode> refusals;  // partitions that answer with an error instead of writing
+  [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
+  // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.
+  [[nodiscard]] std::optional<bool> end_of(const TransactionOf& producer, const TopicPartition& partition) const;
+  [[nodiscard]] const std::vector<TransactionMarkers>& asked() const { return asked_; }
+
+ private:
+  struct Waiting {
+    TransactionMarkers markers;
+    MarkerReplyPtr reply;
+  };
+  using Key = std::pair<std::pair<int64_t, int16_t>, TopicPartition>;
+  void take(const TransactionMarkers& markers, MarkerReply& reply);
+
+  std::deque<Waiting> waiting_;
+  std::map<Key, bool> written_;
+  std::vector<TransactionMarkers> asked_;
+};
+
+class TransactionFixture final : public tenant_testing::TenantFixture, private ProducerIdSource {
+ public:
+  // `level` is that of the feature transaction.version.
+  explicit TransactionFixture(int16_t level = kTransactionsV2);
+
+  TransactionCoordinator& coordinator() { return static_cast<TransactionCoordinator&>(tenant()); }
+  void settle() override;  // commits what was written, and runs what is due now
+  // Expects that replaying the log up to any batch gives the state that the live coordinator had there, and that a
+  // compacted log gives the same.
+  void expect_every_prefix_equals_live();
+
+  QuestionPtr ask_init(const std::string& id, const std::optional<TransactionOf>& known = std::nullopt,
+                       Duration timeout = Duration::from_s(60));
+  QuestionPtr ask_add(const std::string& id, const TransactionOf& producer, std::vector<TopicPartition> partitions);
+  QuestionPtr ask_end(const std::string& id, const TransactionOf& producer, bool commits);
+  // The same three, followed by settle().
+  QuestionPtr init(const std::string& id, const std::optional<TransactionOf>& known = std::nullopt,
+                   Duration timeout = Duration::from_s(60));
+  QuestionPtr add(const std::string& id, const TransactionOf& producer, std::vector<TopicPartition> partitions);
+  QuestionPtr end(const std::string& id, const TransactionOf& producer, bool commits);
+  // Returns a new producer whose transaction has these partitions.
+  TransactionOf begin(const std::string& id, const std::vector<TopicPartition>& partitions,
+                      Duration timeout = Duration::from_s(60));
+  // What DescribeTransactions says: the name of the state, or of the error.
+  std::string status(const std::string& id);
+  std::vector<TopicPartition> described_partitions(const std::string& id);
+  TransactionPtr find(const std::string& id);
+  // Writes a record behind the coordinator's back, which is then loaded again.
+  void plant(const std::string& id, const Transaction& transaction);
+  void set_level(int16_t level);
+
+  TestMarkers markers;
+  TransactionContext context;
+  int16_t client_version;
+  int ids_left = 1'000'000;  // producer ids that can still be given out
+
+ private:
+  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::string dump() override { return coordinator().hard().dump(); }
+  std::optional<ProducerId> take() override;
+
+  int64_t next_producer_ = 1000;
+};
+
+}  // namespace ottla::transaction_testing
