@@ -17,7 +17,7 @@ PAGE = ROOT / "python" / "FROM_CONFLUENT_KAFKA.md"
 def snippets():
     """Yields what is indented behind an empty line of a docstring."""
     for file in sorted(pathlib.Path(ottla.__file__).parent.glob("*.py")):
-        if file.stem == "sim_verb":
+        if file.stem == "_sim_command":
             continue  # it shows commands, which simulation_test.py runs
         for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
             if isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)):

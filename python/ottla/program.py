@@ -12,7 +12,7 @@ PATH = pathlib.Path(__file__).parent / "bin" / "ottla"
 def main() -> None:
     """Replaces this process by the program, with the same arguments, signals and streams. Only `ottla sim` needs the library, and stays."""
     if sys.argv[1:2] == ["sim"]:
-        from ottla import sim_verb
+        from ottla import _sim_command
 
-        sys.exit(sim_verb.main(sys.argv[2:]))
+        sys.exit(_sim_command.main(sys.argv[2:]))
     os.execv(PATH, ["ottla", *sys.argv[1:]])

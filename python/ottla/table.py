@@ -49,7 +49,7 @@ class Table(Shown):
 
     def plot(self, *columns: str, ax: Any = None) -> Any:
         """Draws a history, or only these columns of it, and returns matplotlib's axes. `ax` says on which to draw."""
-        from ottla.plots import plot  # only now, because few need it
+        from ottla._plots import plot  # only now, because few need it
 
         return plot(self, columns, ax)
 
