@@ -86,7 +86,7 @@ struct Broker::Parts final : RequestSink {
   Metrics metrics;
   JobQueue jobs;
   OpenDirectories directories;
-  std::unique_ptr<Replicas> replicas;  // runs the directories, the metadata log's included
+  std::unique_ptr<ReplicaManager> replicas;  // runs the directories, the metadata log's included
   std::unique_ptr<Quorum> quorum;
   std::unique_ptr<ControllerRuntime> controller;
   std::unique_ptr<QuorumRequests> quorum_requests;

@@ -234,11 +234,11 @@ void Broker::Parts::fill_services() {
 }
 
 void Broker::Parts::make_replicas() {
-  std::vector<Replicas::Directory> places;
+  std::vector<ReplicaManager::Directory> places;
   for (const OpenDirectory& directory : directories.directories) {
     places.push_back({.logs = directory.logs.get(), .id = directory.id});
   }
-  replicas = std::make_unique<Replicas>(Replicas::Options{.self = self,
+  replicas = std::make_unique<ReplicaManager>(ReplicaManager::Options{.self = self,
                                                           .node = options.settings,
                                                           .profile = options.settings->profile(),
                                                           .ephemeral = options.ephemeral,

@@ -19,7 +19,7 @@ class GroupCoordinators final : private TenantMaker {
   struct Options {
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // this and the following outlive the coordinators
-    Replicas* replicas = nullptr;
+    ReplicaManager* replicas = nullptr;
     Parking* parking = nullptr;
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;

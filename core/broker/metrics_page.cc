@@ -119,7 +119,7 @@ void write_metadata(Page& page, const MetadataImage& image) {
   page.one("ottla_partitions", "gauge", "Partitions of the cluster.", image.partition_count());
 }
 
-void write_logs(Page& page, const MetadataImage& image, const Replicas& replicas) {
+void write_logs(Page& page, const MetadataImage& image, const ReplicaManager& replicas) {
   const auto each = [&](const std::function<void(const std::string& labels, const Log& log)>& visit) {
     image.for_each_topic([&](const TopicImage& topic) {
       for (size_t at = 0; at < topic.partitions.size(); ++at) {
@@ -154,7 +154,7 @@ void write_logs(Page& page, const MetadataImage& image, const Replicas& replicas
 }  // namespace
 
 void write_metrics_page(std::string& text, const Metrics& metrics, const MetadataImage* image,
-                        const Replicas* replicas) {
+                        const ReplicaManager* replicas) {
   Page page(text);
   write_requests(page, metrics);
   write_connections(page, metrics);

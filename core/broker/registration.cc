@@ -23,7 +23,7 @@ void Registration::watch_controller(bool leads) {
 }
 
 // A new controller elects only brokers that it has heard, so it hears of this one at once.
-void Registration::turn(const MetadataImage& image, BrokerId controller, Replicas* replicas) {
+void Registration::turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas) {
   const bool controller_leads = controller != kNoBroker;
   const bool is_new = std::exchange(last_controller_, controller) != controller;
   watch_controller(controller_leads);

@@ -38,7 +38,7 @@ class Registration {
   }
   // Sends what is due. `image` is the newest. `controller` can answer; kNoBroker: none can. `replicas` tell what is
   // left of partitions that nobody may lead; null: there are none.
-  void turn(const MetadataImage& image, BrokerId controller, Replicas* replicas = nullptr);
+  void turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas = nullptr);
   // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
   void report(Offset end) { awaited_end_ = end; }
   // False: the answer is for another sender.

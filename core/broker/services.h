@@ -29,7 +29,7 @@ class PasswordChecks;
 class ProducerIds;
 class RefusalLog;
 class RefusedBatches;
-class Replicas;
+class ReplicaManager;
 class TopicRulesCache;
 class TransactionCoordinators;
 class TransactionRoute;
@@ -53,7 +53,7 @@ struct Services {
   ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
   Instant now;     // of the last tick
   Timestamp wall;
-  Replicas* replicas = nullptr;
+  ReplicaManager* replicas = nullptr;
   Parking* parking = nullptr;
   Jobs* jobs = nullptr;
   Metrics* metrics = nullptr;

@@ -3,7 +3,7 @@
 // A tenant is loaded when the broker begins to lead its partition, or at first use if the partition is empty: one that
 // was never used costs nothing. Requests for a tenant that is still loading wait for it (wake_after_load).
 //
-// Turn: apply() with the image, after Replicas::apply(); tick(); requests; turn() when there is nothing left to do at
+// Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to do at
 // once.
 #pragma once
 
@@ -29,7 +29,7 @@ class TenantShards {
     BrokerId self = kNoBroker;
     std::string_view topic;
     TenantMaker* maker = nullptr;  // this and the following outlive the shards
-    Replicas* replicas = nullptr;
+    ReplicaManager* replicas = nullptr;
     Parking* parking = nullptr;
     LogSink* sink = nullptr;
     CompressionType compression = CompressionType::none;

@@ -20,7 +20,7 @@ class TransactionCoordinators final : private TenantMaker, private ProducerIdSou
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // this and the following outlive the coordinators
     Services* services = nullptr;
-    Replicas* replicas = nullptr;
+    ReplicaManager* replicas = nullptr;
     Parking* parking = nullptr;
     MarkerChannel* markers = nullptr;
     LogSink* sink = nullptr;

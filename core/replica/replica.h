@@ -44,8 +44,8 @@ struct ReplicaContext {
   BrokerId self = kNoBroker;
   Instant now;
   Duration lag_max;              // replica.lag.time.max.ms
-  size_t copy_window = 0;        // as in Replicas::Options
-  bool followers_serve = false;  // as in Replicas::Options
+  size_t copy_window = 0;        // as in ReplicaManager::Options
+  bool followers_serve = false;  // as in ReplicaManager::Options
   std::vector<LogNumber> moved;  // replicas that moved, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be written down; may name one many times
@@ -116,12 +116,12 @@ class Replica {
   LogResult<> delete_records(Offset offset);
 
   // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
-  // Replicas::take_notices().
+  // ReplicaManager::take_notices().
   ReplicatedLog& replicated();
 
  private:
   friend class ReplicaLog;
-  friend class Replicas;
+  friend class ReplicaManager;
   friend class Upkeep;
   friend class CopyTraffic;
 

@@ -1,5 +1,5 @@
 // A replica as the log that a state machine is built on (replicated_log.h). Its observer hears what moved from tell(),
-// which only Replicas::take_notices() calls.
+// which only ReplicaManager::take_notices() calls.
 #pragma once
 
 #include <optional>

@@ -11,10 +11,10 @@ namespace ottla {
 
 namespace {
 
-std::vector<LogDirectory*> logs_of(const std::vector<Replicas::Directory>& directories) {
+std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>& directories) {
   std::vector<LogDirectory*> logs;
   logs.reserve(directories.size());
-  for (const Replicas::Directory& directory : directories) logs.push_back(directory.logs);
+  for (const ReplicaManager::Directory& directory : directories) logs.push_back(directory.logs);
   return logs;
 }
 
@@ -23,7 +23,7 @@ constexpr Duration kLoadAgainAfter = Duration::from_s(1);
 
 }  // namespace
 
-Replicas::Replicas(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
+ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
                    LogSink& sink, Instant now)
     : options_(options),
       sink_(sink),
@@ -39,12 +39,12 @@ Replicas::Replicas(const Options& options, std::vector<Directory> directories, J
   context_.lag_max = Duration::from_ms(options.node->get(settings::kReplicaLagTimeMaxMs));
 }
 
-Replicas::~Replicas() = default;
+ReplicaManager::~ReplicaManager() = default;
 
-size_t Replicas::directory_of(LogNumber number) const { return ottla::directory_of(number); }
+size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is believed.
-Replicas::Place Replicas::place_of(const TopicImage& topic, PartitionIndex partition) const {
+ReplicaManager::Place ReplicaManager::place_of(const TopicImage& topic, PartitionIndex partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
     Log* log = directories_[index].logs->find({topic.name, partition});
     if (log != nullptr && (log->topic_id() == topic.id || log->topic_id().is_zero())) {
@@ -54,13 +54,13 @@ Replicas::Place Replicas::place_of(const TopicImage& topic, PartitionIndex parti
   return {};
 }
 
-Replica* Replicas::find(const TopicImage& topic, PartitionIndex partition) {
+Replica* ReplicaManager::find(const TopicImage& topic, PartitionIndex partition) {
   Replica* replica = obtain(topic, partition);
   if (replica != nullptr) replica->used_ = now_;
   return replica;
 }
 
-Replica* Replicas::obtain(const TopicImage& topic, PartitionIndex partition) {
+Replica* ReplicaManager::obtain(const TopicImage& topic, PartitionIndex partition) {
   if (Replica** known = by_partition_.find({topic.id, partition})) return *known;
   // The caller's image may be an older one.
   const TopicImage* now = image_->find_topic(topic.id);
@@ -79,21 +79,21 @@ Replica* Replicas::obtain(const TopicImage& topic, PartitionIndex partition) {
   return replica;
 }
 
-Replica* Replicas::find(LogNumber number) {
+Replica* ReplicaManager::find(LogNumber number) {
   const auto found = replicas_.find(number);
   return found == replicas_.end() ? nullptr : found->second.get();
 }
 
-const Log* Replicas::find_log(const TopicImage& topic, PartitionIndex partition) const {
+const Log* ReplicaManager::find_log(const TopicImage& topic, PartitionIndex partition) const {
   return place_of(topic, partition).log;
 }
 
-Replica* Replicas::replica_of(Log& log) {
+Replica* ReplicaManager::replica_of(Log& log) {
   const TopicImage* topic = image_->find_topic(log.topic_id());
   return topic == nullptr ? nullptr : obtain(*topic, log.partition().partition);
 }
 
-void Replicas::tick(Instant now, Timestamp wall) {
+void ReplicaManager::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   context_.now = now;
@@ -115,7 +115,7 @@ void Replicas::tick(Instant now, Timestamp wall) {
   if (now >= next_rest_) put_to_sleep(wall);
 }
 
-Instant Replicas::next_deadline() const {
+Instant ReplicaManager::next_deadline() const {
   Instant next = std::min(load_again_, upkeep_.next_deadline());
   if (!stopping_) next = std::min({next, next_rest_, context_.next_look, traffic_.next_deadline()});
   if (!to_make_.empty() && !stopping_) next = std::min(next, now_ + kMakeAgainAfter);
@@ -124,11 +124,11 @@ Instant Replicas::next_deadline() const {
   return context_.log_starts.empty() || stopping_ ? next : std::min(next, now_);
 }
 
-void Replicas::sync() {
+void ReplicaManager::sync() {
   for (const Directory& directory : directories_) directory.logs->sync_promised();
 }
 
-bool Replicas::completed(JobId id, JobResult&& result) {
+bool ReplicaManager::completed(JobId id, JobResult&& result) {
   bool ours = upkeep_.completed(id, *result, now_);
   for (const Directory& directory : directories_) {
     ours = ours || directory.logs->completed(id, std::move(result));
@@ -139,7 +139,7 @@ bool Replicas::completed(JobId id, JobResult&& result) {
 }
 
 // Replicas hear at once what the directories have noticed, so that none of them lags behind its log.
-void Replicas::collect(std::optional<JobId> job) {
+void ReplicaManager::collect(std::optional<JobId> job) {
   for (const Directory& directory : directories_) {
     for (const LogNotice& notice : directory.logs->take_notices()) {
       Replica* replica = find(notice.log);
@@ -155,7 +155,7 @@ void Replicas::collect(std::optional<JobId> job) {
   }
 }
 
-std::span<const ReplicaNotice> Replicas::take_notices() {
+std::span<const ReplicaNotice> ReplicaManager::take_notices() {
   collect(std::nullopt);
   notices_.clear();
   for (const LogNumber number : context_.moved) notices_.push_back({number});
@@ -175,7 +175,7 @@ std::span<const ReplicaNotice> Replicas::take_notices() {
   return notices_;
 }
 
-void Replicas::forget(LogNumber number) {
+void ReplicaManager::forget(LogNumber number) {
   const auto found = replicas_.find(number);
   if (found == replicas_.end()) return;
   found->second->mark_moved();  // requests that wait for it find it gone
@@ -183,7 +183,7 @@ void Replicas::forget(LogNumber number) {
   replicas_.erase(found);
 }
 
-void Replicas::stop() {
+void ReplicaManager::stop() {
   if (std::exchange(stopping_, true)) return;
   upkeep_.stop();
   go_on_stopping();
@@ -191,12 +191,12 @@ void Replicas::stop() {
 
 // The next start believes the note of how far logs are compacted only after a clean stop. So the note is saved before
 // the directories write down that the stop was clean.
-void Replicas::go_on_stopping() {
+void ReplicaManager::go_on_stopping() {
   if (!stopping_ || !upkeep_.stopped()) return;
   for (const Directory& directory : directories_) directory.logs->stop();
 }
 
-bool Replicas::stopped() const {
+bool ReplicaManager::stopped() const {
   return stopping_ && std::all_of(directories_.begin(), directories_.end(),
                                   [](const Directory& directory) { return directory.logs->stopped(); });
 }

@@ -41,7 +41,7 @@ struct ReplicaNotice {
   LogNumber number;
 };
 
-class Replicas final : private Upkeep::Finder, private CopyTraffic::Finder {
+class ReplicaManager final : private Upkeep::Finder, private CopyTraffic::Finder {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
   // directory.id. It outlives the replicas.
@@ -58,11 +58,11 @@ class Replicas final : private Upkeep::Finder, private CopyTraffic::Finder {
     bool followers_serve = false;           // consumers, who must not wait for a new high watermark
   };
 
-  Replicas(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy, LogSink& sink,
+  ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy, LogSink& sink,
            Instant now);
-  ~Replicas() override;
-  Replicas(const Replicas&) = delete;
-  Replicas& operator=(const Replicas&) = delete;
+  ~ReplicaManager() override;
+  ReplicaManager(const ReplicaManager&) = delete;
+  ReplicaManager& operator=(const ReplicaManager&) = delete;
 
   // Takes the next image, and the finished delta that leads to it. The first image after a start must be all that the
   // metadata log has: logs of partitions that it does not know, or knows by another topic id, are set aside as strays

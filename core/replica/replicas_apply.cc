@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-void Replicas::apply(const ImagePtr& image, const MetadataDelta& delta) {
+void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   const bool first = !follows_image();
   image_ = image;
   for (const TopicChange& change : delta.topics()) {
@@ -43,14 +43,14 @@ void Replicas::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
 }
 
-void Replicas::begin_following() {
+void ReplicaManager::begin_following() {
   adopt_logs();
   upkeep_.begin(now_);
   next_rest_ = now_;
 }
 
 // Compares the logs that lie in the directories with the first image.
-void Replicas::adopt_logs() {
+void ReplicaManager::adopt_logs() {
   for (size_t directory = 0; directory < directories_.size(); ++directory) {
     for (const TopicPartition& partition : directories_[directory].logs->partitions()) {
       if (partition.topic == kMetadataTopic) continue;
@@ -59,7 +59,7 @@ void Replicas::adopt_logs() {
   }
 }
 
-void Replicas::adopt(size_t directory, Log& log) {
+void ReplicaManager::adopt(size_t directory, Log& log) {
   // set_aside() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const TopicImage* topic = image_->find_topic(partition.topic);
@@ -75,7 +75,7 @@ void Replicas::adopt(size_t directory, Log& log) {
 // The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
 // created anew since, the checkpoint has the old id. The partition's own file then has the new one. Without such a file
 // the checkpoint is right, and if neither knows the log, its name is believed.
-bool Replicas::is_another_topics(size_t directory, Log& log, const TopicId& topic) {
+bool ReplicaManager::is_another_topics(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
   const bool known = !log.topic_id().is_zero();
   const std::string path = log.folder() + "/" + std::string(kPartitionMetadataFile);
@@ -87,7 +87,7 @@ bool Replicas::is_another_topics(size_t directory, Log& log, const TopicId& topi
 
 // Kafka calls such a partition stray. Its topic may have been deleted while this broker was down; but a wrong or a lost
 // metadata log looks the same, so nothing is deleted.
-void Replicas::set_aside(size_t directory, Log& log, std::string_view why) {
+void ReplicaManager::set_aside(size_t directory, Log& log, std::string_view why) {
   // set_aside() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const auto aside = directories_[directory].logs->set_aside(partition);
@@ -99,7 +99,7 @@ void Replicas::set_aside(size_t directory, Log& log, std::string_view why) {
   }
 }
 
-bool Replicas::apply_partition(const TopicImage& topic, PartitionIndex index) {
+bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& image = *topic.find(index);
   if (!image.has_replica(options_.self)) {
     remove(topic, index);
@@ -127,7 +127,7 @@ bool Replicas::apply_partition(const TopicImage& topic, PartitionIndex index) {
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
 // work, and each new partition keeps a file open until then. A partition that is asked for earlier is made at once
 // (obtain()).
-void Replicas::make_more() {
+void ReplicaManager::make_more() {
   made_in_turn_ = 0;
   const bool busy = std::any_of(directories_.begin(), directories_.end(),
                                 [](const Directory& directory) { return directory.logs->syncing(); });
@@ -140,7 +140,7 @@ void Replicas::make_more() {
 }
 
 // The replica is gone after this call. Requests that wait for it are woken by its number.
-void Replicas::remove(const TopicImage& topic, PartitionIndex index) {
+void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
   lost_.erase({topic.id, index});
   const TopicPartition partition{topic.name, index};
   const Place place = place_of(topic, index);
@@ -154,7 +154,7 @@ void Replicas::remove(const TopicImage& topic, PartitionIndex index) {
 
 // If the image names no directory, the one with the fewest partitions takes the log. If the directory is not here, it
 // is not mounted or its disk is lost, and an empty log elsewhere would pass for the whole partition.
-std::optional<size_t> Replicas::choose_directory(const PartitionImage& image) const {
+std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& image) const {
   if (image.names_directory(options_.self)) {
     const auto named = std::ranges::find(directories_, *image.directory_of(options_.self), &Directory::id);
     if (named == directories_.end()) return std::nullopt;
@@ -167,7 +167,7 @@ std::optional<size_t> Replicas::choose_directory(const PartitionImage& image) co
   return chosen;
 }
 
-Replicas::Place Replicas::make_log(const TopicImage& topic, PartitionIndex index) {
+ReplicaManager::Place ReplicaManager::make_log(const TopicImage& topic, PartitionIndex index) {
   const TopicPartition partition{topic.name, index};
   const std::optional<size_t> directory = choose_directory(*topic.find(index));
   if (!directory.has_value()) return {};
@@ -187,7 +187,7 @@ Replicas::Place Replicas::make_log(const TopicImage& topic, PartitionIndex index
   return {.directory = chosen, .log = *made};
 }
 
-TopicSettingsPtr Replicas::settings_of(const TopicImage& topic) {
+TopicSettingsPtr ReplicaManager::settings_of(const TopicImage& topic) {
   const ConfigMap* configs = image_->configs(ConfigResource::Type::topic, topic.name);
   if (configs == nullptr || configs->empty()) return default_settings_;
   TopicSettingsPtr& settings = settings_[topic.id];
@@ -198,7 +198,7 @@ TopicSettingsPtr Replicas::settings_of(const TopicImage& topic) {
   return settings;
 }
 
-void Replicas::apply_settings(const MetadataDelta& delta) {
+void ReplicaManager::apply_settings(const MetadataDelta& delta) {
   const bool first = default_settings_ == nullptr;
   const bool of_node = std::any_of(delta.configs().begin(), delta.configs().end(),
                                    [](const ConfigResource& one) { return one.type == ConfigResource::Type::broker; });
@@ -224,7 +224,7 @@ void Replicas::apply_settings(const MetadataDelta& delta) {
   }
 }
 
-void Replicas::take_topic_settings(const TopicImage& topic) {
+void ReplicaManager::take_topic_settings(const TopicImage& topic) {
   const TopicSettingsPtr settings = settings_of(topic);
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionIndex partition(static_cast<int32_t>(index));

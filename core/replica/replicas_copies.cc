@@ -13,18 +13,18 @@ constexpr size_t kRemainsToldMax = 1000;
 
 }  // namespace
 
-void Replicas::begin_copying(const TopicImage& topic, PartitionIndex index) {
+void ReplicaManager::begin_copying(const TopicImage& topic, PartitionIndex index) {
   if (obtain(topic, index) != nullptr || stopping_) return;
   to_copy_.emplace_back(topic.id, index);
   load_again_ = std::min(load_again_, now_ + kCopyAgainAfter);
 }
 
-Replica* Replicas::find(const TopicId& topic, PartitionIndex index) {
+Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
   Replica** replica = by_partition_.find({topic, index});
   return replica == nullptr ? nullptr : *replica;
 }
 
-void Replicas::look_at_copies() {
+void ReplicaManager::look_at_copies() {
   context_.next_look = Instant::never();
   for (auto& [number, replica] : replicas_) {
     if (replica->has_question()) replica->mark_moved();  // it is asked at the end of the turn
@@ -32,7 +32,7 @@ void Replicas::look_at_copies() {
   }
 }
 
-std::vector<Remains> Replicas::remains() {
+std::vector<Remains> ReplicaManager::remains() {
   std::vector<Remains> told;
   for (size_t left = std::min(lost_.size(), kRemainsToldMax); left > 0; --left) {
     auto at = lost_.upper_bound(told_lost_);
@@ -52,24 +52,24 @@ std::vector<Remains> Replicas::remains() {
   return told;
 }
 
-void Replicas::receive(BrokerId from, const CopyMessage& message) {
+void ReplicaManager::receive(BrokerId from, const CopyMessage& message) {
   if (!stopping_) traffic_.receive(from, message, wall_);
 }
 
-void Replicas::peer_closed(BrokerId peer) {
+void ReplicaManager::peer_closed(BrokerId peer) {
   traffic_.peer_closed(peer);
   for (auto& [number, replica] : replicas_) {
     if (replica->has_copies()) replica->lost_link(peer);
   }
 }
 
-void Replicas::speak(std::vector<CopyEnvelope>& out) {
+void ReplicaManager::speak(std::vector<CopyEnvelope>& out) {
   if (stopping_) return;
   const BrokerImage* self = image_->find_broker(options_.self);
   traffic_.speak(self == nullptr ? -1 : self->epoch, out);
 }
 
-void Replicas::answered(const InSyncRequest& request, InSyncAnswer answer) {
+void ReplicaManager::answered(const InSyncRequest& request, InSyncAnswer answer) {
   Replica* replica = find(request.topic, request.index);
   if (replica == nullptr || replica->leading_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
   replica->leading_->answered(request.partition_epoch, answer, now_);

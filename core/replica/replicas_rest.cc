@@ -19,7 +19,7 @@ constexpr size_t kRestBegunMax = 8;  // logs that begin to write in one step: ot
 
 }  // namespace
 
-void Replicas::put_to_sleep(Timestamp wall) {
+void ReplicaManager::put_to_sleep(Timestamp wall) {
   next_rest_ = now_ + kRestStep;
   size_t begun = 0;
   for (size_t count = 0; count < kRestLookedAtMax && begun < kRestBegunMax; ++count) {
@@ -46,7 +46,7 @@ void Replicas::put_to_sleep(Timestamp wall) {
 }
 
 // A log without a replica is idle. The metadata log never is: it belongs to no topic.
-bool Replicas::is_idle(const Log& log, Timestamp wall) {
+bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   if (log.state() != LogState::ready || image_->find_topic(log.topic_id()) == nullptr) return false;
   const Replica* replica = find(log.number());
   if (replica == nullptr) return true;

@@ -11,7 +11,7 @@ namespace ottla {
 
 class InSyncRequests {
  public:
-  InSyncRequests(BrokerId self, Replicas& replicas, ControllerChannel& controller)
+  InSyncRequests(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
       : self_(self), replicas_(replicas), controller_(controller) {}
 
   // Sends what is wanted now as one request. `broker_epoch`: this broker's registration.
@@ -21,7 +21,7 @@ class InSyncRequests {
 
  private:
   const BrokerId self_;
-  Replicas& replicas_;
+  ReplicaManager& replicas_;
   ControllerChannel& controller_;
   std::map<ControllerRequestId, std::vector<InSyncRequest>> under_way_;
 };

@@ -216,7 +216,7 @@ void CopiesWorld::live(size_t broker) {
 }
 
 void CopiesWorld::speak(size_t broker) {
-  Replicas& replicas = brokers_[broker].world->replicas();
+  ReplicaManager& replicas = brokers_[broker].world->replicas();
   std::vector<CopyEnvelope> said;
   replicas.speak(said);
   for (CopyEnvelope& one : said) {

@@ -61,10 +61,10 @@ bool ReplicaWorld::start() {
     return false;
   }
   open_ = std::move(*opened);
-  std::vector<Replicas::Directory> owned;
+  std::vector<ReplicaManager::Directory> owned;
   for (const OpenDirectory& one : open_.directories) owned.push_back({.logs = one.logs.get(), .id = one.id});
-  replicas_ = std::make_unique<Replicas>(
-      Replicas::Options{
+  replicas_ = std::make_unique<ReplicaManager>(
+      ReplicaManager::Options{
           .self = options_.id, .node = &node, .ephemeral = options_.ephemeral, .copy_window = options_.copy_window},
       std::move(owned), jobs, entropy_, lines, now);
   noticed.clear();

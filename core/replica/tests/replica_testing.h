@@ -34,7 +34,7 @@ class ReplicaWorld {
     BrokerId id{1};
     sim::SimDiskOptions disk = {};
     Configs node = {};
-    size_t copy_window = Replicas::Options().copy_window;
+    size_t copy_window = ReplicaManager::Options().copy_window;
   };
   explicit ReplicaWorld(uint64_t seed) : ReplicaWorld(seed, Options()) {}
   ReplicaWorld(uint64_t seed, const Options& options);
@@ -58,7 +58,7 @@ class ReplicaWorld {
   void crash();
   void restart();  // a clean stop first
   [[nodiscard]] bool running() const { return replicas_ != nullptr; }
-  Replicas& replicas() { return *replicas_; }
+  ReplicaManager& replicas() { return *replicas_; }
   LogDirectory& directory(size_t index = 0) { return *open_.directories[index].logs; }
   [[nodiscard]] const OpenDirectories& open() const { return open_; }
   void end_life();
@@ -101,7 +101,7 @@ class ReplicaWorld {
   sim::SeededEntropy entropy_;
   BatchBuilder builder_;
   OpenDirectories open_;
-  std::unique_ptr<Replicas> replicas_;
+  std::unique_ptr<ReplicaManager> replicas_;
   std::string refused_;
 };
 
