@@ -44,10 +44,10 @@ void write(const PeerMessage& message, peer::Message::Builder to, std::vector<By
   to.setQuestion(question);
   to.setTimeoutNs(timeout.ns());
   to.setQuorumEpoch(quorum_epoch.value());
-  if (const auto* copy = std::get_if<CopyMessage>(&what)) return write(*copy, to.initCopy(), lent);
+  if (const auto* copy = std::get_if<ReplicationMessage>(&what)) return write(*copy, to.initCopy(), lent);
   std::visit(
       [&](const auto& kind) {
-        if constexpr (!std::is_same_v<decltype(kind), const CopyMessage&>) write(kind, to);
+        if constexpr (!std::is_same_v<decltype(kind), const ReplicationMessage&>) write(kind, to);
       },
       what);
 }

@@ -4,23 +4,23 @@
 namespace ottla {
 namespace {
 
-using Verdict = CopyAnswer::Verdict;
+using Verdict = ReplicationResponse::Verdict;
 static_assert(static_cast<int>(Verdict::goes_on) == static_cast<int>(peer::CopyVerdict::GOES_ON));
 static_assert(static_cast<int>(Verdict::later_start) == static_cast<int>(peer::CopyVerdict::LATER_START));
 
-void write(const CopyStream& stream, peer::CopyStream::Builder to) {
+void write(const ReplicationStream& stream, peer::ReplicationStream::Builder to) {
   const auto& [topic, index, number] = stream;
   ottla::write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setNumber(number.value());
 }
-CopyStream read_stream(peer::CopyStream::Reader from) {
+ReplicationStream read_stream(peer::ReplicationStream::Reader from) {
   return {.topic = read_uuid(from.getTopic()),
           .index = PartitionIndex(from.getPartition()),
           .number = StreamNumber(from.getNumber())};
 }
 
-void write(const CopyRequest& said, peer::CopyMessage::Builder message) {
+void write(const ReplicationRequest& said, peer::ReplicationMessage::Builder message) {
   const auto& [broker_epoch, partitions] = said;
   auto to = message.initRequest();
   to.setBrokerEpoch(broker_epoch);
@@ -35,7 +35,7 @@ void write(const CopyRequest& said, peer::CopyMessage::Builder message) {
     list[i].setLastEpoch(last_epoch.value());
   }
 }
-CopyRequest::Partition read_requested(peer::CopyRequested::Reader from) {
+ReplicationRequest::Partition read_requested(peer::CopyRequested::Reader from) {
   return {.stream = read_stream(from.getStream()),
           .leader_epoch = LeaderEpoch(from.getLeaderEpoch()),
           .partition_epoch = from.getPartitionEpoch(),
@@ -44,7 +44,7 @@ CopyRequest::Partition read_requested(peer::CopyRequested::Reader from) {
           .last_epoch = LeaderEpoch(from.getLastEpoch())};
 }
 
-void write(const CopyAnswer& said, peer::CopyMessage::Builder message) {
+void write(const ReplicationResponse& said, peer::ReplicationMessage::Builder message) {
   const auto& [partitions] = said;
   auto list = message.initAnswer().initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
@@ -56,7 +56,7 @@ void write(const CopyAnswer& said, peer::CopyMessage::Builder message) {
   }
 }
 // A verdict of a later release makes the follower ask again.
-CopyAnswer::Partition read_answered(peer::CopyAnswered::Reader from) {
+ReplicationResponse::Partition read_answered(peer::CopyAnswered::Reader from) {
   const bool is_known = from.getVerdict() <= peer::CopyVerdict::LATER_START;
   return {.stream = read_stream(from.getStream()),
           .verdict = is_known ? static_cast<Verdict>(from.getVerdict()) : Verdict::not_yet,
@@ -70,10 +70,10 @@ bool can_be_lent(const Bytes& batches) {
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
-void write(const CopiedBatches& said, peer::CopyMessage::Builder message, std::vector<Bytes>* lent) {
+void write(const ReplicationBatches& said, peer::ReplicationMessage::Builder message, std::vector<Bytes>* lent) {
   const auto& [account, partitions] = said;
   auto to = message.initBatches();
-  to.setCatchingUp(account == CopyAccount::catching_up);
+  to.setCatchingUp(account == ReplicationWindow::catching_up);
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
     const auto& [stream, start, batches, high_watermark, log_start, question] = partitions[i];
@@ -90,7 +90,7 @@ void write(const CopiedBatches& said, peer::CopyMessage::Builder message, std::v
     list[i].setQuestion(question);
   }
 }
-CopiedBatches::Partition read_copied(peer::CopiedPartition::Reader from, const MessageMemory& memory) {
+ReplicationBatches::Partition read_copied(peer::CopiedPartition::Reader from, const MessageMemory& memory) {
   return {.stream = read_stream(from.getStream()),
           .start = Offset(from.getStart()),
           .batches = memory.keep({from.getBatches().begin(), from.getBatches().size()}),
@@ -99,7 +99,7 @@ CopiedBatches::Partition read_copied(peer::CopiedPartition::Reader from, const M
           .question = from.getQuestion()};
 }
 
-void write(const CopyProgress& said, peer::CopyMessage::Builder message) {
+void write(const ReplicationProgress& said, peer::ReplicationMessage::Builder message) {
   const auto& [partitions, taken] = said;
   auto to = message.initProgress();
   auto list = to.initPartitions(count_of(partitions));
@@ -110,10 +110,10 @@ void write(const CopyProgress& said, peer::CopyMessage::Builder message) {
     list[i].setSyncedEnd(ends.synced_end.value());
     list[i].setQuestion(question);
   }
-  to.setTakenInSync(taken[static_cast<size_t>(CopyAccount::in_sync)]);
-  to.setTakenCatchingUp(taken[static_cast<size_t>(CopyAccount::catching_up)]);
+  to.setTakenInSync(taken[static_cast<size_t>(ReplicationWindow::in_sync)]);
+  to.setTakenCatchingUp(taken[static_cast<size_t>(ReplicationWindow::catching_up)]);
 }
-CopyProgress::Partition read_ends(peer::CopyEnds::Reader from) {
+ReplicationProgress::Partition read_ends(peer::CopyEnds::Reader from) {
   return {.stream = read_stream(from.getStream()),
           .ends = {.log_end = Offset(from.getLogEnd()), .synced_end = Offset(from.getSyncedEnd())},
           .question = from.getQuestion()};
@@ -121,35 +121,35 @@ CopyProgress::Partition read_ends(peer::CopyEnds::Reader from) {
 
 }  // namespace
 
-void write(const CopyMessage& said, peer::CopyMessage::Builder to, std::vector<Bytes>* lent) {
-  if (const auto* batches = std::get_if<CopiedBatches>(&said)) return write(*batches, to, lent);
+void write(const ReplicationMessage& said, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent) {
+  if (const auto* batches = std::get_if<ReplicationBatches>(&said)) return write(*batches, to, lent);
   std::visit(
       [&](const auto& what) {
-        if constexpr (!std::is_same_v<decltype(what), const CopiedBatches&>) write(what, to);
+        if constexpr (!std::is_same_v<decltype(what), const ReplicationBatches&>) write(what, to);
       },
       said);
 }
 
-std::optional<CopyMessage> read_copy(peer::CopyMessage::Reader message, const MessageMemory& memory) {
+std::optional<ReplicationMessage> read_copy(peer::ReplicationMessage::Reader message, const MessageMemory& memory) {
   const auto read_all = [](auto list, auto read_one) { return read_list(list, limits::kPartitionsMax, read_one); };
   switch (message.which()) {
-    case peer::CopyMessage::REQUEST: {
+    case peer::ReplicationMessage::REQUEST: {
       const auto from = message.getRequest();
-      return CopyRequest{.broker_epoch = from.getBrokerEpoch(),
+      return ReplicationRequest{.broker_epoch = from.getBrokerEpoch(),
                          .partitions = read_all(from.getPartitions(), read_requested)};
     }
-    case peer::CopyMessage::ANSWER:
-      return CopyAnswer{.partitions = read_all(message.getAnswer().getPartitions(), read_answered)};
-    case peer::CopyMessage::BATCHES: {
+    case peer::ReplicationMessage::ANSWER:
+      return ReplicationResponse{.partitions = read_all(message.getAnswer().getPartitions(), read_answered)};
+    case peer::ReplicationMessage::BATCHES: {
       const auto from = message.getBatches();
-      return CopiedBatches{.account = from.getCatchingUp() ? CopyAccount::catching_up : CopyAccount::in_sync,
+      return ReplicationBatches{.account = from.getCatchingUp() ? ReplicationWindow::catching_up : ReplicationWindow::in_sync,
                            .partitions = read_all(from.getPartitions(), [&](peer::CopiedPartition::Reader one) {
                              return read_copied(one, memory);
                            })};
     }
-    case peer::CopyMessage::PROGRESS: {
+    case peer::ReplicationMessage::PROGRESS: {
       const auto from = message.getProgress();
-      return CopyProgress{.partitions = read_all(from.getPartitions(), read_ends),
+      return ReplicationProgress{.partitions = read_all(from.getPartitions(), read_ends),
                           .taken = {from.getTakenInSync(), from.getTakenCatchingUp()}};
     }
   }

@@ -21,7 +21,7 @@ void write(const ControllerResponse& answer, peer::ControllerResponse::Builder t
 void write(const TransactionCheck& asked, peer::TransactionCheck::Builder to);
 void write(const MarkersWanted& asked, peer::MarkersWanted::Builder to);
 void write(const TransactionVerdict& answer, peer::TransactionVerdict::Builder to);
-void write(const CopyMessage& said, peer::CopyMessage::Builder to, std::vector<Bytes>* lent);
+void write(const ReplicationMessage& said, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
@@ -30,7 +30,7 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
 std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from);
 std::optional<MarkersWanted> read_markers(peer::MarkersWanted::Reader from);
 std::optional<TransactionVerdict> read_verdict(peer::TransactionVerdict::Reader from);
-std::optional<CopyMessage> read_copy(peer::CopyMessage::Reader message, const MessageMemory& memory);
+std::optional<ReplicationMessage> read_copy(peer::ReplicationMessage::Reader message, const MessageMemory& memory);
 
 // --- Values
 

@@ -164,7 +164,7 @@ struct Message {
     transactionCheck @5 :TransactionCheck;      # a question
     markersWanted @6 :MarkersWanted;            # a question
     transactionVerdict @7 :TransactionVerdict;  # the answer to either of the two
-    copy @8 :CopyMessage;                       # needs no answer, as above
+    copy @8 :ReplicationMessage;                       # needs no answer, as above
   }
 }
 
@@ -391,7 +391,7 @@ struct ControllerResponse {
 
 # --- Copies of partitions. core/replica/messages.h says who sends what when.
 
-struct CopyStream {
+struct ReplicationStream {
   topic @0 :Uuid;
   partition @1 :Int32;
   number @2 :UInt64;  # chosen by the follower for each request; what has another number than the latest is dropped
@@ -399,7 +399,7 @@ struct CopyStream {
 
 struct CopyRequested {
   # A follower wants to be sent a partition.
-  stream @0 :CopyStream;
+  stream @0 :ReplicationStream;
   leaderEpoch @1 :Int32;
   logStart @2 :Int64;
   logEnd @3 :Int64;
@@ -416,14 +416,14 @@ enum CopyVerdict {
 }
 
 struct CopyAnswered {
-  stream @0 :CopyStream;
+  stream @0 :ReplicationStream;
   verdict @1 :CopyVerdict;
   there @2 :LogPosition;  # where the follower's last epoch ends in the leader's log
   logStart @3 :Int64;
 }
 
 struct CopiedPartition {
-  stream @0 :CopyStream;
+  stream @0 :ReplicationStream;
   start @1 :Int64;  # the follower's log end when this arrives
   batches @2 :Data;
   highWatermark @3 :Int64;
@@ -433,13 +433,13 @@ struct CopiedPartition {
 
 struct CopyEnds {
   # Up to where a follower has the log.
-  stream @0 :CopyStream;
+  stream @0 :ReplicationStream;
   logEnd @1 :Int64;
   syncedEnd @2 :Int64;
   question @3 :UInt64;  # the latest that came
 }
 
-struct CopyMessage {
+struct ReplicationMessage {
   union {
     request :group {
       brokerEpoch @0 :Int64;  # the follower's registration

@@ -132,7 +132,7 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   if (!p.options.has_secure_links && is_secure()) return;  // anybody could have said it
   p.woken = true;
   if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *said);
-  if (const auto* said = std::get_if<CopyMessage>(&message.what)) return p.replicas->receive(from, *said);
+  if (const auto* said = std::get_if<ReplicationMessage>(&message.what)) return p.replicas->receive(from, *said);
   const bool is_for_controller = std::holds_alternative<ControllerRequest>(message.what) ||
                                  std::holds_alternative<ControllerResponse>(message.what);
   if (is_for_controller) return p.route->receive(from, std::move(message));
@@ -144,7 +144,7 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
     messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
   }
   replicas->speak(copies);
-  for (CopyEnvelope& said : copies) messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
+  for (ReplicationEnvelope& said : copies) messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
   copies.clear();
   route->collect(messages);
   if (transaction_route != nullptr) transaction_route->collect(messages);

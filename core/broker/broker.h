@@ -78,7 +78,7 @@ struct BrokerOptions {
   // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
   size_t metadata_push_max = 256 * limits::kKiB;
   // Of records that are under way to a follower. Tests make it small, so that partitions have to wait for their turns.
-  size_t copy_window = 4 * limits::kMiB;
+  size_t replication_window_size = 4 * limits::kMiB;
 };
 
 // What a node knows of the metadata quorum.

@@ -113,7 +113,7 @@ struct Broker::Parts final : RequestSink {
   std::optional<AccessRules> rules;  // if the settings ask for them
   RefusalLog refusals;
   Services services;
-  std::vector<CopyEnvelope> copies;  // for other brokers; empty between two turns
+  std::vector<ReplicationEnvelope> copies;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
   Instant now;
   Timestamp wall;

@@ -242,8 +242,8 @@ void Broker::Parts::make_replicas() {
                                                           .node = options.settings,
                                                           .profile = options.settings->profile(),
                                                           .ephemeral = options.ephemeral,
-                                                          .copy_window = options.copy_window,
-                                                          .followers_serve = serves_closest_copy(*options.settings)},
+                                                          .replication_window_size = options.replication_window_size,
+                                                          .fetch_from_follower = serves_closest_copy(*options.settings)},
                                         std::move(places), jobs, *options.entropy, *options.sink, now);
 }
 

@@ -19,14 +19,14 @@ constexpr Duration kHighWatermarkWaits = Duration::from_ms(5);
 
 // --- What comes in
 
-void CopyTraffic::receive(BrokerId from, const CopyMessage& message, Timestamp wall) {
+void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& message, Timestamp wall) {
   wall_ = wall;
   std::visit([&](const auto& said) { hear(from, said); }, message);
 }
 
-void CopyTraffic::hear(BrokerId from, const CopyRequest& asked) {
+void ReplicationTraffic::hear(BrokerId from, const ReplicationRequest& asked) {
   Peer& peer = peers_[from];
-  for (const CopyRequest::Partition& one : asked.partitions) {
+  for (const ReplicationRequest::Partition& one : asked.partitions) {
     Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
     if (replica == nullptr || !replica->ready() || replica->leading_ == nullptr) {
       peer.answers.partitions.push_back({.stream = one.stream, .there = {}, .log_start = {}});
@@ -37,38 +37,38 @@ void CopyTraffic::hear(BrokerId from, const CopyRequest& asked) {
   }
 }
 
-void CopyTraffic::hear(BrokerId from, const CopyAnswer& answered) {
-  for (const CopyAnswer::Partition& one : answered.partitions) {
+void ReplicationTraffic::hear(BrokerId from, const ReplicationResponse& answered) {
+  for (const ReplicationResponse::Partition& one : answered.partitions) {
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->answered(from, one);
   }
 }
 
 // The bytes count as taken even if nobody wants them any more, or the leader would wait for them for ever.
-void CopyTraffic::hear(BrokerId from, const CopiedBatches& copied) {
+void ReplicationTraffic::hear(BrokerId from, const ReplicationBatches& copied) {
   Peer& peer = peers_[from];
-  for (const CopiedBatches::Partition& one : copied.partitions) {
+  for (const ReplicationBatches::Partition& one : copied.partitions) {
     peer.progress.taken[static_cast<size_t>(copied.account)] += one.batches.size();
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->take(from, one, wall_);
   }
 }
 
-void CopyTraffic::hear(BrokerId from, const CopyProgress& progress) {
+void ReplicationTraffic::hear(BrokerId from, const ReplicationProgress& progress) {
   Peer& peer = peers_[from];
-  for (size_t i = 0; i < kCopyAccountCount; ++i) peer.accounts[i].taken = progress.taken[i];
-  for (const CopyProgress::Partition& one : progress.partitions) {
+  for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.accounts[i].taken = progress.taken[i];
+  for (const ReplicationProgress::Partition& one : progress.partitions) {
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->heard(from, one);
   }
 }
 
 // --- What goes out
 
-void CopyTraffic::gather(Replica& replica) {
+void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
   if (replica.leading_ != nullptr) {
-    const auto wake = [&](BrokerId follower, CopyAccount which, CopyNews news, bool is_new) {
+    const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate news, bool is_new) {
       Account& account = peers_[follower].accounts[static_cast<size_t>(which)];
       if (is_new) account.waiting.push_back(replica.number());
-      const bool can_wait = news == CopyNews::high_watermark && !context_.followers_serve;
+      const bool can_wait = news == PendingUpdate::high_watermark && !context_.fetch_from_follower;
       account.due = std::min(account.due, can_wait ? context_.now + kHighWatermarkWaits : context_.now);
     };
     replica.leading_->wake_followers(replica.own(), wake);
@@ -86,7 +86,7 @@ void CopyTraffic::gather(Replica& replica) {
   replica.look();
 }
 
-void CopyTraffic::speak(int64_t broker_epoch, std::vector<CopyEnvelope>& out) {
+void ReplicationTraffic::speak(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out) {
   for (const LogNumber number : moved_) {
     if (Replica* replica = replicas_.find(number)) gather(*replica);
   }
@@ -102,13 +102,13 @@ void CopyTraffic::speak(int64_t broker_epoch, std::vector<CopyEnvelope>& out) {
       peer.progress.partitions.clear();
       peer.told_taken = peer.progress.taken;
     }
-    for (const CopyAccount account : {CopyAccount::in_sync, CopyAccount::catching_up}) {
+    for (const ReplicationWindow account : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
       send_batches(id, peer, account, out);
     }
   }
 }
 
-Instant CopyTraffic::next_deadline() const {
+Instant ReplicationTraffic::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [id, peer] : peers_) {
     for (const Account& account : peer.accounts) {
@@ -119,26 +119,26 @@ Instant CopyTraffic::next_deadline() const {
 }
 
 // Each partition that waits sends a piece, round after round, until the window is full or nobody waits.
-void CopyTraffic::send_batches(BrokerId to, Peer& peer, CopyAccount which, std::vector<CopyEnvelope>& out) {
+void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
   using What = Leading::Piece::What;
   Account& account = peer.accounts[static_cast<size_t>(which)];
   if (account.due > context_.now) return;
-  CopiedBatches message{.account = which, .partitions = {}};
+  ReplicationBatches message{.account = which, .partitions = {}};
   size_t size = 0;
   const auto send = [&] {
     if (message.partitions.empty()) return;
     out.push_back({.to = to, .message = std::exchange(message, {.account = which, .partitions = {}})});
     size = 0;
   };
-  const size_t piece_size = std::min(kPieceSizeMax, context_.copy_window / 4);
+  const size_t piece_size = std::min(kPieceSizeMax, context_.replication_window_size / 4);
   std::vector<LogNumber>& waiting = account.waiting;
   size_t next = 0;  // whose turn it is
-  while (!waiting.empty() && account.sent - account.taken < context_.copy_window) {
+  while (!waiting.empty() && account.sent - account.taken < context_.replication_window_size) {
     next %= waiting.size();
     Replica* replica = replicas_.find(waiting[next]);
     Leading::Piece piece;
     if (replica != nullptr && replica->leading_ != nullptr) piece = replica->next_piece(to, which, piece_size);
-    if (piece.what == What::stream_end) out.push_back({.to = to, .message = CopyAnswer{.partitions = {piece.end}}});
+    if (piece.what == What::stream_end) out.push_back({.to = to, .message = ReplicationResponse{.partitions = {piece.end}}});
     if (piece.what != What::batches) {
       waiting[next] = waiting.back();  // the last one has not had its turn either
       waiting.pop_back();

@@ -14,7 +14,7 @@
 
 namespace ottla {
 
-class CopyTraffic {
+class ReplicationTraffic {
  public:
   class Finder {
    public:
@@ -24,16 +24,16 @@ class CopyTraffic {
     virtual Replica* find(const TopicId& topic, PartitionIndex index) = 0;
   };
 
-  CopyTraffic(Finder& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
+  ReplicationTraffic(Finder& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
 
   // Something of this replica has moved, and others may have to hear of it at the end of the turn.
   void moved(LogNumber number) { moved_.push_back(number); }
-  void receive(BrokerId from, const CopyMessage& message, Timestamp wall);
+  void receive(BrokerId from, const ReplicationMessage& message, Timestamp wall);
   // What was on its way is lost. The owner tells the replicas.
   void peer_closed(BrokerId peer) { peers_.erase(peer); }
 
   // Appends what has to be said, at the end of a turn. `broker_epoch`: this broker's registration.
-  void speak(int64_t broker_epoch, std::vector<CopyEnvelope>& out);
+  void speak(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
   // When speak() has something to say that could wait.
   [[nodiscard]] Instant next_deadline() const;
 
@@ -45,21 +45,21 @@ class CopyTraffic {
     Instant due = Instant::never();  // when the first of them has to be
   };
   struct Peer {
-    std::array<Account, kCopyAccountCount> accounts;
-    CopyAnswer answers;
+    std::array<Account, kReplicationWindowCount> accounts;
+    ReplicationResponse answers;
     // For a leader: what this broker asks and tells, and how many bytes it has taken.
-    CopyRequest requests;
-    CopyProgress progress;
-    std::array<uint64_t, kCopyAccountCount> told_taken{};
+    ReplicationRequest requests;
+    ReplicationProgress progress;
+    std::array<uint64_t, kReplicationWindowCount> told_taken{};
   };
 
-  void hear(BrokerId from, const CopyRequest& asked);
-  void hear(BrokerId from, const CopyAnswer& answered);
-  void hear(BrokerId from, const CopiedBatches& copied);
-  void hear(BrokerId from, const CopyProgress& progress);
+  void hear(BrokerId from, const ReplicationRequest& asked);
+  void hear(BrokerId from, const ReplicationResponse& answered);
+  void hear(BrokerId from, const ReplicationBatches& copied);
+  void hear(BrokerId from, const ReplicationProgress& progress);
 
   void gather(Replica& replica);
-  void send_batches(BrokerId to, Peer& peer, CopyAccount which, std::vector<CopyEnvelope>& out);
+  void send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
 
   Finder& replicas_;
   ReplicaContext& context_;

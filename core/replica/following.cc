@@ -27,7 +27,7 @@ void Following::ask_later(Instant now) {
   pause_ = std::min(pause_ * 2, kPauseMax);
 }
 
-std::optional<CopyRequest::Partition> Following::take_request(Log& log, StreamNumber number, int32_t partition_epoch,
+std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, StreamNumber number, int32_t partition_epoch,
                                                               Instant now) {
   if (is_open_ || now < ask_at_) return std::nullopt;
   // This node may have led in an epoch in which it wrote nothing. Nobody else knows that epoch.
@@ -39,7 +39,7 @@ std::optional<CopyRequest::Partition> Following::take_request(Log& log, StreamNu
   told_.reset();
   question_ = told_question_ = 0;
   ask_at_ = now + kAnswerWait;
-  return CopyRequest::Partition{.stream = {.topic = topic_, .index = index_, .number = number},
+  return ReplicationRequest::Partition{.stream = {.topic = topic_, .index = index_, .number = number},
                                 .leader_epoch = epoch_,
                                 .partition_epoch = partition_epoch,
                                 .log_start = begins_within_.value_or(log.log_start()),
@@ -47,31 +47,31 @@ std::optional<CopyRequest::Partition> Following::take_request(Log& log, StreamNu
                                 .last_epoch = log.epochs().latest()};
 }
 
-void Following::answered(const CopyAnswer::Partition& answer, Log& log, Instant now) {
+void Following::answered(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
   if (answer.stream.number != stream_ || stream_ == StreamNumber()) return;
   if (answer.log_start < Offset(0)) return ask_later(now);
   switch (answer.verdict) {
-    case CopyAnswer::Verdict::goes_on:
+    case ReplicationResponse::Verdict::goes_on:
       is_open_ = true;
       pause_ = kPauseMin;
       return;
-    case CopyAnswer::Verdict::diverges: return cut(answer, log, now);
-    case CopyAnswer::Verdict::begins_anew:
+    case ReplicationResponse::Verdict::diverges: return cut(answer, log, now);
+    case ReplicationResponse::Verdict::begins_anew:
       begins_within_.reset();
       return ask_after(now, log.restart_at(answer.log_start).ok() ? Duration() : kTroublePause);
-    case CopyAnswer::Verdict::not_yet: return ask_later(now);
-    case CopyAnswer::Verdict::later_start: return ask_after(now, Duration());
+    case ReplicationResponse::Verdict::not_yet: return ask_later(now);
+    case ReplicationResponse::Verdict::later_start: return ask_after(now, Duration());
   }
 }
 
-void Following::cut(const CopyAnswer::Partition& answer, Log& log, Instant now) {
+void Following::cut(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
   const Offset end = truncation_point(log.log_end(), answer.there, log.epoch_end(answer.there.epoch));
   if (is_planted(ReplicaBug::empty_epoch_kept) && end == log.log_end()) return ask_after(now, kPauseMin);
   const auto cut = end < log.log_start() ? log.restart_at(answer.log_start) : log.truncate_to(end);
   ask_after(now, cut.ok() ? Duration() : kTroublePause);
 }
 
-bool Following::take(const CopiedBatches::Partition& copied, Log& log, Timestamp wall, Instant now) {
+bool Following::take(const ReplicationBatches::Partition& copied, Log& log, Timestamp wall, Instant now) {
   if (!is_open_ || copied.stream.number != stream_) return false;
   bool is_sound = copied.start == next_offset(log);
   for (BytesView rest = copied.batches; is_sound && !rest.empty();) {
@@ -99,14 +99,14 @@ bool Following::take(const CopiedBatches::Partition& copied, Log& log, Timestamp
   return false;
 }
 
-std::optional<CopyProgress::Partition> Following::take_progress(const Log& log) {
+std::optional<ReplicationProgress::Partition> Following::take_progress(const Log& log) {
   if (!is_open_) return std::nullopt;
   const ReplicaEnds ends =
       ends_to_tell({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
   if (told_ == ends && told_question_ == question_) return std::nullopt;
   told_ = ends;
   told_question_ = question_;
-  return CopyProgress::Partition{
+  return ReplicationProgress::Partition{
       .stream = {.topic = topic_, .index = index_, .number = stream_}, .ends = ends, .question = question_};
 }
 

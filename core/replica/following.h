@@ -22,13 +22,13 @@ class Following {
   [[nodiscard]] BrokerId leader() const { return leader_; }
 
   // The question that is due, as the stream `number`. The log is ready.
-  std::optional<CopyRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
+  std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
                                                      Instant now);
-  void answered(const CopyAnswer::Partition& answer, Log& log, Instant now);
+  void answered(const ReplicationResponse::Partition& answer, Log& log, Instant now);
   // Appends what has come. Returns false if it belongs to an older stream, or if the follower has to ask again.
-  bool take(const CopiedBatches::Partition& copied, Log& log, Timestamp wall, Instant now);
+  bool take(const ReplicationBatches::Partition& copied, Log& log, Timestamp wall, Instant now);
   // What the leader has to hear: both ends, when either has moved.
-  std::optional<CopyProgress::Partition> take_progress(const Log& log);
+  std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
   // The link to the leader has ended.
   void lost(Instant now);
 
@@ -39,7 +39,7 @@ class Following {
 
   void ask_after(Instant now, Duration pause);
   void ask_later(Instant now);  // after a pause that doubles each time
-  void cut(const CopyAnswer::Partition& answer, Log& log, Instant now);
+  void cut(const ReplicationResponse::Partition& answer, Log& log, Instant now);
   // Where the leader sends from.
   [[nodiscard]] Offset next_offset(const Log& log) const { return begins_within_.value_or(log.log_end()); }
 

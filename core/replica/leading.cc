@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kRepeatAfter = Duration::from_ms(100);
 constexpr Duration kAskAnewAfter = Duration::from_ms(200);
 
-using Verdict = CopyAnswer::Verdict;
+using Verdict = ReplicationResponse::Verdict;
 
 // The offset after the last of the batches. None if there are none, or not only sound ones.
 std::optional<Offset> end_of(BytesView batches) {
@@ -88,9 +88,9 @@ Leading::Follower* Leading::find(BrokerId follower) {
   return found == followers_.end() ? nullptr : &*found;
 }
 
-CopyAnswer::Partition Leading::open(BrokerId follower, int64_t broker_epoch, const CopyRequest::Partition& asked,
+ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
                                     const Log& log) {
-  CopyAnswer::Partition answer{.stream = asked.stream, .there = {}, .log_start = log.log_start()};
+  ReplicationResponse::Partition answer{.stream = asked.stream, .there = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
   // A follower that knows a newer version of the partition may have left the in-sync set by it.
   const bool is_known = asked.leader_epoch == leader_epoch_ && asked.partition_epoch <= partition_epoch_;
@@ -125,7 +125,7 @@ CopyAnswer::Partition Leading::open(BrokerId follower, int64_t broker_epoch, con
   return answer;
 }
 
-bool Leading::heard(BrokerId follower, const CopyProgress::Partition& progress, const Own& own) {
+bool Leading::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
@@ -166,12 +166,12 @@ void Leading::wake_later(BrokerId follower) {
   if (Follower* one = find(follower)) one->waits_in.reset();
 }
 
-CopyNews Leading::news_for(const Follower& follower, const Own& own) const {
-  if (follower.stream == StreamNumber()) return CopyNews::none;
+PendingUpdate Leading::news_for(const Follower& follower, const Own& own) const {
+  if (follower.stream == StreamNumber()) return PendingUpdate::none;
   const bool is_asked = may_lead(follower) && follower.told_question < question_;
   if (is_asked || follower.sent_end < own.ends.log_end || follower.told_log_start < own.log_start)
-    return CopyNews::records;
-  return follower.told_high_watermark < own.high_watermark ? CopyNews::high_watermark : CopyNews::none;
+    return PendingUpdate::records;
+  return follower.told_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
 }
 
 Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max) {
@@ -180,8 +180,8 @@ Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, 
   Follower* one = find(follower);
   if (one == nullptr) return piece;
   const auto waits_in = std::exchange(one->waits_in, std::nullopt);
-  if (news_for(*one, own) == CopyNews::none) return piece;
-  const CopyStream stream{.topic = topic_, .index = index_, .number = one->stream};
+  if (news_for(*one, own) == PendingUpdate::none) return piece;
+  const ReplicationStream stream{.topic = topic_, .index = index_, .number = one->stream};
   const auto end_stream = [&](Verdict why) {
     one->stream = {};
     piece.what = What::stream_end;

@@ -38,7 +38,7 @@ struct InSyncRequest {
 };
 
 // What a follower has to be sent, from the least urgent on.
-enum class CopyNews : uint8_t {
+enum class PendingUpdate : uint8_t {
   none,
   high_watermark,  // nobody waits for the follower to know it, unless consumers read there
   records,         // or the log start, or a question
@@ -69,10 +69,10 @@ class Leading {
 
   // --- Streams (messages.h)
 
-  CopyAnswer::Partition open(BrokerId follower, int64_t broker_epoch, const CopyRequest::Partition& asked,
+  ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
                              const Log& log);
   // The follower tells what it has. Returns false if this belongs to an older stream.
-  bool heard(BrokerId follower, const CopyProgress::Partition& progress, const Own& own);
+  bool heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own);
   void close(BrokerId follower);
   // Whether the follower's copy has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
@@ -91,16 +91,16 @@ class Leading {
     for (size_t i = 0; i < followers_.size(); ++i) {
       Follower& one = followers_[i];
       const bool counts = known_[i + 1].in_sync || known_[i + 1].asked;
-      const CopyAccount account = counts ? CopyAccount::in_sync : CopyAccount::catching_up;
-      const CopyNews news = news_for(one, own);
-      if (news == CopyNews::none || (one.waits_in == account && one.waits_with >= news)) continue;
+      const ReplicationWindow account = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
+      const PendingUpdate news = news_for(one, own);
+      if (news == PendingUpdate::none || (one.waits_in == account && one.waits_with >= news)) continue;
       const bool is_new = one.waits_in != account;
       one.waits_in = account;
       one.waits_with = news;
       wake(one.id, account, news, is_new);
     }
   }
-  [[nodiscard]] bool waits_in(BrokerId follower, CopyAccount account) const {
+  [[nodiscard]] bool waits_in(BrokerId follower, ReplicationWindow account) const {
     return std::ranges::any_of(followers_,
                                [&](const Follower& one) { return one.id == follower && one.waits_in == account; });
   }
@@ -113,8 +113,8 @@ class Leading {
       stream_end,  // `end` has to be sent
     };
     What what = What::nothing;
-    CopiedBatches::Partition next;
-    CopyAnswer::Partition end;
+    ReplicationBatches::Partition next;
+    ReplicationResponse::Partition end;
   };
   // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
   Piece next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max);
@@ -147,8 +147,8 @@ class Leading {
     Offset told_log_start{};
     uint64_t told_question = 0;
     uint64_t confirmed_question = 0;
-    std::optional<CopyAccount> waits_in{};  // for its turn to be sent something
-    CopyNews waits_with = CopyNews::none;
+    std::optional<ReplicationWindow> waits_in{};  // for its turn to be sent something
+    PendingUpdate waits_with = PendingUpdate::none;
     // Since when the follower has been behind; never: it has everything. `goal` is where the log ended at `goal_set`. A
     // follower that reaches it lacks only newer records, so it has been behind only since `goal_set`.
     Instant behind_since = Instant::never();
@@ -164,7 +164,7 @@ class Leading {
   [[nodiscard]] bool may_lead(const Follower& follower) const {
     return follower.has_all || known_[static_cast<size_t>(&follower - followers_.data()) + 1].asked;
   }
-  [[nodiscard]] CopyNews news_for(const Follower& follower, const Own& own) const;
+  [[nodiscard]] PendingUpdate news_for(const Follower& follower, const Own& own) const;
   Follower* find(BrokerId follower);
   KnownReplica& known(const Follower& follower) {
     return known_[static_cast<size_t>(&follower - followers_.data()) + 1];

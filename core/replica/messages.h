@@ -1,10 +1,10 @@
 // What the leaders of partitions and their followers say to each other. One message speaks of many partitions. The host
 // carries messages in order between two brokers, or not at all.
 //
-//   CopyRequest    a follower asks to be sent a partition, and tells where its log ends
-//   CopyAnswer     the leader sends it from there on, or says what the follower has to do first, or when to ask again
-//   CopiedBatches  batches, the high watermark, and where the leader's log starts
-//   CopyProgress   what the follower has; and how many bytes it has taken, so that the leader may send more
+//   ReplicationRequest    a follower asks to be sent a partition, and tells where its log ends
+//   ReplicationResponse     the leader sends it from there on, or says what the follower has to do first, or when to ask again
+//   ReplicationBatches  batches, the high watermark, and where the leader's log starts
+//   ReplicationProgress   what the follower has; and how many bytes it has taken, so that the leader may send more
 //
 // Each request begins a stream, whose number the follower chooses: a new one each time. Everything that is said later
 // has that number, and belongs to the leader epoch of the request. Both sides forget the stream when they hear of
@@ -29,17 +29,17 @@ namespace ottla {
 
 using StreamNumber = StrongId<struct StreamNumberTag, uint64_t>;  // 0: none
 
-struct CopyStream {
+struct ReplicationStream {
   TopicId topic;
   PartitionIndex index;
   StreamNumber number;
 
-  friend bool operator==(const CopyStream&, const CopyStream&) = default;
+  friend bool operator==(const ReplicationStream&, const ReplicationStream&) = default;
 };
 
-struct CopyRequest {
+struct ReplicationRequest {
   struct Partition {
-    CopyStream stream;
+    ReplicationStream stream;
     LeaderEpoch leader_epoch = kNoLeaderEpoch;  // in which it wants to follow
     int32_t partition_epoch = -1;               // the version of the partition that it knows
     Offset log_start;
@@ -50,7 +50,7 @@ struct CopyRequest {
   std::vector<Partition> partitions;
 };
 
-struct CopyAnswer {
+struct ReplicationResponse {
   enum class Verdict : uint8_t {
     goes_on,      // batches follow
     diverges,     // the follower cuts its log, and asks again (truncation_point())
@@ -59,7 +59,7 @@ struct CopyAnswer {
     later_start,  // the stream has ended, because retention or compaction has removed what comes next
   };
   struct Partition {
-    CopyStream stream;
+    ReplicationStream stream;
     Verdict verdict = Verdict::not_yet;
     EpochEnd there;  // where the follower's last epoch ends in the leader's log
     Offset log_start;
@@ -68,37 +68,37 @@ struct CopyAnswer {
 };
 
 // The accounts of a window.
-enum class CopyAccount : uint8_t { in_sync, catching_up };
-inline constexpr size_t kCopyAccountCount = 2;
+enum class ReplicationWindow : uint8_t { in_sync, catching_up };
+inline constexpr size_t kReplicationWindowCount = 2;
 
-struct CopiedBatches {
+struct ReplicationBatches {
   struct Partition {
-    CopyStream stream;
+    ReplicationStream stream;
     Offset start;   // the follower's log end when this arrives
     Bytes batches;  // none: only the rest is news
     Offset high_watermark;
     Offset log_start;
     uint64_t question = 0;  // whether the follower still follows in this epoch; 0: none so far
   };
-  CopyAccount account = CopyAccount::in_sync;
+  ReplicationWindow account = ReplicationWindow::in_sync;
   std::vector<Partition> partitions;
 };
 
-struct CopyProgress {
+struct ReplicationProgress {
   struct Partition {
-    CopyStream stream;
+    ReplicationStream stream;
     ReplicaEnds ends;
     uint64_t question = 0;  // the latest that came, while it still followed this leader
   };
   std::vector<Partition> partitions;
-  std::array<uint64_t, kCopyAccountCount> taken{};  // bytes since the link was opened
+  std::array<uint64_t, kReplicationWindowCount> taken{};  // bytes since the link was opened
 };
 
-using CopyMessage = std::variant<CopyRequest, CopyAnswer, CopiedBatches, CopyProgress>;
+using ReplicationMessage = std::variant<ReplicationRequest, ReplicationResponse, ReplicationBatches, ReplicationProgress>;
 
-struct CopyEnvelope {
+struct ReplicationEnvelope {
   BrokerId to = kNoBroker;
-  CopyMessage message;
+  ReplicationMessage message;
 };
 
 }  // namespace ottla

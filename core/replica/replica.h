@@ -44,8 +44,8 @@ struct ReplicaContext {
   BrokerId self = kNoBroker;
   Instant now;
   Duration lag_max;              // replica.lag.time.max.ms
-  size_t copy_window = 0;        // as in ReplicaManager::Options
-  bool followers_serve = false;  // as in ReplicaManager::Options
+  size_t replication_window_size = 0;        // as in ReplicaManager::Options
+  bool fetch_from_follower = false;  // as in ReplicaManager::Options
   std::vector<LogNumber> moved;  // replicas that moved, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be written down; may name one many times
@@ -123,7 +123,7 @@ class Replica {
   friend class ReplicaLog;
   friend class ReplicaManager;
   friend class Upkeep;
-  friend class CopyTraffic;
+  friend class ReplicationTraffic;
 
   // --- Called by Replicas and Upkeep
   void take_image(const PartitionImage& image, const TopicSettings& settings);
@@ -140,12 +140,12 @@ class Replica {
   // Returns how many segments left the log.
   LogResult<size_t> retain(Timestamp wall, Instant now, Marks& marks);
 
-  // --- Called by CopyTraffic
+  // --- Called by ReplicationTraffic
   [[nodiscard]] Leading::Own own() const;
-  Leading::Piece next_piece(BrokerId follower, CopyAccount account, size_t size_max);
-  void heard(BrokerId follower, const CopyProgress::Partition& progress);
-  void take(BrokerId leader, const CopiedBatches::Partition& copied, Timestamp wall);
-  void answered(BrokerId leader, const CopyAnswer::Partition& answer);
+  Leading::Piece next_piece(BrokerId follower, ReplicationWindow account, size_t size_max);
+  void heard(BrokerId follower, const ReplicationProgress::Partition& progress);
+  void take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall);
+  void answered(BrokerId leader, const ReplicationResponse::Partition& answer);
   void lost_link(BrokerId broker);
 
   void take_copies(const PartitionImage& image, bool is_new_epoch);

@@ -47,14 +47,14 @@ void Replica::look() {
 }
 
 // A log that loads gives notice when it is ready, and the follower is woken again.
-Leading::Piece Replica::next_piece(BrokerId follower, CopyAccount account, size_t size_max) {
+Leading::Piece Replica::next_piece(BrokerId follower, ReplicationWindow account, size_t size_max) {
   if (leading_ == nullptr || !leading_->waits_in(follower, account)) return {};
   if (ready()) return leading_->next_piece(follower, own(), log_, size_max);
   leading_->wake_later(follower);
   return {};
 }
 
-void Replica::heard(BrokerId follower, const CopyProgress::Partition& progress) {
+void Replica::heard(BrokerId follower, const ReplicationProgress::Partition& progress) {
   if (leading_ == nullptr || !ready()) return;
   const uint64_t confirmed = leading_->confirmed_question();
   if (!leading_->heard(follower, progress, own())) return;
@@ -70,7 +70,7 @@ uint64_t Replica::ask_whether_leading() {
   return leading_->ask_whether_leading();
 }
 
-void Replica::take(BrokerId leader, const CopiedBatches::Partition& copied, Timestamp wall) {
+void Replica::take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall) {
   if (following_ == nullptr || following_->leader() != leader) return;
   if (!ready()) return following_->lost(context_.now);
   mark_moved();
@@ -80,7 +80,7 @@ void Replica::take(BrokerId leader, const CopiedBatches::Partition& copied, Time
   if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
 }
 
-void Replica::answered(BrokerId leader, const CopyAnswer::Partition& answer) {
+void Replica::answered(BrokerId leader, const ReplicationResponse::Partition& answer) {
   if (following_ == nullptr || following_->leader() != leader || !ready()) return;
   following_->answered(answer, log_, context_.now);
   mark_moved();

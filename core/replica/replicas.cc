@@ -34,8 +34,8 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       now_(now) {
   context_.self = options.self;
   context_.now = now;
-  context_.copy_window = options.copy_window;
-  context_.followers_serve = options.followers_serve;
+  context_.replication_window_size = options.replication_window_size;
+  context_.fetch_from_follower = options.fetch_from_follower;
   context_.lag_max = Duration::from_ms(options.node->get(settings::kReplicaLagTimeMaxMs));
 }
 

@@ -41,7 +41,7 @@ struct ReplicaNotice {
   LogNumber number;
 };
 
-class ReplicaManager final : private Upkeep::Finder, private CopyTraffic::Finder {
+class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic::Finder {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
   // directory.id. It outlives the replicas.
@@ -54,8 +54,8 @@ class ReplicaManager final : private Upkeep::Finder, private CopyTraffic::Finder
     const SettingValues* node = nullptr;  // outlives this; its changes take effect with the next apply()
     SettingProfile profile = SettingProfile::node;
     bool ephemeral = false;                 // the directories go with the process
-    size_t copy_window = 4 * limits::kMiB;  // bytes under way to a follower, in each account (messages.h)
-    bool followers_serve = false;           // consumers, who must not wait for a new high watermark
+    size_t replication_window_size = 4 * limits::kMiB;  // bytes under way to a follower, in each account (messages.h)
+    bool fetch_from_follower = false;           // consumers, who must not wait for a new high watermark
   };
 
   ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy, LogSink& sink,
@@ -99,10 +99,10 @@ class ReplicaManager final : private Upkeep::Finder, private CopyTraffic::Finder
 
   // --- Copies on other brokers (replicas_copies.cc)
 
-  void receive(BrokerId from, const CopyMessage& message);
+  void receive(BrokerId from, const ReplicationMessage& message);
   void peer_closed(BrokerId peer);
   // Appends what other brokers have to hear.
-  void speak(std::vector<CopyEnvelope>& out);
+  void speak(std::vector<ReplicationEnvelope>& out);
   // What the controller has to be asked. Each request must be answered once, `none` if nobody knows what became of it.
   std::vector<InSyncRequest> take_in_sync_requests() { return std::exchange(context_.in_sync_requests, {}); }
   void answered(const InSyncRequest& request, InSyncAnswer answer);
@@ -183,7 +183,7 @@ class ReplicaManager final : private Upkeep::Finder, private CopyTraffic::Finder
   std::vector<LogNumber> to_load_;  // logs whose load failed and may succeed later
   Instant load_again_ = Instant::never();
   Upkeep upkeep_;
-  CopyTraffic traffic_;
+  ReplicationTraffic traffic_;
   // Partitions with copies whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_copy_;
   std::set<std::pair<TopicId, PartitionIndex>> lost_;  // partitions that nobody may lead any more

@@ -52,7 +52,7 @@ std::vector<Remains> ReplicaManager::remains() {
   return told;
 }
 
-void ReplicaManager::receive(BrokerId from, const CopyMessage& message) {
+void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
   if (!stopping_) traffic_.receive(from, message, wall_);
 }
 
@@ -63,7 +63,7 @@ void ReplicaManager::peer_closed(BrokerId peer) {
   }
 }
 
-void ReplicaManager::speak(std::vector<CopyEnvelope>& out) {
+void ReplicaManager::speak(std::vector<ReplicationEnvelope>& out) {
   if (stopping_) return;
   const BrokerImage* self = image_->find_broker(options_.self);
   traffic_.speak(self == nullptr ? -1 : self->epoch, out);

@@ -25,8 +25,8 @@ void PeerDiary::peer_closed(BrokerId peer, PeerLoss loss) {
 
 void PeerDiary::peer_message(BrokerId from, PeerMessage message) {
   questions.push_back(message.question);
-  if (const auto* copy = std::get_if<CopyMessage>(&message.what)) {
-    for (const auto& partition : std::get<CopiedBatches>(*copy).partitions) batches.push_back(partition.batches);
+  if (const auto* copy = std::get_if<ReplicationMessage>(&message.what)) {
+    for (const auto& partition : std::get<ReplicationBatches>(*copy).partitions) batches.push_back(partition.batches);
   }
   if (from != kNoBroker) return;
   ControllerResponse response;
@@ -71,14 +71,14 @@ void LinkedNode::say(int32_t to, uint64_t number, size_t size) {
 }
 
 void LinkedNode::copy(int32_t to, uint64_t number, const std::vector<Bytes>& batches) {
-  CopiedBatches copied;
+  ReplicationBatches copied;
   for (const Bytes& one : batches) {
-    CopiedBatches::Partition partition;
+    ReplicationBatches::Partition partition;
     partition.batches = one;
     copied.partitions.push_back(std::move(partition));
   }
   std::vector<PeerEnvelope> messages;
-  messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = CopyMessage(std::move(copied))}});
+  messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = ReplicationMessage(std::move(copied))}});
   links_->send(messages);
 }
 

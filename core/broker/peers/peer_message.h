@@ -37,7 +37,7 @@ struct PeerMessage {
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
   // A TransactionVerdict answers both a TransactionCheck and MarkersWanted.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, MarkersWanted,
-               TransactionVerdict, CopyMessage>
+               TransactionVerdict, ReplicationMessage>
       what;
 };
 

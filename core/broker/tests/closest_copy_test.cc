@@ -20,14 +20,14 @@ class ClosestCopy : public testing::Test {
   // Node 2 begins to follow node 1, with a copy that has these records.
   void follow(const std::string& topic, int64_t log_start, int64_t log_end) {
     const PartitionImage& partition = host.partition(topic);
-    const CopyRequest::Partition asked{
+    const ReplicationRequest::Partition asked{
         .stream = {.topic = host.broker().image()->find_topic(topic)->id, .index = {}, .number = StreamNumber(1)},
         .leader_epoch = partition.leader_epoch,
         .partition_epoch = partition.partition_epoch,
         .log_start = Offset(log_start),
         .log_end = Offset(log_end),
         .last_epoch = log_end == 0 ? kNoLeaderEpoch : partition.leader_epoch};
-    host.say({.what = CopyMessage{CopyRequest{.broker_epoch = 5, .partitions = {asked}}}});
+    host.say({.what = ReplicationMessage{ReplicationRequest{.broker_epoch = 5, .partitions = {asked}}}});
   }
 
   WithOtherNode host{{{"broker.rack", "here"},

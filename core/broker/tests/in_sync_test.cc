@@ -25,27 +25,27 @@ class InSync : public testing::Test {
   // Node 2 follows, and says that it has the records below `end`.
   void follow(int64_t end) {
     const PartitionImage partition = host.partition("t");
-    const CopyStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
-    const CopyRequest::Partition asked{.stream = stream,
+    const ReplicationStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
+    const ReplicationRequest::Partition asked{.stream = stream,
                                        .leader_epoch = partition.leader_epoch,
                                        .partition_epoch = partition.partition_epoch,
                                        .log_start = {},
                                        .log_end = {}};
     const int64_t epoch = host.broker().image()->find_broker(WithOtherNode::kOther)->epoch;
-    host.say({.what = CopyMessage{CopyRequest{.broker_epoch = epoch, .partitions = {asked}}}});
-    const CopyProgress::Partition has{.stream = stream, .ends = {Offset(end), Offset(end)}, .question = 0};
-    host.say({.what = CopyMessage{CopyProgress{.partitions = {has}, .taken = {}}}});
+    host.say({.what = ReplicationMessage{ReplicationRequest{.broker_epoch = epoch, .partitions = {asked}}}});
+    const ReplicationProgress::Partition has{.stream = stream, .ends = {Offset(end), Offset(end)}, .question = 0};
+    host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .taken = {}}}});
     host.pass(Duration::from_ms(250));  // the leader pauses after the controller has refused a fenced node
     ASSERT_EQ(host.partition("t").in_sync().size(), 2U);
   }
   // Node 2 confirms what it was asked: that node 1 still leads.
   void confirm() {
     for (const PeerMessage& heard : host.hear_all()) {
-      const auto* copied = std::get_if<CopiedBatches>(std::get_if<CopyMessage>(&heard.what));
+      const auto* copied = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&heard.what));
       if (copied == nullptr) continue;
-      const CopiedBatches::Partition& one = copied->partitions.front();
-      const CopyProgress::Partition has{.stream = one.stream, .ends = {one.start, one.start}, .question = one.question};
-      host.say({.what = CopyMessage{CopyProgress{.partitions = {has}, .taken = {}}}});
+      const ReplicationBatches::Partition& one = copied->partitions.front();
+      const ReplicationProgress::Partition has{.stream = one.stream, .ends = {one.start, one.start}, .question = one.question};
+      host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .taken = {}}}});
     }
   }
   ErrorCode fetched() {

@@ -13,7 +13,7 @@ namespace {
 ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
   ReplicaWorld::Options options{
       .disk_count = 1, .ephemeral = false, .id = id, .disk = {}, .node = {{"min.insync.replicas", "2"}}};
-  if (seed % 3 == 0) options.copy_window = 300;
+  if (seed % 3 == 0) options.replication_window_size = 300;
   return options;
 }
 
@@ -217,9 +217,9 @@ void CopiesWorld::live(size_t broker) {
 
 void CopiesWorld::speak(size_t broker) {
   ReplicaManager& replicas = brokers_[broker].world->replicas();
-  std::vector<CopyEnvelope> said;
+  std::vector<ReplicationEnvelope> said;
   replicas.speak(said);
-  for (CopyEnvelope& one : said) {
+  for (ReplicationEnvelope& one : said) {
     const size_t to = place(one.to);
     if (!brokers_[to].is_up) {
       replicas.peer_closed(one.to);

@@ -71,7 +71,7 @@ class CopiesWorld {
 
   struct Letter {
     Instant arrives;
-    CopyMessage message;
+    ReplicationMessage message;
   };
   struct Broker {
     std::unique_ptr<ReplicaWorld> world;

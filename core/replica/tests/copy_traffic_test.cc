@@ -11,34 +11,34 @@ namespace {
 
 constexpr BrokerId kOther{2};
 
-class CopyTrafficTest : public testing::Test {
+class ReplicationTrafficTest : public testing::Test {
  protected:
   // What this broker says in a turn.
-  std::vector<CopyMessage> turn() {
+  std::vector<ReplicationMessage> turn() {
     world.take_notices();
-    std::vector<CopyEnvelope> said;
+    std::vector<ReplicationEnvelope> said;
     world.replicas().speak(said);
-    std::vector<CopyMessage> messages;
-    for (CopyEnvelope& one : said) messages.push_back(std::move(one.message));
+    std::vector<ReplicationMessage> messages;
+    for (ReplicationEnvelope& one : said) messages.push_back(std::move(one.message));
     return messages;
   }
   // What it says of one kind.
   template <class Message>
   std::vector<typename Message::Partition> said() {
     std::vector<typename Message::Partition> all;
-    for (const CopyMessage& message : turn()) {
+    for (const ReplicationMessage& message : turn()) {
       const auto* one = std::get_if<Message>(&message);
       if (one != nullptr) all.insert(all.end(), one->partitions.begin(), one->partitions.end());
     }
     return all;
   }
-  [[nodiscard]] CopyStream stream(int32_t partition, uint64_t number) const {
+  [[nodiscard]] ReplicationStream stream(int32_t partition, uint64_t number) const {
     return {
         .topic = world.image->find_topic("t")->id, .index = PartitionIndex(partition), .number = StreamNumber(number)};
   }
   // The other broker asks to be sent partitions from their beginning.
   void follow(int32_t partitions, uint64_t number = 1) {
-    CopyRequest request{.broker_epoch = 5, .partitions = {}};
+    ReplicationRequest request{.broker_epoch = 5, .partitions = {}};
     for (int32_t index = 0; index < partitions; ++index) {
       const PartitionImage& image = *world.image->find_topic("t")->find(PartitionIndex(index));
       request.partitions.push_back({.stream = stream(index, number),
@@ -52,8 +52,8 @@ class CopyTrafficTest : public testing::Test {
 
   // The other broker tells what it has.
   void tell(int32_t partition, const ReplicaEnds& ends, uint64_t question = 0) {
-    const CopyProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .question = question};
-    world.replicas().receive(kOther, CopyProgress{.partitions = {progress}, .taken = {}});
+    const ReplicationProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .question = question};
+    world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .taken = {}});
     world.take_notices();
   }
 
@@ -61,7 +61,7 @@ class CopyTrafficTest : public testing::Test {
 };
 
 // It is catching up with a partition when it joins the in-sync set of it. The window for others that catch up is full.
-TEST_F(CopyTrafficTest, sends_new_records_at_once_to_a_follower_that_has_just_joined) {
+TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_just_joined) {
   constexpr int32_t kPartitions = 30;
   world.create_topic("t", kPartitions);
   const std::string big(250'000, 'x');
@@ -71,21 +71,21 @@ TEST_F(CopyTrafficTest, sends_new_records_at_once_to_a_follower_that_has_just_jo
   }
   world.settle();
   follow(kPartitions);
-  const auto first = said<CopiedBatches>();
+  const auto first = said<ReplicationBatches>();
   ASSERT_LT(first.size(), static_cast<size_t>(kPartitions));
   ASSERT_EQ(first.front().stream.index, PartitionIndex(0));
 
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
-  EXPECT_TRUE(said<CopiedBatches>().empty());
+  EXPECT_TRUE(said<ReplicationBatches>().empty());
   world.assign("t", 0, {1, 2}, {1, 2});
-  const auto next = said<CopiedBatches>();
+  const auto next = said<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().start, Offset(1));
   EXPECT_FALSE(next.front().batches.empty());
 }
 
 // The log is being written again after a failed sync when the copy is added.
-TEST_F(CopyTrafficTest, begins_with_a_copy_that_was_added_while_the_log_was_not_ready) {
+TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_was_not_ready) {
   world.create_topic("t", 1);
   const Replica& replica = world.ready("t");
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
@@ -96,24 +96,24 @@ TEST_F(CopyTrafficTest, begins_with_a_copy_that_was_added_while_the_log_was_not_
   world.settle();
   ASSERT_EQ(replica.state(), ReplicaState::leading);
   follow(1);
-  const auto answers = said<CopyAnswer>();
+  const auto answers = said<ReplicationResponse>();
   ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers.front().verdict, CopyAnswer::Verdict::goes_on);
+  EXPECT_EQ(answers.front().verdict, ReplicationResponse::Verdict::goes_on);
 }
 
 // Before it hears the answer, the controller may have added the follower and elected it.
-TEST_F(CopyTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_leads) {
+TEST_F(ReplicationTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_leads) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1});
   Replica& replica = world.ready("t");
   EXPECT_EQ(replica.ask_whether_leading(), 0U);
   follow(1);
-  said<CopyAnswer>();
+  said<ReplicationResponse>();
   tell(0, {Offset(0), Offset(0)});
   ASSERT_EQ(world.replicas().take_in_sync_requests().size(), 1U);
   const uint64_t question = replica.ask_whether_leading();
   ASSERT_NE(question, 0U);
-  const auto asked = said<CopiedBatches>();
+  const auto asked = said<ReplicationBatches>();
   ASSERT_EQ(asked.size(), 1U);
   EXPECT_EQ(asked.front().question, question);
   EXPECT_FALSE(replica.has_confirmed(question));
@@ -122,95 +122,95 @@ TEST_F(CopyTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_leads) {
 }
 
 // Otherwise each record of a slow producer would cost a second message to every follower.
-TEST_F(CopyTrafficTest, lets_a_new_high_watermark_wait_for_the_next_records) {
+TEST_F(ReplicationTrafficTest, lets_a_new_high_watermark_wait_for_the_next_records) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1, 2});
   world.settle();
   follow(1);
-  said<CopyAnswer>();
+  said<ReplicationResponse>();
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
-  ASSERT_EQ(said<CopiedBatches>().size(), 1U);
+  ASSERT_EQ(said<ReplicationBatches>().size(), 1U);
   tell(0, {Offset(1), Offset(1)});
   ASSERT_EQ(world.ready("t").high_watermark(), Offset(1));
-  EXPECT_TRUE(said<CopiedBatches>().empty());
+  EXPECT_TRUE(said<ReplicationBatches>().empty());
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   world.settle();
-  const auto next = said<CopiedBatches>();
+  const auto next = said<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().high_watermark, Offset(1));
 
   tell(0, {Offset(2), Offset(2)});
-  EXPECT_TRUE(said<CopiedBatches>().empty());
+  EXPECT_TRUE(said<ReplicationBatches>().empty());
   EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(5));
   world.pass(Duration::from_ms(5));
-  const auto last = said<CopiedBatches>();
+  const auto last = said<ReplicationBatches>();
   ASSERT_EQ(last.size(), 1U);
   EXPECT_EQ(last.front().high_watermark, Offset(2));
   EXPECT_TRUE(last.front().batches.empty());
 }
 
 // So whoever has confirmed a question knows of all that was deleted before it.
-TEST_F(CopyTrafficTest, tells_a_new_log_start_together_with_the_next_question) {
+TEST_F(ReplicationTrafficTest, tells_a_new_log_start_together_with_the_next_question) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1, 2});
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
   follow(1);
-  said<CopiedBatches>();
+  said<ReplicationBatches>();
   tell(0, {Offset(1), Offset(1)});
   Replica& replica = world.ready("t");
   ASSERT_EQ(replica.high_watermark(), Offset(1));
   ASSERT_TRUE(replica.delete_records(Offset(1)).ok());
   const uint64_t question = replica.ask_whether_leading();
-  const auto asked = said<CopiedBatches>();
+  const auto asked = said<ReplicationBatches>();
   ASSERT_EQ(asked.size(), 1U);
   EXPECT_EQ(asked.front().question, question);
   EXPECT_EQ(asked.front().log_start, Offset(1));
 }
 
 // Another node may be broken, or of another version.
-TEST_F(CopyTrafficTest, survives_offsets_that_cannot_be) {
+TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {2}, 2);
   world.ready("t");
-  const auto answer = [&](CopyAnswer::Verdict verdict, Offset start) {
+  const auto answer = [&](ReplicationResponse::Verdict verdict, Offset start) {
     world.pass(Duration::from_s(1));
-    const auto asked = said<CopyRequest>();
+    const auto asked = said<ReplicationRequest>();
     ASSERT_EQ(asked.size(), 1U);
-    const CopyAnswer::Partition one{
+    const ReplicationResponse::Partition one{
         .stream = asked.front().stream, .verdict = verdict, .there = {}, .log_start = start};
-    world.replicas().receive(kOther, CopyAnswer{.partitions = {one}});
+    world.replicas().receive(kOther, ReplicationResponse{.partitions = {one}});
     world.settle();
-    if (verdict != CopyAnswer::Verdict::goes_on) return;
+    if (verdict != ReplicationResponse::Verdict::goes_on) return;
     BytesBuffer changed;
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
-    const CopiedBatches::Partition copied{.stream = asked.front().stream,
+    const ReplicationBatches::Partition copied{.stream = asked.front().stream,
                                           .start = {},
                                           .batches = changed.freeze(),
                                           .high_watermark = {},
                                           .log_start = {}};
-    world.replicas().receive(kOther, CopiedBatches{.partitions = {copied}});
+    world.replicas().receive(kOther, ReplicationBatches{.partitions = {copied}});
     world.settle();
   };
-  answer(CopyAnswer::Verdict::begins_anew, Offset(-5));
-  answer(CopyAnswer::Verdict::goes_on, Offset(0));
+  answer(ReplicationResponse::Verdict::begins_anew, Offset(-5));
+  answer(ReplicationResponse::Verdict::goes_on, Offset(0));
   EXPECT_EQ(world.ready("t").log_end(), Offset(0));
   EXPECT_EQ(world.ready("t").state(), ReplicaState::following);
 }
 
-TEST_F(CopyTrafficTest, asks_less_and_less_often_while_the_leader_is_not_ready) {
+TEST_F(ReplicationTrafficTest, asks_less_and_less_often_while_the_leader_is_not_ready) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {2}, 2);
   world.ready("t");
   size_t questions = 0;
   for (int step = 0; step < 1000; ++step) {
     world.pass(Duration::from_ms(10));
-    for (const CopyRequest::Partition& one : said<CopyRequest>()) {
+    for (const ReplicationRequest::Partition& one : said<ReplicationRequest>()) {
       ++questions;
-      const CopyAnswer::Partition no{.stream = one.stream, .there = {}, .log_start = {}};
-      world.replicas().receive(kOther, CopyAnswer{.partitions = {no}});
+      const ReplicationResponse::Partition no{.stream = one.stream, .there = {}, .log_start = {}};
+      world.replicas().receive(kOther, ReplicationResponse{.partitions = {no}});
     }
   }
   EXPECT_GE(questions, 10U);
@@ -218,7 +218,7 @@ TEST_F(CopyTrafficTest, asks_less_and_less_often_while_the_leader_is_not_ready) 
 }
 
 // Its leader would send consumers here for records that are gone.
-TEST_F(CopyTrafficTest, keeps_what_its_leader_keeps) {
+TEST_F(ReplicationTrafficTest, keeps_what_its_leader_keeps) {
   world.create_topic("t", 1, {{"retention.ms", "1000"}, {"segment.ms", "1000"}});
   for (int count = 0; count < 3; ++count) {
     ASSERT_TRUE(world.append("t", 0, {"a"}).ok());

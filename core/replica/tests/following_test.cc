@@ -26,14 +26,14 @@ TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
   ASSERT_TRUE(asked.has_value());
   EXPECT_EQ(asked->last_epoch, LeaderEpoch(0));
   following.answered({.stream = asked->stream,
-                      .verdict = CopyAnswer::Verdict::goes_on,
+                      .verdict = ReplicationResponse::Verdict::goes_on,
                       .there = leader.epoch_end(LeaderEpoch(0)),
                       .log_start = Offset(0)},
                      log, world.now);
   RecordsReader reader;
   const auto read = reader.read(world.ready("t", 0).log(), Offset(1), Offset(2), 1000);
   ASSERT_TRUE(read.ok() && read->has_value());
-  const CopiedBatches::Partition copied{.stream = asked->stream,
+  const ReplicationBatches::Partition copied{.stream = asked->stream,
                                         .start = Offset(1),
                                         .batches = (*read)->batches,
                                         .high_watermark = Offset(1),

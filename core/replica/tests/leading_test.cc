@@ -10,7 +10,7 @@ namespace ottla {
 namespace {
 
 using replica_testing::ReplicaWorld;
-using Verdict = CopyAnswer::Verdict;
+using Verdict = ReplicationResponse::Verdict;
 
 constexpr LeaderEpoch kEpoch{0};  // of the log, too
 constexpr Duration kLagMax = Duration::from_s(3);
@@ -49,7 +49,7 @@ class LeadingTest : public testing::Test {
             .now = now_};
   }
   Verdict open(int32_t follower, uint64_t stream, int64_t log_end, int64_t log_start = 0) {
-    const CopyRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
+    const ReplicationRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                        .leader_epoch = kEpoch,
                                        .log_start = Offset(log_start),
                                        .log_end = Offset(log_end),
@@ -57,7 +57,7 @@ class LeadingTest : public testing::Test {
     return leading_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
   Offset hear(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
-    const CopyProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
+    const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                            .ends = {Offset(log_end), Offset(synced_end)}};
     leading_.heard(BrokerId(follower), progress, own());
     return high_watermark_ = leading_.next_high_watermark(own());
@@ -196,7 +196,7 @@ TEST_F(LeadingTest, tells_a_follower_where_it_differs) {
 TEST_F(LeadingTest, sends_what_a_follower_lacks_and_then_the_high_watermark) {
   open(2, 1, 1);
   std::vector<BrokerId> woken;
-  const auto wake = [&](BrokerId follower, CopyAccount, CopyNews, bool) { woken.push_back(follower); };
+  const auto wake = [&](BrokerId follower, ReplicationWindow, PendingUpdate, bool) { woken.push_back(follower); };
   leading_.wake_followers(own(), wake);
   leading_.wake_followers(own(), wake);  // it waits already
   EXPECT_EQ(woken, std::vector{BrokerId(2)});

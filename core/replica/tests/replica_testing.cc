@@ -65,7 +65,7 @@ bool ReplicaWorld::start() {
   for (const OpenDirectory& one : open_.directories) owned.push_back({.logs = one.logs.get(), .id = one.id});
   replicas_ = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{
-          .self = options_.id, .node = &node, .ephemeral = options_.ephemeral, .copy_window = options_.copy_window},
+          .self = options_.id, .node = &node, .ephemeral = options_.ephemeral, .replication_window_size = options_.replication_window_size},
       std::move(owned), jobs, entropy_, lines, now);
   noticed.clear();
   replicas_->tick(now, wall);

@@ -34,7 +34,7 @@ class ReplicaWorld {
     BrokerId id{1};
     sim::SimDiskOptions disk = {};
     Configs node = {};
-    size_t copy_window = ReplicaManager::Options().copy_window;
+    size_t replication_window_size = ReplicaManager::Options().replication_window_size;
   };
   explicit ReplicaWorld(uint64_t seed) : ReplicaWorld(seed, Options()) {}
   ReplicaWorld(uint64_t seed, const Options& options);

@@ -49,7 +49,7 @@ WorldOptions with(WorldOptions world, const LifeOptions& life, uint64_t seed) {
   if (life.machine_count <= 1) return world;
   world.machine_count = life.machine_count;
   if (seed % 2 == 0) world.machine.metadata_push_max = 1;
-  if (seed % 3 == 0) world.machine.copy_window = size_t{100} << (seed % 7);
+  if (seed % 3 == 0) world.machine.replication_window_size = size_t{100} << (seed % 7);
   const std::string copies = std::to_string(life.copies);
   world.machine.settings["default.replication.factor"] = copies;
   world.machine.settings["offsets.topic.replication.factor"] = copies;

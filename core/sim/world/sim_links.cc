@@ -55,42 +55,42 @@ std::string text(const TransactionVerdict& verdict) {
   return text;
 }
 
-std::string text_of_stream(const CopyStream& stream) {
+std::string text_of_stream(const ReplicationStream& stream) {
   return std::to_string(stream.index.value()) + " of " + stream.topic.text().substr(0, 4) + " (" +
          std::to_string(stream.number.value()) + ")";
 }
 
-std::string text(const CopyRequest& message) {
+std::string text(const ReplicationRequest& message) {
   std::string text = "send me";
-  for (const CopyRequest::Partition& one : message.partitions) {
+  for (const ReplicationRequest::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " from " + std::to_string(one.log_end.value()) + " of epoch " +
             std::to_string(one.last_epoch.value()) + " in " + std::to_string(one.leader_epoch.value());
   }
   return text;
 }
 
-std::string text(const CopyAnswer& message) {
+std::string text(const ReplicationResponse& message) {
   constexpr const char* kVerdicts[] = {"goes on", "differs from", "begins anew at", "must wait at", "is behind"};
   std::string text = "your copy";
-  for (const CopyAnswer::Partition& one : message.partitions) {
+  for (const ReplicationResponse::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " " + kVerdicts[static_cast<size_t>(one.verdict)] + " " +
             std::to_string(one.there.end_offset.value());
   }
   return text;
 }
 
-std::string text(const CopiedBatches& message) {
-  std::string text = message.account == CopyAccount::in_sync ? "batches" : "old batches";
-  for (const CopiedBatches::Partition& one : message.partitions) {
+std::string text(const ReplicationBatches& message) {
+  std::string text = message.account == ReplicationWindow::in_sync ? "batches" : "old batches";
+  for (const ReplicationBatches::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " at " + std::to_string(one.start.value()) + ": " +
             std::to_string(one.batches.size()) + " bytes, committed " + std::to_string(one.high_watermark.value());
   }
   return text;
 }
 
-std::string text(const CopyProgress& message) {
+std::string text(const ReplicationProgress& message) {
   std::string text = "I have";
-  for (const CopyProgress::Partition& one : message.partitions) {
+  for (const ReplicationProgress::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " up to " + std::to_string(one.ends.log_end.value()) + ", synced " +
             std::to_string(one.ends.synced_end.value());
   }
@@ -99,7 +99,7 @@ std::string text(const CopyProgress& message) {
 
 std::string text_of(const PeerMessage& message) {
   if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*said);
-  if (const auto* said = std::get_if<CopyMessage>(&message.what)) {
+  if (const auto* said = std::get_if<ReplicationMessage>(&message.what)) {
     return std::visit([](const auto& one) { return text(one); }, *said);
   }
   const std::string number = "(" + std::to_string(message.question) + ") ";

@@ -55,7 +55,7 @@ bool SimMachine::start() {
   options.entropy = &entropy_;
   options.voters = options_.voters;
   options.metadata_push_max = options_.metadata_push_max;
-  options.copy_window = options_.copy_window;
+  options.replication_window_size = options_.replication_window_size;
   options.boot_id = "boot " + std::to_string(boots_);
   has_power_ = true;
   auto started = Broker::start(options, now(), wall_.at(clock_.now()));

@@ -58,7 +58,7 @@ class SimMachine {
     BrokerId node{1};
     std::optional<std::vector<BrokerId>> voters{};  // as in BrokerOptions
     size_t metadata_push_max = BrokerOptions().metadata_push_max;
-    size_t copy_window = BrokerOptions().copy_window;
+    size_t replication_window_size = BrokerOptions().replication_window_size;
     Duration clock_ahead{};  // by how much its monotonic clock differs from the world's
     // The time between an event and the broker's next turn.
     Duration turn_least = Duration::from_us(1);
