@@ -23,7 +23,7 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs))},
               now, wall) {}
 
-std::unique_ptr<Tenant> GroupCoordinators::make(Timeline& timeline, Journal& journal) {
+std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, Journal& journal) {
   return std::make_unique<GroupCoordinator>(context_, timeline, journal);
 }
 
@@ -40,7 +40,7 @@ void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta)
     }
   }
   if (!gone.empty()) {
-    for (Tenant* tenant : shards_.serving()) static_cast<GroupCoordinator*>(tenant)->topics_deleted(gone);
+    for (CoordinatorShard* tenant : shards_.serving()) static_cast<GroupCoordinator*>(tenant)->topics_deleted(gone);
   }
   shards_.apply(image, delta);
 }

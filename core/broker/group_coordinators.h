@@ -14,7 +14,7 @@
 
 namespace ottla {
 
-class GroupCoordinators final : private TenantMaker {
+class GroupCoordinators final : private CoordinatorShardFactory {
  public:
   struct Options {
     BrokerId self = kNoBroker;
@@ -59,7 +59,7 @@ class GroupCoordinators final : private TenantMaker {
 
  private:
   static Access access(const TenantShards::Access& found);
-  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
 
   const Options options_;
   GroupContext context_;

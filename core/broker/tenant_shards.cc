@@ -9,8 +9,8 @@ namespace ottla {
 namespace {
 
 // It will serve without being asked again: its log is being recovered or read, or it has not heard yet that it leads.
-bool will_load(const TenantRuntime& runtime) {
-  return runtime.state() == TenantRuntime::State::loading || runtime.state() == TenantRuntime::State::idle;
+bool will_load(const CoordinatorRuntime& runtime) {
+  return runtime.state() == CoordinatorRuntime::State::loading || runtime.state() == CoordinatorRuntime::State::idle;
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ TenantShards::Shard* TenantShards::shard(const TopicImage& topic, PartitionIndex
   if (found != shards_.end()) return &found->second;
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
-  TenantRuntime::Options runtime{.name = replica->partition().text(),
+  CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
                                  .maker = options_.maker,
                                  .log = &replica->replicated(),
                                  .sink = options_.sink,
@@ -91,7 +91,7 @@ TenantShards::Shard* TenantShards::shard(const TopicImage& topic, PartitionIndex
                                  .commit_timeout = options_.commit_timeout};
   Shard& made = shards_[index];
   made.number = replica->number();
-  made.runtime = std::make_unique<TenantRuntime>(std::move(runtime), now_, wall_);
+  made.runtime = std::make_unique<CoordinatorRuntime>(std::move(runtime), now_, wall_);
   return &made;
 }
 
@@ -124,9 +124,9 @@ std::vector<TenantShards::Access> TenantShards::all() {
   return found;
 }
 
-std::vector<Tenant*> TenantShards::serving() {
+std::vector<CoordinatorShard*> TenantShards::serving() {
   drop_gone();
-  std::vector<Tenant*> found;
+  std::vector<CoordinatorShard*> found;
   for (auto& [index, shard] : shards_) {
     if (shard.runtime->check() == ErrorCode::none) found.push_back(&shard.runtime->tenant());
   }
@@ -135,7 +135,7 @@ std::vector<Tenant*> TenantShards::serving() {
 
 std::string TenantShards::trouble() const {
   for (const auto& [index, shard] : shards_) {
-    if (shard.runtime->state() != TenantRuntime::State::failed) continue;
+    if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
     return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->trouble();
   }
   return {};
@@ -194,7 +194,7 @@ bool TenantShards::turn() {
 }
 
 void TenantShards::stop_waiting() {
-  for (Tenant* tenant : serving()) tenant->rolled_back(ErrorCode::not_coordinator);
+  for (CoordinatorShard* tenant : serving()) tenant->rolled_back(ErrorCode::not_coordinator);
 }
 
 void TenantShards::stop() {

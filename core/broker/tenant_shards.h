@@ -28,7 +28,7 @@ class TenantShards {
   struct Options {
     BrokerId self = kNoBroker;
     std::string_view topic;
-    TenantMaker* maker = nullptr;  // this and the following outlive the shards
+    CoordinatorShardFactory* maker = nullptr;  // this and the following outlive the shards
     ReplicaManager* replicas = nullptr;
     Parking* parking = nullptr;
     LogSink* sink = nullptr;
@@ -38,7 +38,7 @@ class TenantShards {
   // The tenant of a key, or the error that answers its request.
   struct Access {
     ErrorCode error = ErrorCode::none;
-    Tenant* tenant = nullptr;
+    CoordinatorShard* tenant = nullptr;
     bool loading = false;
     LogNumber log{0};  // the log of the tenant's partition; 0: there is no tenant
     PartitionIndex partition{0};
@@ -64,7 +64,7 @@ class TenantShards {
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                        ReplyPtr reply);
   // The tenants that can serve now.
-  std::vector<Tenant*> serving();
+  std::vector<CoordinatorShard*> serving();
   // Why a tenant cannot follow its log any more; empty if all can.
   [[nodiscard]] std::string trouble() const;
   // Wakes the request (Parked::Wake::answered) when any tenant has loaded.
@@ -78,7 +78,7 @@ class TenantShards {
  private:
   struct Shard {
     LogNumber number{0};
-    std::unique_ptr<TenantRuntime> runtime;
+    std::unique_ptr<CoordinatorRuntime> runtime;
     bool was_loading = true;  // when turn() last looked
   };
 

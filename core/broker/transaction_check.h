@@ -28,7 +28,7 @@ struct Services;
 
 struct TransactionCheck {
   std::string id;
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
   bool adds = false;  // transactions v2
   std::vector<TopicPartition> partitions;
 };

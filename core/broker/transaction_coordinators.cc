@@ -32,7 +32,7 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                .sink = options.sink},
               now, wall) {}
 
-std::unique_ptr<Tenant> TransactionCoordinators::make(Timeline& timeline, Journal& journal) {
+std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeline, Journal& journal) {
   return std::make_unique<TransactionCoordinator>(context_, timeline, journal);
 }
 

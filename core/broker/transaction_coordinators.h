@@ -14,7 +14,7 @@ namespace ottla {
 
 struct Services;
 
-class TransactionCoordinators final : private TenantMaker, private ProducerIdSource {
+class TransactionCoordinators final : private CoordinatorShardFactory, private ProducerIdSource {
  public:
   struct Options {
     BrokerId self = kNoBroker;
@@ -51,7 +51,7 @@ class TransactionCoordinators final : private TenantMaker, private ProducerIdSou
 
  private:
   static Access access(const TenantShards::Access& found);
-  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
   std::optional<ProducerId> take() override;
 
   const Options options_;

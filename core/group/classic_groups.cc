@@ -44,7 +44,7 @@ void ClassicGroups::describe(const LiveGroup& group, wire::Arena& arena, wire::D
 ErrorCode ClassicGroups::remove(std::string_view group) {
   const std::string id(group);
   if (hard_.classic.find(id) != nullptr) {
-    TenantRecords records;
+    CoordinatorRecords records;
     add_classic_tombstone(records, id);
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) return error;
   }

@@ -126,14 +126,14 @@ void ClassicGroups::join_replaced(LiveGroup& group, const wire::JoinGroupRequest
 
   // Only the member's id changes, so no rebalance is needed.
   reply = std::move(member.joining);
-  TenantRecords records;
+  CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
     member.protocols = old_protocols;
     member.rebalance_timeout = old_rebalance;
     member.session_timeout = old_session;
     group.rename(new_id, old_id);
-    return refuse_join(journal_, std::move(reply), {}, refusal_of_write(error));
+    return refuse_join(journal_, std::move(reply), {}, client_error_of_write(error));
   }
   // If the member leads, it must not assign anything now. Older clients cannot be told to skip the assignment, so we
   // name the previous leader's id, which no member has any more.

@@ -57,7 +57,7 @@ void ClassicGroups::complete_join(LiveGroup& group) {
   }
   group.begin_generation(wall_);
   if (group.state == LiveState::empty) {
-    TenantRecords records;
+    CoordinatorRecords records;
     add_classic_group(records, group.id(), group.record());
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
       // After a load the previous generation holds again. Its members are silent then, and are removed for that.

@@ -49,11 +49,11 @@ void ClassicGroups::take_assignment(LiveGroup& group, const wire::SyncGroupReque
   }
   group.state = LiveState::stable;
   group.since = wall_;
-  TenantRecords records;
+  CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write an assignment", {{"group", group.id()}, {"why", error_name(error)}});
-    refuse_syncing(group, refusal_of_write(error));
+    refuse_syncing(group, client_error_of_write(error));
     return prepare_rebalance(group, "the assignment could not be written");
   }
   for (auto& [id, member] : group.members) {

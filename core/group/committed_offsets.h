@@ -59,7 +59,7 @@ class CommittedOffsets {
 
  private:
   template <class Asked, class Answered>
-  void commit(const Asked& asked, ErrorCode refused, const TransactionOf& transaction,
+  void commit(const Asked& asked, ErrorCode refused, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
   void tell(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& told) const;
   void tell_all(std::string_view group, bool require_stable, wire::Arena& arena,

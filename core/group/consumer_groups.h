@@ -69,7 +69,7 @@ class ConsumerGroups {
   // Whether members remain without `member`, and all of them are of the classic protocol.
   [[nodiscard]] bool has_only_classic_but(std::string_view group, std::string_view member) const;
   // Removes everything of the group, its members included.
-  void add_all_tombstones(TenantRecords& records, std::string_view group) const;
+  void add_all_tombstones(CoordinatorRecords& records, std::string_view group) const;
   // The group has become a classic group, or was removed.
   void forget(std::string_view group);
   // The group was a classic group. Its members have a session from now on.
@@ -87,7 +87,7 @@ class ConsumerGroups {
   // Whether the client may commit offsets.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
   // Removes an empty group.
-  void add_tombstones(TenantRecords& records, std::string_view group) const;
+  void add_tombstones(CoordinatorRecords& records, std::string_view group) const;
 
   // --- Soft state: sessions
   void loaded(Instant now, Timestamp wall);
@@ -127,7 +127,7 @@ class ConsumerGroups {
     ConsumerCurrent current;
     int32_t group_epoch = 0;
     TopicsByPattern patterns;  // of the whole group
-    TenantRecords records;
+    CoordinatorRecords records;
 
     [[nodiscard]] bool is(std::string_view other) const { return other == id || (replaced && other == *replaced); }
     [[nodiscard]] const std::string& known_as() const { return replaced ? *replaced : id; }
@@ -151,7 +151,7 @@ class ConsumerGroups {
   bool look_up_patterns(Visit& visit, bool topics_changed) const;
   [[nodiscard]] std::vector<std::string> matching_topics(std::string_view pattern, const GroupReply& client) const;
   [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
-  void drop_unused_patterns(TenantRecords& records, std::string_view group, const std::set<std::string>& used) const;
+  void drop_unused_patterns(CoordinatorRecords& records, std::string_view group, const std::set<std::string>& used) const;
   [[nodiscard]] std::set<std::string_view> subscribed(const Visit& visit) const;
   [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 
@@ -169,7 +169,7 @@ class ConsumerGroups {
   // consumer_members.cc
   void leave(const wire::ConsumerGroupHeartbeatRequest& asked, GroupReplyPtr reply);
   bool remove(std::string_view group, std::string_view member);
-  void add_member_tombstones(TenantRecords& records, std::string_view group, std::string_view member) const;
+  void add_member_tombstones(CoordinatorRecords& records, std::string_view group, std::string_view member) const;
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
   void heard_of(const Visit& visit);
   [[nodiscard]] Duration session_timeout(std::string_view group, const ConsumerMember& member) const;

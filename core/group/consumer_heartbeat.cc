@@ -76,7 +76,7 @@ ErrorCode ConsumerGroups::settle(Visit& visit, const std::optional<Partitions>& 
   const ErrorCode error = journal_.write(visit.records);
   if (error != ErrorCode::none) {
     soft_.groups.erase(visit.group);  // it notes changes that have not been written
-    return refusal_of_write(error);
+    return client_error_of_write(error);
   }
   if (visit.replaced) soft_.sessions.erase(MemberKey{visit.group, *visit.replaced});
   heard_of(visit);

@@ -72,7 +72,7 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
     away.epoch = kLeaveForAWhileEpoch;
     away.revoking.clear();
     away.state = ConsumerCurrent::State::stable;
-    TenantRecords records;
+    CoordinatorRecords records;
     add_consumer_current(records, {group, id}, away);
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none)
       return refuse(std::move(reply), {error});
@@ -86,7 +86,7 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
   journal_.answer(std::move(reply));
 }
 
-void ConsumerGroups::add_member_tombstones(TenantRecords& records, std::string_view group,
+void ConsumerGroups::add_member_tombstones(CoordinatorRecords& records, std::string_view group,
                                            std::string_view member) const {
   const MemberKeyView key(group, member);
   add_consumer_current_tombstone(records, key);
@@ -96,7 +96,7 @@ void ConsumerGroups::add_member_tombstones(TenantRecords& records, std::string_v
 
 bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   if (downgrade_(group, member)) return true;
-  TenantRecords records;
+  CoordinatorRecords records;
   add_member_tombstones(records, group, member);
   drop_unused_patterns(records, group, patterns_in_use(group, member));
   if (const ConsumerGroup* known = hard_.consumer_groups.find(group)) {
@@ -112,13 +112,13 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   return true;
 }
 
-void ConsumerGroups::add_tombstones(TenantRecords& records, std::string_view group) const {
+void ConsumerGroups::add_tombstones(CoordinatorRecords& records, std::string_view group) const {
   drop_unused_patterns(records, group, {});
   if (hard_.consumer_targets.find(group) != nullptr) add_consumer_target_tombstone(records, group);
   add_consumer_group_tombstone(records, group);
 }
 
-void ConsumerGroups::add_all_tombstones(TenantRecords& records, std::string_view group) const {
+void ConsumerGroups::add_all_tombstones(CoordinatorRecords& records, std::string_view group) const {
   hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto&) {
     if (key.group != group) return false;
     add_member_tombstones(records, group, key.member);

@@ -56,7 +56,7 @@ std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, st
   return used;
 }
 
-void ConsumerGroups::drop_unused_patterns(TenantRecords& records, std::string_view group,
+void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
                                           const std::set<std::string>& used) const {
   hard_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto&) {
     if (key.group != group) return false;

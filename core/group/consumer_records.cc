@@ -58,21 +58,21 @@ class ByTopic {
 
 }  // namespace
 
-void add_consumer_group(TenantRecords& records, std::string_view group, const ConsumerGroup& value) {
+void add_consumer_group(CoordinatorRecords& records, std::string_view group, const ConsumerGroup& value) {
   wire::ConsumerGroupMetadataValue record;
   record.epoch = value.epoch;
   record.metadata_hash = value.metadata_hash;
   add_record(records, group_key<wire::ConsumerGroupMetadataKey>(group), record, 0);
 }
 
-void add_consumer_target(TenantRecords& records, std::string_view group, const ConsumerTarget& value) {
+void add_consumer_target(CoordinatorRecords& records, std::string_view group, const ConsumerTarget& value) {
   wire::ConsumerGroupTargetAssignmentMetadataValue record;
   record.assignment_epoch = value.epoch;
   record.assignment_timestamp = value.made_at.ms();
   add_record(records, group_key<wire::ConsumerGroupTargetAssignmentMetadataKey>(group), record, 0);
 }
 
-void add_consumer_member(TenantRecords& records, const MemberKeyView& key, const ConsumerMember& value) {
+void add_consumer_member(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerMember& value) {
   const std::vector<wire::String> topics(value.topics.begin(), value.topics.end());
   using Value = wire::ConsumerGroupMemberMetadataValue;
   Value record;
@@ -98,7 +98,7 @@ void add_consumer_member(TenantRecords& records, const MemberKeyView& key, const
   add_record(records, member_key<wire::ConsumerGroupMemberMetadataKey>(key), record, 0);
 }
 
-void add_consumer_target_member(TenantRecords& records, const MemberKeyView& key, const Partitions& partitions) {
+void add_consumer_target_member(CoordinatorRecords& records, const MemberKeyView& key, const Partitions& partitions) {
   using Value = wire::ConsumerGroupTargetAssignmentMemberValue;
   const ByTopic<Value::TopicPartitions> by_topic(partitions);
   Value record;
@@ -106,7 +106,7 @@ void add_consumer_target_member(TenantRecords& records, const MemberKeyView& key
   add_record(records, member_key<wire::ConsumerGroupTargetAssignmentMemberKey>(key), record, 0);
 }
 
-void add_consumer_current(TenantRecords& records, const MemberKeyView& key, const ConsumerCurrent& value) {
+void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerCurrent& value) {
   using Value = wire::ConsumerGroupCurrentMemberAssignmentValue;
   const ByTopic<Value::TopicPartitions> assigned(value.assigned);
   const ByTopic<Value::TopicPartitions> revoking(value.revoking);
@@ -119,7 +119,7 @@ void add_consumer_current(TenantRecords& records, const MemberKeyView& key, cons
   add_record(records, member_key<wire::ConsumerGroupCurrentMemberAssignmentKey>(key), record, 0);
 }
 
-void add_consumer_pattern(TenantRecords& records, const PatternKeyView& key, const ConsumerPattern& value) {
+void add_consumer_pattern(CoordinatorRecords& records, const PatternKeyView& key, const ConsumerPattern& value) {
   const std::vector<wire::String> topics(value.topics.begin(), value.topics.end());
   wire::ConsumerGroupRegularExpressionValue record;
   record.topics = topics;
@@ -128,22 +128,22 @@ void add_consumer_pattern(TenantRecords& records, const PatternKeyView& key, con
   add_record(records, pattern_key(key), record, 0);
 }
 
-void add_consumer_group_tombstone(TenantRecords& records, std::string_view group) {
+void add_consumer_group_tombstone(CoordinatorRecords& records, std::string_view group) {
   add_tombstone(records, group_key<wire::ConsumerGroupMetadataKey>(group));
 }
-void add_consumer_target_tombstone(TenantRecords& records, std::string_view group) {
+void add_consumer_target_tombstone(CoordinatorRecords& records, std::string_view group) {
   add_tombstone(records, group_key<wire::ConsumerGroupTargetAssignmentMetadataKey>(group));
 }
-void add_consumer_member_tombstone(TenantRecords& records, const MemberKeyView& key) {
+void add_consumer_member_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
   add_tombstone(records, member_key<wire::ConsumerGroupMemberMetadataKey>(key));
 }
-void add_consumer_target_member_tombstone(TenantRecords& records, const MemberKeyView& key) {
+void add_consumer_target_member_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
   add_tombstone(records, member_key<wire::ConsumerGroupTargetAssignmentMemberKey>(key));
 }
-void add_consumer_current_tombstone(TenantRecords& records, const MemberKeyView& key) {
+void add_consumer_current_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
   add_tombstone(records, member_key<wire::ConsumerGroupCurrentMemberAssignmentKey>(key));
 }
-void add_consumer_pattern_tombstone(TenantRecords& records, const PatternKeyView& key) {
+void add_consumer_pattern_tombstone(CoordinatorRecords& records, const PatternKeyView& key) {
   add_tombstone(records, pattern_key(key));
 }
 

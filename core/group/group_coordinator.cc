@@ -79,7 +79,7 @@ void GroupCoordinator::join(const wire::JoinGroupRequest& asked, const GroupClie
   ErrorCode error = check_join(asked, client, context_.settings);
   if (error == ErrorCode::none && consumers_.has(group)) {
     if (!consumers_.is_empty(group)) return consumers_.classic_join(asked, client, std::move(reply));
-    error = refusal_of_write(remove_consumer_group(group));
+    error = client_error_of_write(remove_consumer_group(group));
   }
   if (error != ErrorCode::none) return refuse_join(journal_, std::move(reply), asked.member_id.view(), error);
   classic_.join(asked, client, std::move(reply));
@@ -120,11 +120,11 @@ ErrorCode GroupCoordinator::delete_group(std::string_view id, ReplyPtr& reply) {
   ErrorCode error = classic_.remove(id);
   if (error == ErrorCode::none && consumers_.has(id)) error = remove_consumer_group(id);
   if (error == ErrorCode::none) journal_.answer(std::move(reply));
-  return refusal_of_write(error);
+  return client_error_of_write(error);
 }
 
 ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
-  TenantRecords records;
+  CoordinatorRecords records;
   consumers_.add_tombstones(records, group);
   const ErrorCode error = journal_.write(records);
   if (error == ErrorCode::none) consumers_.forget(group);

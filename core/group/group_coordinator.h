@@ -37,7 +37,7 @@ struct ListedGroup {
   std::string_view type;  // "Classic", "Consumer"
 };
 
-class GroupCoordinator final : public Tenant {
+class GroupCoordinator final : public CoordinatorShard {
  public:
   GroupCoordinator(GroupContext& context, Timeline& timeline, Journal& journal)
       : context_(context),
@@ -86,7 +86,7 @@ class GroupCoordinator final : public Tenant {
 
   // --- Tenant
   bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
-  void transaction_ended(const TransactionOf& transaction, bool committed) override {
+  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) override {
     hard_.transaction_ended(transaction, committed);
   }
   void loaded(Instant now, Timestamp wall) override;

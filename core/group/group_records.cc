@@ -27,7 +27,7 @@ wire::Nullable<wire::String> nullable(const std::optional<std::string>& text) {
 
 }  // namespace
 
-void add_offset(TenantRecords& records, const OffsetKeyView& key, const CommittedOffset& offset) {
+void add_offset(CoordinatorRecords& records, const OffsetKeyView& key, const CommittedOffset& offset) {
   wire::OffsetCommitValue value;
   value.offset = offset.offset.value();
   value.leader_epoch = offset.leader_epoch.value();
@@ -37,9 +37,9 @@ void add_offset(TenantRecords& records, const OffsetKeyView& key, const Committe
   add_record(records, key_of(key), value, offset.expires_at ? kExpiringOffsetVersion : kOffsetVersion);
 }
 
-void add_offset_tombstone(TenantRecords& records, const OffsetKeyView& key) { add_tombstone(records, key_of(key)); }
+void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key) { add_tombstone(records, key_of(key)); }
 
-void add_classic_group(TenantRecords& records, std::string_view id, const ClassicGroup& group) {
+void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroup& group) {
   wire::GroupMetadataKey key;
   key.group = id;
   std::vector<wire::GroupMetadataValue::MemberMetadata> members;
@@ -65,7 +65,7 @@ void add_classic_group(TenantRecords& records, std::string_view id, const Classi
   add_record(records, key, value, kClassicVersion);
 }
 
-void add_classic_tombstone(TenantRecords& records, std::string_view id) {
+void add_classic_tombstone(CoordinatorRecords& records, std::string_view id) {
   wire::GroupMetadataKey key;
   key.group = id;
   add_tombstone(records, key);

@@ -113,7 +113,7 @@ struct GroupState {
         consumer_patterns(timeline) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
-  void transaction_ended(const TransactionOf& transaction, bool committed);
+  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed);
 
   // Whether the group has any offset, pending ones included. `committed`: looks only at what cannot be lost.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;

@@ -26,7 +26,7 @@ bool GroupCoordinator::upgrade(const LiveGroup& group) {
     return false;
   }
   const std::string id = group.id();
-  TenantRecords records;
+  CoordinatorRecords records;
   if (hard_.classic.find(id) != nullptr) add_classic_tombstone(records, id);
   for (const auto& [member_id, member] : group.members) {
     if (member.protocols.empty()) return false;
@@ -103,7 +103,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
   std::optional<LiveGroup> made = LiveGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
 
-  TenantRecords records;
+  CoordinatorRecords records;
   consumers_.add_all_tombstones(records, group);
   add_classic_group(records, group, made->record());
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {

@@ -23,16 +23,16 @@ void CommittedOffsets::commit(const wire::OffsetCommitRequest& asked, ErrorCode 
 
 void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& asked, ErrorCode refused, Timestamp wall,
                               GroupReplyPtr reply) {
-  const TransactionOf transaction{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  const ProducerIdAndEpoch transaction{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(asked, refused, transaction, std::nullopt, wall,
                                                                       std::move(reply));
 }
 
 template <class Asked, class Answered>
-void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const TransactionOf& transaction,
+void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const ProducerIdAndEpoch& transaction,
                               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply) {
   constexpr int64_t kNow = -1;
-  TenantRecords records;
+  CoordinatorRecords records;
   std::vector<ErrorCode> errors;  // one for each partition, in the order of the request
   for (const auto& topic : asked.topics) {
     const TopicImage* image = find_topic(*context_.image, topic);
@@ -69,7 +69,7 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Trans
     }
   }
   const ErrorCode written =
-      refusal_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
+      client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
   const auto answered = answer_offsets<Answered>(
       reply->arena(), asked, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
   if (is_planted(GroupBug::commit_answered_at_once)) {

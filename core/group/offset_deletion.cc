@@ -13,7 +13,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode 
   answered.error_code = static_cast<int16_t>(refused);
   if (refused != ErrorCode::none) return answer_with(answered, journal_, std::move(reply));
   wire::Arena& arena = reply->arena();
-  TenantRecords records;
+  CoordinatorRecords records;
   const auto topics = arena.array<Answered::Topic>(asked.topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto& topic = asked.topics[t];
@@ -43,7 +43,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode 
   answered.topics = topics;
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
     answered = Answered();
-    answered.error_code = static_cast<int16_t>(refusal_of_write(error));
+    answered.error_code = static_cast<int16_t>(client_error_of_write(error));
   }
   answer_with(answered, journal_, std::move(reply));
 }
@@ -75,7 +75,7 @@ bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Time
 
 bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& gone) {
   constexpr size_t kPartSize = 500;  // tombstones that are written together
-  TenantRecords records;
+  CoordinatorRecords records;
   for (size_t i = 0; i < gone.size(); ++i) {
     add_offset_tombstone(records, gone[i]);
     if (records.size() < kPartSize && i + 1 < gone.size()) continue;

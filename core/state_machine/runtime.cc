@@ -18,25 +18,25 @@ auto refuse_with(ErrorCode why) {
 
 }  // namespace
 
-TenantRuntime::TenantRuntime(Options options, Instant now, Timestamp wall)
+CoordinatorRuntime::CoordinatorRuntime(Options options, Instant now, Timestamp wall)
     : options_(std::move(options)), log_(options_.log), now_(now), wall_(wall) {
   OTTLA_ASSERT(options_.batch_size_max > batch_format::kHeaderSize);
   log_->observe(this);
 }
 
-TenantRuntime::~TenantRuntime() { stop(ErrorCode::not_coordinator); }
+CoordinatorRuntime::~CoordinatorRuntime() { stop(ErrorCode::not_coordinator); }
 
-void TenantRuntime::abandon() {
+void CoordinatorRuntime::abandon() {
   log_ = nullptr;
   unload(ErrorCode::not_coordinator);
 }
 
-void TenantRuntime::stop(ErrorCode why) {
+void CoordinatorRuntime::stop(ErrorCode why) {
   unload(why);
   if (log_ != nullptr) std::exchange(log_, nullptr)->observe(nullptr);
 }
 
-void TenantRuntime::tick(Instant now, Timestamp wall) {
+void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   settle();
@@ -46,13 +46,13 @@ void TenantRuntime::tick(Instant now, Timestamp wall) {
   tenant_->tick(now, wall);
 }
 
-Instant TenantRuntime::next_deadline() const {
+Instant CoordinatorRuntime::next_deadline() const {
   if (state_ == State::loading) return may_read_ ? now_ : Instant::never();
   if (state_ != State::serving) return Instant::never();
   return std::min(waiting_.next_deadline(), tenant_->next_deadline());
 }
 
-ErrorCode TenantRuntime::check() {
+ErrorCode CoordinatorRuntime::check() {
   settle();
   switch (state_) {
     case State::idle:
@@ -65,7 +65,7 @@ ErrorCode TenantRuntime::check() {
 
 // --- Writing
 
-ErrorCode TenantRuntime::write(const TenantRecords& records, const TransactionOf& transaction) {
+ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) {
   OTTLA_ASSERT(state_ == State::serving);
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
@@ -76,7 +76,7 @@ ErrorCode TenantRuntime::write(const TenantRecords& records, const TransactionOf
   if (!gathering_ && !lost_) begin_batch(transaction);
   if (lost_) return lost_->why;
   for (size_t index = 0; index < records.size(); ++index) {
-    const TenantRecords::View record = records[index];
+    const CoordinatorRecords::View record = records[index];
     builder_.append({.timestamp = wall_, .key = record.key, .value = record.value});
     replay({.offset = written_end_,
             .timestamp = wall_,
@@ -88,7 +88,7 @@ ErrorCode TenantRuntime::write(const TenantRecords& records, const TransactionOf
   return ErrorCode::none;
 }
 
-void TenantRuntime::begin_batch(const TransactionOf& transaction) {
+void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
   look_for_others();
   if (lost_) return;
   batch_base_ = written_end_;
@@ -104,11 +104,11 @@ void TenantRuntime::begin_batch(const TransactionOf& transaction) {
   gathering_ = true;
 }
 
-void TenantRuntime::look_for_others() {
+void CoordinatorRuntime::look_for_others() {
   if (log_->log_end() != written_end_) lost_ = {written_end_, ErrorCode::coordinator_load_in_progress};
 }
 
-void TenantRuntime::append_batch() {
+void CoordinatorRuntime::append_batch() {
   if (!std::exchange(gathering_, false)) return;
   builder_.finish();
   const auto appended = log_->append(epoch_, batch_.freeze());
@@ -119,7 +119,7 @@ void TenantRuntime::append_batch() {
   }
 }
 
-ErrorCode TenantRuntime::end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply) {
+ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply) {
   OTTLA_ASSERT(state_ == State::serving);
   append_batch();
   if (!lost_) look_for_others();
@@ -143,14 +143,14 @@ ErrorCode TenantRuntime::end_transaction(TransactionEnd end, int16_t transaction
   return ErrorCode::none;
 }
 
-bool TenantRuntime::flush() {
+bool CoordinatorRuntime::flush() {
   const bool moved = gathering_ || lost_.has_value();
   append_batch();
   settle();
   return moved;
 }
 
-void TenantRuntime::settle() {
+void CoordinatorRuntime::settle() {
   if (!lost_) return;
   const Lost lost = *std::exchange(lost_, std::nullopt);
   options_.sink->warn("rolls back a batch that the log refused",
@@ -166,7 +166,7 @@ void TenantRuntime::settle() {
   tenant_->rolled_back(lost.why);
 }
 
-void TenantRuntime::answer(ReplyPtr reply) {
+void CoordinatorRuntime::answer(ReplyPtr reply) {
   const Offset until = written_end_;
   if (until <= committed_end_) return reply->send();
   waiting_.push(until, now_ + options_.commit_timeout, std::move(reply));
@@ -174,7 +174,7 @@ void TenantRuntime::answer(ReplyPtr reply) {
 
 // --- ReplicatedLog::Observer
 
-void TenantRuntime::committed(Offset end) {
+void CoordinatorRuntime::committed(Offset end) {
   committed_end_ = std::max(committed_end_, end);
   if (state_ == State::loading) {
     may_read_ = true;
@@ -186,30 +186,30 @@ void TenantRuntime::committed(Offset end) {
   waiting_.release(committed_end_, [](const ReplyPtr& reply) { reply->send(); });
 }
 
-void TenantRuntime::leadership_gained(LeaderEpoch epoch, Offset) {
+void CoordinatorRuntime::leadership_gained(LeaderEpoch epoch, Offset) {
   unload(ErrorCode::not_coordinator);
   epoch_ = epoch;
   begin_load();
 }
 
-void TenantRuntime::leadership_lost(LeaderEpoch) { unload(ErrorCode::not_coordinator); }
+void CoordinatorRuntime::leadership_lost(LeaderEpoch) { unload(ErrorCode::not_coordinator); }
 
 // A leader's log is never truncated, and a follower has no tenant that could care.
-void TenantRuntime::truncated(Offset) {}
+void CoordinatorRuntime::truncated(Offset) {}
 
-void TenantRuntime::snapshot_needed(Offset) { fail("the log begins with a snapshot, which coordinators cannot read"); }
+void CoordinatorRuntime::snapshot_needed(Offset) { fail("the log begins with a snapshot, which coordinators cannot read"); }
 
-void TenantRuntime::readable(Offset) {
+void CoordinatorRuntime::readable(Offset) {
   if (state_ != State::loading) return;
   may_read_ = true;
   load_step();
 }
 
-void TenantRuntime::failed(LogError error) { fail(std::string(text(error.code()))); }
+void CoordinatorRuntime::failed(LogError error) { fail(std::string(text(error.code()))); }
 
 // --- The end
 
-void TenantRuntime::unload(ErrorCode why) {
+void CoordinatorRuntime::unload(ErrorCode why) {
   state_ = State::idle;
   lost_.reset();
   if (std::exchange(gathering_, false)) builder_.abandon();
@@ -219,7 +219,7 @@ void TenantRuntime::unload(ErrorCode why) {
   timeline_.reset();
 }
 
-void TenantRuntime::fail(std::string why) {
+void CoordinatorRuntime::fail(std::string why) {
   options_.sink->error("a coordinator's log cannot be followed", {{"log", options_.name}, {"why", why}});
   unload(ErrorCode::not_coordinator);
   trouble_ = std::move(why);

@@ -32,11 +32,11 @@
 
 namespace ottla {
 
-class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
+class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journal {
  public:
   struct Options {
     std::string name;              // for log lines: "__consumer_offsets-7"
-    TenantMaker* maker = nullptr;  // these three outlive the runtime
+    CoordinatorShardFactory* maker = nullptr;  // these three outlive the runtime
     ReplicatedLog* log = nullptr;
     LogSink* sink = nullptr;
     size_t batch_size_max = 0;  // max.message.bytes of the topic
@@ -47,10 +47,10 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   enum class State : uint8_t { idle, loading, serving, failed };
 
   // Observes the log from now on.
-  TenantRuntime(Options options, Instant now, Timestamp wall);
-  ~TenantRuntime() override;
-  TenantRuntime(const TenantRuntime&) = delete;
-  TenantRuntime& operator=(const TenantRuntime&) = delete;
+  CoordinatorRuntime(Options options, Instant now, Timestamp wall);
+  ~CoordinatorRuntime() override;
+  CoordinatorRuntime(const CoordinatorRuntime&) = delete;
+  CoordinatorRuntime& operator=(const CoordinatorRuntime&) = delete;
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
@@ -70,7 +70,7 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   // To be called before each operation. An error is the answer to the request: the operation cannot begin.
   [[nodiscard]] ErrorCode check();
   // While serving.
-  [[nodiscard]] Tenant& tenant() {
+  [[nodiscard]] CoordinatorShard& tenant() {
     OTTLA_ASSERT(state_ == State::serving);
     return *tenant_;
   }
@@ -89,7 +89,7 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   void failed(LogError error) override;
 
   // --- Journal
-  ErrorCode write(const TenantRecords& records, const TransactionOf& transaction) override;
+  ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) override;
   void answer(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
 
@@ -102,7 +102,7 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   void replay(const ReplayedRecord& record);
 
   void unload(ErrorCode why);
-  void begin_batch(const TransactionOf& transaction);
+  void begin_batch(const ProducerIdAndEpoch& transaction);
   void append_batch();
   void look_for_others();
   void settle();
@@ -122,7 +122,7 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;
-  std::unique_ptr<Tenant> tenant_;
+  std::unique_ptr<CoordinatorShard> tenant_;
 
   Offset written_end_{0};  // behind everything that was written, appended or not
   Offset committed_end_{0};
@@ -137,7 +137,7 @@ class TenantRuntime final : private ReplicatedLog::Observer, private Journal {
   // --- The batch that is being gathered
   bool gathering_ = false;
   Offset batch_base_{0};
-  TransactionOf batch_transaction_;
+  ProducerIdAndEpoch batch_transaction_;
   BytesBuffer batch_;
   BatchBuilder builder_;
   DecompressionScratch scratch_;

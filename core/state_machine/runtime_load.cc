@@ -10,7 +10,7 @@ namespace ottla {
 
 // Everything that the log holds now has to be committed and read before the tenant serves. A new leader keeps all of
 // it, so a decision that took less into account could contradict a record that is about to be committed.
-void TenantRuntime::begin_load() {
+void CoordinatorRuntime::begin_load() {
   trouble_.clear();
   state_ = State::loading;
   load_end_ = log_->log_end();
@@ -23,7 +23,7 @@ void TenantRuntime::begin_load() {
 }
 
 // Reads once a turn, so that a long log does not hold up everything else on this thread.
-void TenantRuntime::load_step() {
+void CoordinatorRuntime::load_step() {
   if (!std::exchange(may_read_, false)) return;
   load_end_ = log_->log_end();
   const Offset end = std::min(committed_end_, load_end_);
@@ -48,7 +48,7 @@ void TenantRuntime::load_step() {
   tenant_->loaded(now_, wall_);
 }
 
-bool TenantRuntime::replay_batches(BytesView batches) {
+bool CoordinatorRuntime::replay_batches(BytesView batches) {
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
     if (!batch.ok()) {
@@ -69,7 +69,7 @@ bool TenantRuntime::replay_batches(BytesView batches) {
   return true;
 }
 
-bool TenantRuntime::replay_batch(const BatchView& batch) {
+bool CoordinatorRuntime::replay_batch(const BatchView& batch) {
   RecordIterator records(batch, scratch_);
   RecordView record;
   for (;;) {
@@ -77,7 +77,7 @@ bool TenantRuntime::replay_batch(const BatchView& batch) {
     if (!more.ok()) return false;
     if (!*more) return true;
     if (record.offset() < position_ || !record.has_key()) continue;  // every record that a tenant writes has a key
-    TransactionOf transaction;
+    ProducerIdAndEpoch transaction;
     if (batch.attributes().transactional()) transaction = {batch.producer_id(), batch.producer_epoch()};
     replay({.offset = record.offset(),
             .timestamp = record.timestamp(),
@@ -87,7 +87,7 @@ bool TenantRuntime::replay_batch(const BatchView& batch) {
   }
 }
 
-bool TenantRuntime::replay_control(const BatchView& batch) {
+bool CoordinatorRuntime::replay_control(const BatchView& batch) {
   RecordIterator records(batch, scratch_);
   RecordView record;
   for (;;) {
@@ -103,7 +103,7 @@ bool TenantRuntime::replay_control(const BatchView& batch) {
   }
 }
 
-void TenantRuntime::replay(const ReplayedRecord& record) {
+void CoordinatorRuntime::replay(const ReplayedRecord& record) {
   timeline_->advance(record.offset);
   if (tenant_->replay(record)) return;
   if (unknown_count_++ == 0) {

@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-TenantRecords::View TenantRecords::operator[](size_t index) const {
+CoordinatorRecords::View CoordinatorRecords::operator[](size_t index) const {
   OTTLA_ASSERT(index < places_.size(), index);
   const Place& place = places_[index];
   const size_t start = index == 0 ? 0 : places_[index - 1].value_end;
@@ -13,7 +13,7 @@ TenantRecords::View TenantRecords::operator[](size_t index) const {
   return view;
 }
 
-size_t TenantRecords::size_in_batch() const {
+size_t CoordinatorRecords::size_in_batch() const {
   size_t size = 0;
   for (size_t index = 0; index < places_.size(); ++index) {
     const View record = (*this)[index];
@@ -22,7 +22,7 @@ size_t TenantRecords::size_in_batch() const {
   return size;
 }
 
-void TenantRecords::clear() {
+void CoordinatorRecords::clear() {
   bytes_.clear();
   places_.clear();
 }

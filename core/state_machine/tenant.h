@@ -37,7 +37,7 @@ class Reply {
 using ReplyPtr = std::unique_ptr<Reply>;
 
 // The records of one operation, which are written together or not at all. Adding a record copies its key and value.
-class TenantRecords {
+class CoordinatorRecords {
  public:
   struct View {
     BytesView key;
@@ -76,10 +76,10 @@ class TenantRecords {
 };
 
 // The transaction that a record belongs to. Most records belong to none.
-struct TransactionOf {
+struct ProducerIdAndEpoch {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
-  friend bool operator==(const TransactionOf&, const TransactionOf&) = default;
+  friend bool operator==(const ProducerIdAndEpoch&, const ProducerIdAndEpoch&) = default;
 };
 
 class Journal {
@@ -87,7 +87,7 @@ class Journal {
   virtual ~Journal() = default;
   // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
   // rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
-  virtual ErrorCode write(const TenantRecords& records, const TransactionOf& transaction = {}) = 0;
+  virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
   // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
   virtual void answer(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
@@ -96,7 +96,7 @@ class Journal {
 
 // The error for the client when Journal::write refused its operation. message_too_large would speak of a batch that the
 // client sent, but this batch is ours; `too_large` is what the operation says instead.
-[[nodiscard]] constexpr ErrorCode refusal_of_write(ErrorCode error,
+[[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
                                                    ErrorCode too_large = ErrorCode::unknown_server_error) {
   return error == ErrorCode::message_too_large ? too_large : error;
 }
@@ -106,17 +106,17 @@ struct ReplayedRecord {
   Timestamp timestamp;
   BytesView key;
   std::optional<BytesView> value;
-  TransactionOf transaction;
+  ProducerIdAndEpoch transaction;
 };
 
-class Tenant {
+class CoordinatorShard {
  public:
-  virtual ~Tenant() = default;
+  virtual ~CoordinatorShard() = default;
 
   // --- Hard state
   // False: the record is of an unknown kind, probably written by a newer version. It is ignored.
   virtual bool replay(const ReplayedRecord& record) = 0;
-  virtual void transaction_ended(const TransactionOf& transaction, bool committed) {
+  virtual void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) {
     (void)transaction;
     (void)committed;
   }
@@ -134,11 +134,11 @@ class Tenant {
   [[nodiscard]] virtual Instant next_deadline() const = 0;
 };
 
-class TenantMaker {
+class CoordinatorShardFactory {
  public:
-  virtual ~TenantMaker() = default;
+  virtual ~CoordinatorShardFactory() = default;
   // Both outlive the tenant.
-  virtual std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) = 0;
+  virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) = 0;
 };
 
 }  // namespace ottla

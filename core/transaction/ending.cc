@@ -17,7 +17,7 @@ TransactionStatus done(bool commit) {
 
 // Before v2 the epoch stays the same from one transaction to the next. So a request to end a transaction that has
 // ended may be the last request, sent again.
-TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now, const TransactionOf& producer,
+TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now, const ProducerIdAndEpoch& producer,
                                                                 bool commit) {
   if (now.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
   if (!now.is_of(producer)) return {ErrorCode::producer_fenced};
@@ -31,7 +31,7 @@ TransactionCoordinator::Decision TransactionCoordinator::decide(const Transactio
 // since its producer does not announce partitions. An empty one may be aborted but not committed: records that its
 // producer believes to be in it may never have come.
 TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transaction& now,
-                                                                   const TransactionOf& producer, bool commit) {
+                                                                   const ProducerIdAndEpoch& producer, bool commit) {
   const bool current = now.is_of(producer);
   const bool raised_since = now.producer == producer.producer && now.epoch == producer.epoch + 1;
   const bool replaced_since = now.producer != producer.producer && now.previous_producer == producer.producer &&
@@ -46,7 +46,7 @@ TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transac
   return {commit ? ErrorCode::invalid_txn_state : ErrorCode::none};
 }
 
-void TransactionCoordinator::end(std::string_view id, const TransactionOf& producer, bool commit,
+void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit,
                                  int16_t client_version, TransactionReplyPtr reply) {
   if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
   const TransactionPtr now = find(id);
@@ -63,7 +63,7 @@ void TransactionCoordinator::end(std::string_view id, const TransactionOf& produ
   if (error == ErrorCode::none && !decision.repeated) error = prepare(id, *now, commit, v2);
   if (error != ErrorCode::none) return say(std::move(reply), error);
   const TransactionPtr next = find(id);
-  TransactionOf goes_on{next->producer, next->epoch};
+  ProducerIdAndEpoch goes_on{next->producer, next->epoch};
   if (next->next_producer != kNoProducer) goes_on = {next->next_producer, ProducerEpoch(0)};
   say(std::move(reply), TransactionAnswer{error, goes_on});
 }

@@ -19,7 +19,7 @@ void TransactionCoordinator::expire_ids() {
   });
   if (gone.empty()) return;
   context_.sink->debug("forgets transactional ids that expired", {{"count", gone.size()}});
-  TenantRecords records;
+  CoordinatorRecords records;
   for (size_t i = 0; i < gone.size(); ++i) {
     add_transaction_tombstone(records, gone[i]);
     if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;

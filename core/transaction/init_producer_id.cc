@@ -10,7 +10,7 @@ enum class Known : uint8_t { current, answered_before, fenced };
 
 // Whether `known` is the id's last producer. If the answer to its first request was lost, the epoch was raised for it
 // already. It may have that epoch, because previous_producer says that no other producer took over.
-Known compare(const Transaction& now, const TransactionOf& known) {
+Known compare(const Transaction& now, const ProducerIdAndEpoch& known) {
   const bool same_id = known.producer == now.producer;
   if (same_id && known.epoch == now.epoch) return Known::current;
   if (known.producer != now.previous_producer) return Known::fenced;
@@ -27,7 +27,7 @@ bool TransactionCoordinator::needs_producer_id(std::string_view id) const {
 }
 
 void TransactionCoordinator::init_producer_id(std::string_view id, Duration timeout,
-                                              const std::optional<TransactionOf>& known, TransactionReplyPtr reply) {
+                                              const std::optional<ProducerIdAndEpoch>& known, TransactionReplyPtr reply) {
   if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
   if (timeout <= Duration() || timeout > context_.settings.timeout_max) {
     return say(std::move(reply), ErrorCode::invalid_transaction_timeout);

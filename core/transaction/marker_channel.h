@@ -14,7 +14,7 @@ namespace ottla {
 
 // A request for one marker in each of the partitions. A marker is a control batch of the producer, in this epoch.
 struct TransactionMarkers {
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
   bool commit = false;
   LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // the leader epoch of the coordinator's own partition
   // 2: the marker's epoch is above that of the records (KIP-890), which fences records that are still on their way.

@@ -11,7 +11,7 @@ namespace {
 
 // Whether the producer may go on with a transaction now. While the last one is ending its answer does not depend on id
 // and epoch: a v2 producer whose epochs are used up has its new id already, and that becomes current only at the end.
-ErrorCode check_producer(const Transaction* now, const TransactionOf& producer) {
+ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& producer) {
   if (now == nullptr) return ErrorCode::invalid_producer_id_mapping;
   const bool unknown = is_planted(TransactionBug::new_id_unknown) && now->producer != producer.producer;
   if (now->ending() && !unknown) return ErrorCode::concurrent_transactions;
@@ -21,7 +21,7 @@ ErrorCode check_producer(const Transaction* now, const TransactionOf& producer) 
 
 }  // namespace
 
-void TransactionCoordinator::add_partitions(std::string_view id, const TransactionOf& producer,
+void TransactionCoordinator::add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
                                             std::span<const TopicPartition> partitions, int16_t client_version,
                                             TransactionReplyPtr reply) {
   if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
@@ -50,7 +50,7 @@ void TransactionCoordinator::add_partitions(std::string_view id, const Transacti
 
 // Answers from the committed state, because a leader lets records in when it hears yes. The transaction may end before
 // the leader hears it; the partition notices that by the marker.
-ErrorCode TransactionCoordinator::verify(std::string_view id, const TransactionOf& producer,
+ErrorCode TransactionCoordinator::verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                          const TopicPartition& partition) const {
   if (id.empty()) return ErrorCode::invalid_request;
   const TransactionPtr* found = hard_.transactions.find_committed(id);

@@ -37,7 +37,7 @@ bool TransactionCoordinator::epochs_rise_at_ends() const {
 ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   next.updated_at = wall_;
   const bool tagged = context_.image->feature(kTransactionVersion) >= kTaggedRecordsSince;
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, id, next, tagged ? 1 : 0);
   const bool opens = next.status == TransactionStatus::ongoing;
   if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) return ErrorCode::message_too_large;

@@ -37,7 +37,7 @@ namespace ottla {
 struct TransactionAnswer {
   ErrorCode error = ErrorCode::none;
   // The id and epoch that the producer has from now on; unset with an error, and for add_partitions().
-  TransactionOf producer = {};
+  ProducerIdAndEpoch producer = {};
 };
 
 // Answered once: the runtime either sends what was prepared, or refuses.
@@ -47,7 +47,7 @@ class TransactionReply : public Reply {
 };
 using TransactionReplyPtr = std::unique_ptr<TransactionReply>;
 
-class TransactionCoordinator final : public Tenant {
+class TransactionCoordinator final : public CoordinatorShard {
  public:
   TransactionCoordinator(TransactionContext& context, Timeline& timeline, Journal& journal);
   ~TransactionCoordinator() override { *self_ = nullptr; }
@@ -57,20 +57,20 @@ class TransactionCoordinator final : public Tenant {
   // --- Requests of producers
   // `known` is the producer's present id and epoch, if it goes on after an error (KIP-360). If the id has an open
   // transaction, that is aborted first: the answer is concurrent_transactions, and the producer asks again.
-  void init_producer_id(std::string_view id, Duration timeout, const std::optional<TransactionOf>& known,
+  void init_producer_id(std::string_view id, Duration timeout, const std::optional<ProducerIdAndEpoch>& known,
                         TransactionReplyPtr reply);
   // Whether init_producer_id() may take a new producer id: the id is unknown, or its epochs are used up.
   [[nodiscard]] bool needs_producer_id(std::string_view id) const;
   // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if the partitions' leaders ask
   // for the producer, and 0 if the producer asks itself.
-  void add_partitions(std::string_view id, const TransactionOf& producer, std::span<const TopicPartition> partitions,
+  void add_partitions(std::string_view id, const ProducerIdAndEpoch& producer, std::span<const TopicPartition> partitions,
                       int16_t client_version, TransactionReplyPtr reply);
   // Whether the partition is in the transaction, and that cannot be lost: none if so, else transaction_abortable or why
   // the producer may not write.
-  [[nodiscard]] ErrorCode verify(std::string_view id, const TransactionOf& producer,
+  [[nodiscard]] ErrorCode verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                  const TopicPartition& partition) const;
   // The answer has the id and epoch for the next transaction; only v2 clients use them.
-  void end(std::string_view id, const TransactionOf& producer, bool commit, int16_t client_version,
+  void end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit, int16_t client_version,
            TransactionReplyPtr reply);
 
   // --- Requests of people
@@ -138,8 +138,8 @@ class TransactionCoordinator final : public Tenant {
     bool repeated = false;  // the transaction has ended this way already, and the answer was lost
   };
   // Neither is asked while a transaction is ending.
-  [[nodiscard]] static Decision decide(const Transaction& now, const TransactionOf& producer, bool commit);
-  [[nodiscard]] static Decision decide_v2(const Transaction& now, const TransactionOf& producer, bool commit);
+  [[nodiscard]] static Decision decide(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
+  [[nodiscard]] static Decision decide_v2(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
   ErrorCode prepare(std::string_view id, const Transaction& now, bool commit, bool v2);
   ErrorCode fence(std::string_view id, const Transaction& now);
   ErrorCode write_decision(std::string_view id, Transaction next);

@@ -35,7 +35,7 @@ std::optional<M> decode(const wire::OpenRecord& record, wire::Arena& arena) {
 
 }  // namespace
 
-void add_transaction(TenantRecords& records, std::string_view id, const Transaction& transaction,
+void add_transaction(CoordinatorRecords& records, std::string_view id, const Transaction& transaction,
                      wire::Version version) {
   std::vector<int32_t> indexes;
   indexes.reserve(transaction.partitions.size());  // `topics` points into it
@@ -67,7 +67,7 @@ void add_transaction(TenantRecords& records, std::string_view id, const Transact
               [&](BytesBuffer& out) { append_part(value, version, out); });
 }
 
-void add_transaction_tombstone(TenantRecords& records, std::string_view id) {
+void add_transaction_tombstone(CoordinatorRecords& records, std::string_view id) {
   records.add_tombstone([&](BytesBuffer& out) { append_part(key_of(id), 0, out); });
 }
 

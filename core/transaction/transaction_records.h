@@ -11,9 +11,9 @@ namespace ottla {
 
 // Only readers that know transactions v2 understand version 1. Version 0 leaves out previous_producer, next_producer
 // and client_version.
-void add_transaction(TenantRecords& records, std::string_view id, const Transaction& transaction,
+void add_transaction(CoordinatorRecords& records, std::string_view id, const Transaction& transaction,
                      wire::Version version);
-void add_transaction_tombstone(TenantRecords& records, std::string_view id);
+void add_transaction_tombstone(CoordinatorRecords& records, std::string_view id);
 
 // Returns nothing (or null) for another kind of record, or one that cannot be read. The text lives in the arena.
 std::optional<std::string_view> read_transaction_key(BytesView key, wire::Arena& arena);

@@ -47,7 +47,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     return ids.wait<Asked>(services, std::move(request), asked, &handle);
   }
   if (!transactional) return say(*request, asked, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
-  std::optional<TransactionOf> known;
+  std::optional<ProducerIdAndEpoch> known;
   if (asked.producer_id != -1) known = {ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   access.coordinator->init_producer_id(
       id, Duration::from_ms(asked.transaction_timeout_ms), known,

@@ -147,7 +147,7 @@ void act(Services& services, const Rights& rights, const Asked::Transaction& ask
       return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
     });
   }
-  const TransactionOf producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   if (asked.verify_only) {
     const auto tell = [whole, place](const TransactionVerdict& verdict) {
       whole->tell(place, [at = verdict.errors.begin()](const TopicPartition&) mutable { return *at++; });

@@ -36,7 +36,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   if (access.coordinator == nullptr) return;
   const TopicPartition partition{std::string(kOffsetsTopic),
                                  coordinating_partition(asked.group_id.view(), offsets->partitions.size())};
-  const TransactionOf producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   access.coordinator->add_partitions(
       id, producer, std::span(&partition, 1), 0,
       std::make_unique<TransactionRequest<Asked>>(services, access.log, std::move(request), asked, &say));

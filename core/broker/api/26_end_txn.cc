@@ -29,7 +29,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last, right);
   if (access.coordinator == nullptr) return;
   const int16_t client_version = request->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
-  const TransactionOf producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   access.coordinator->end(
       id, producer, asked.committed, client_version,
       std::make_unique<TransactionRequest<Asked>>(services, access.log, std::move(request), asked, &say));

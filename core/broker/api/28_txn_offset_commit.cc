@@ -30,7 +30,7 @@ void refuse(Request& request, const Asked& asked, ErrorCode error) {
   request.answer(answer_offsets<Response>(request.arena(), asked, [&](size_t) { return error; }));
 }
 
-TransactionOf producer_of(const Asked& asked) {
+ProducerIdAndEpoch producer_of(const Asked& asked) {
   return {ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
 }
 
@@ -40,7 +40,7 @@ void commit(Services& services, RequestPtr request, const Asked& asked, Verifica
   const auto access = Rights(services, *request).find_group(AclOperation::read, asked.group_id.view());
   if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
   const ProducerState& producers = services.replicas->find(access.log)->log().producers();
-  const TransactionOf producer = producer_of(asked);
+  const ProducerIdAndEpoch producer = producer_of(asked);
   const auto may = producers.check_verified(producer.producer, producer.epoch, guard);
   if (!may.ok() && (checked || may.error() != LogError::invalid_transaction)) {
     return refuse(*request, asked, error_code(may.error()));
@@ -50,7 +50,7 @@ void commit(Services& services, RequestPtr request, const Asked& asked, Verifica
 }
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const TransactionOf producer = producer_of(asked);
+  const ProducerIdAndEpoch producer = producer_of(asked);
   const Rights rights(services, *request);
   if (!rights.transactional_id(AclOperation::write, asked.transactional_id.view()))
     return refuse(*request, asked, ErrorCode::transactional_id_authorization_failed);
@@ -84,7 +84,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     if (error == ErrorCode::none) {
       // The marker of the previous transaction may have ended the guard (see ProduceWork::take_checks).
       const bool anew = replica != nullptr && (*kept)->version() >= kAddsSince;
-      const TransactionOf of = producer_of(asked);
+      const ProducerIdAndEpoch of = producer_of(asked);
       const VerificationGuard now = anew ? replica->log().start_verification(of.producer, of.epoch) : guard;
       return commit(services, std::move(*kept), asked, now, true);
     }

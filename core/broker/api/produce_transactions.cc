@@ -61,7 +61,7 @@ void ProduceWork::ask_coordinator() {
       continue;
     }
     const BatchView batch = batch_in(*part.asked);
-    const TransactionOf producer{batch.producer_id(), batch.producer_epoch()};
+    const ProducerIdAndEpoch producer{batch.producer_id(), batch.producer_epoch()};
     if (check.partitions.empty()) check.producer = producer;
     if (producer != check.producer) {
       fail(part, ErrorCode::invalid_producer_id_mapping,

@@ -12,7 +12,7 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-TransactionOf producer_of(int64_t id, int16_t epoch = 0) { return {ProducerId(id), ProducerEpoch(epoch)}; }
+ProducerIdAndEpoch producer_of(int64_t id, int16_t epoch = 0) { return {ProducerId(id), ProducerEpoch(epoch)}; }
 
 // The tests write the markers themselves, without a coordinator.
 class Markers : public testing::Test {

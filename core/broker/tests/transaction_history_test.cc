@@ -19,7 +19,7 @@ enum class Fate : uint8_t { open, committed, aborted };
 struct Writer {
   std::string id;
   bool v2 = false;
-  TransactionOf producer = {};
+  ProducerIdAndEpoch producer = {};
   int transaction = -1;  // the number of the open transaction; -1: none
   std::set<std::string> added = {};
   std::map<std::string, int32_t> sequences = {};
@@ -118,7 +118,7 @@ class History {
   void end(Writer& writer, bool commit) {
     // With v2 the coordinator does not know a transaction in which nothing was written.
     if (writer.transaction < 0) return;
-    const TransactionOf before = writer.producer;
+    const ProducerIdAndEpoch before = writer.producer;
     EXPECT_EQ(patiently([&] { return host_.end(writer.id, writer.producer, commit, writer.v2 ? 5 : 4); }),
               ErrorCode::none);
     if (writer.v2) {

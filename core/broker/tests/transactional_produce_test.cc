@@ -18,7 +18,7 @@ class TransactionalProduce : public testing::Test {
 };
 
 TEST_F(TransactionalProduce, is_accepted_in_partitions_that_were_added) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   EXPECT_EQ(host.produce({"a", producer, 0, "too early"}), ErrorCode::transaction_abortable);
   EXPECT_EQ(host.produce({"a", producer, 0, "too early", "id", 10}), ErrorCode::invalid_txn_state);
   EXPECT_EQ(host.add("id", producer, "a"), ErrorCode::none);
@@ -33,7 +33,7 @@ TEST_F(TransactionalProduce, is_accepted_in_partitions_that_were_added) {
 }
 
 TEST_F(TransactionalProduce, is_committed_or_aborted_with_its_transaction) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   int32_t sequence = 0;
   for (const bool commit : {false, true, false}) {
     host.add("id", producer, "a");
@@ -49,10 +49,10 @@ TEST_F(TransactionalProduce, is_committed_or_aborted_with_its_transaction) {
 }
 
 TEST_F(TransactionalProduce, is_refused_from_a_fenced_producer) {
-  const TransactionOf zombie = host.init("id");
+  const ProducerIdAndEpoch zombie = host.init("id");
   host.add("id", zombie, "a");
   EXPECT_EQ(host.produce({"a", zombie, 0, "lost"}), ErrorCode::none);
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
   while (host.init("id", producer) == ErrorCode::concurrent_transactions) host.pass(Duration::from_ms(20));
   EXPECT_GT(producer.epoch, zombie.epoch);
   EXPECT_EQ(host.produce({"a", zombie, 1, "late"}), ErrorCode::invalid_producer_epoch);
@@ -63,10 +63,10 @@ TEST_F(TransactionalProduce, is_refused_from_a_fenced_producer) {
 }
 
 TEST_F(TransactionalProduce, v2_adds_its_partitions) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   EXPECT_EQ(host.produce({"a", producer, 0, "one", "id", kV2}), ErrorCode::none);
   EXPECT_EQ(host.produce({"b", producer, 0, "two", "id", kV2}), ErrorCode::none);
-  const TransactionOf before = producer;
+  const ProducerIdAndEpoch before = producer;
   EXPECT_EQ(host.end("id", producer, true, 5), ErrorCode::none);
   EXPECT_GT(producer.epoch, before.epoch);
   EXPECT_THAT(host.read("a", true), ElementsAre("one"));
@@ -81,7 +81,7 @@ TEST_F(TransactionalProduce, v2_adds_its_partitions) {
 // The end of a transaction is answered when it is decided, so its markers may still be under way when the next one
 // begins.
 TEST_F(TransactionalProduce, v2_waits_for_the_end_of_the_previous_transaction) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   host.produce({"a", producer, 0, "one", "id", kV2});
   host.disk().faults().add({.operation = IoOperation::write, .code = IoError::no_space, .path_contains = "a-0/"});
   EXPECT_EQ(host.end("id", producer, true, 5), ErrorCode::none);
@@ -98,7 +98,7 @@ TEST_F(TransactionalProduce, v2_waits_for_the_end_of_the_previous_transaction) {
 }
 
 TEST_F(TransactionalProduce, is_stored_once_when_it_is_sent_again) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   for (int i = 0; i < 3; ++i) EXPECT_EQ(host.produce({"a", producer, 0, "one", "id", kV2}), ErrorCode::none);
   EXPECT_EQ(host.produce({"a", producer, 2, "gap", "id", kV2}), ErrorCode::out_of_order_sequence_number);
   host.end("id", producer, true, 5);
@@ -106,7 +106,7 @@ TEST_F(TransactionalProduce, is_stored_once_when_it_is_sent_again) {
 }
 
 TEST_F(TransactionalProduce, v2_refuses_a_batch_that_overtakes_the_first_one) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   EXPECT_EQ(host.produce({"a", producer, 1, "two", "id", kV2}), ErrorCode::out_of_order_sequence_number);
   EXPECT_EQ(host.produce({"a", producer, 0, "one", "id", kV2}), ErrorCode::none);
   EXPECT_EQ(host.produce({"a", producer, 1, "two", "id", kV2}), ErrorCode::none);
@@ -115,7 +115,7 @@ TEST_F(TransactionalProduce, v2_refuses_a_batch_that_overtakes_the_first_one) {
 }
 
 TEST_F(TransactionalProduce, is_checked_for_each_partition) {
-  const TransactionOf producer = host.init("id");
+  const ProducerIdAndEpoch producer = host.init("id");
   host.add("id", producer, "b");
   const std::string batch = make_batch({.producer = producer.producer, .epoch = producer.epoch, .transactional = true});
   std::vector<wire::ProduceRequest::Partition> partitions(1);
@@ -138,7 +138,7 @@ TEST_F(TransactionalProduce, is_checked_for_each_partition) {
 }
 
 TEST_F(TransactionalProduce, goes_on_after_a_restart_of_the_broker) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   host.add("id", producer, "a");
   host.produce({"a", producer, 0, "one"});
   host.cut_power();
@@ -154,14 +154,14 @@ TEST_F(TransactionalProduce, v2_begins_in_a_partition_that_has_to_be_loaded) {
   host.init("id");
   host.stop();
   host.start_again();
-  const TransactionOf producer = host.init("id");  // loads its coordinator
+  const ProducerIdAndEpoch producer = host.init("id");  // loads its coordinator
   const Instant before = host.now();
   EXPECT_EQ(host.produce({.topic = "a", .producer = producer, .version = 12}), ErrorCode::none);
   EXPECT_LT(host.now() - before, Duration::from_ms(500));
 }
 
 TEST_F(TransactionalProduce, ends_after_a_restart_if_its_end_was_decided) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   host.add("id", producer, "a");
   host.produce({"a", producer, 0, "one"});
   host.disk().faults().add(
@@ -177,14 +177,14 @@ TEST_F(TransactionalProduce, ends_after_a_restart_if_its_end_was_decided) {
 }
 
 TEST_F(TransactionalProduce, is_aborted_after_its_timeout) {
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
   EXPECT_EQ(host.init("id", producer, 3000), ErrorCode::none);
   host.add("id", producer, "a");
   host.produce({"a", producer, 0, "given up"});
-  const TransactionOf other = host.init("other");
+  const ProducerIdAndEpoch other = host.init("other");
   host.add("other", other, "a");
   host.produce({"a", other, 0, "behind it", "other"});
-  TransactionOf quick = other;
+  ProducerIdAndEpoch quick = other;
   EXPECT_EQ(host.end("other", quick, true), ErrorCode::none);
   EXPECT_THAT(host.read("a", true), IsEmpty());
   host.pass(Duration::from_s(4));
@@ -195,7 +195,7 @@ TEST_F(TransactionalProduce, is_aborted_after_its_timeout) {
 // --- Offsets of groups
 
 TEST_F(TransactionalProduce, accepts_offsets_of_groups_that_were_added) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   EXPECT_EQ(host.commit_offset("g", producer, 10), ErrorCode::invalid_txn_state);
   EXPECT_EQ(host.commit_offset("g", producer, 10, 4), ErrorCode::transaction_abortable);
   EXPECT_EQ(host.add_offsets("id", producer, "g"), ErrorCode::none);
@@ -211,7 +211,7 @@ TEST_F(TransactionalProduce, accepts_offsets_of_groups_that_were_added) {
 }
 
 TEST_F(TransactionalProduce, v2_adds_the_partition_of_the_groups_offsets) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   for (const auto& [commit, offset] : {std::pair(false, 10), std::pair(true, 20), std::pair(false, 30)}) {
     EXPECT_EQ(host.commit_offset("g", producer, offset, 5), ErrorCode::none);
     EXPECT_EQ(host.produce({"a", producer, 0, "beside", "id", kV2}), ErrorCode::none);
@@ -225,7 +225,7 @@ TEST_F(TransactionalProduce, v2_adds_the_partition_of_the_groups_offsets) {
 }
 
 TEST_F(TransactionalProduce, commits_offsets_with_the_transaction_after_a_restart) {
-  TransactionOf producer = host.init("id");
+  ProducerIdAndEpoch producer = host.init("id");
   EXPECT_EQ(host.commit_offset("g", producer, 10, 5), ErrorCode::none);
   host.cut_power();
   host.start_again();

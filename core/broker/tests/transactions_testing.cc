@@ -45,7 +45,7 @@ void TransactionHost::start_again() {
   client = connect();
 }
 
-ErrorCode TransactionHost::init(const std::string& id, TransactionOf& producer, int32_t timeout_ms) {
+ErrorCode TransactionHost::init(const std::string& id, ProducerIdAndEpoch& producer, int32_t timeout_ms) {
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::String(std::string_view(id));
   request.transaction_timeout_ms = timeout_ms;
@@ -54,13 +54,13 @@ ErrorCode TransactionHost::init(const std::string& id, TransactionOf& producer, 
   return error_from_wire(answer.error_code);
 }
 
-TransactionOf TransactionHost::init(const std::string& id) {
-  TransactionOf producer;
+ProducerIdAndEpoch TransactionHost::init(const std::string& id) {
+  ProducerIdAndEpoch producer;
   EXPECT_EQ(init(id, producer), ErrorCode::none);
   return producer;
 }
 
-ErrorCode TransactionHost::add(const std::string& id, const TransactionOf& producer, const std::string& topic,
+ErrorCode TransactionHost::add(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& topic,
                                const std::vector<int32_t>& indexes) {
   wire::AddPartitionsToTxnRequest::Topic one;
   one.name = std::string_view(topic);
@@ -74,7 +74,7 @@ ErrorCode TransactionHost::add(const std::string& id, const TransactionOf& produ
   return error_from_wire(answer.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
 }
 
-ErrorCode TransactionHost::add_offsets(const std::string& id, const TransactionOf& producer, const std::string& group) {
+ErrorCode TransactionHost::add_offsets(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& group) {
   wire::AddOffsetsToTxnRequest request;
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
@@ -83,7 +83,7 @@ ErrorCode TransactionHost::add_offsets(const std::string& id, const TransactionO
   return error_from_wire(ask<wire::AddOffsetsToTxnResponse>(client, request, 3).error_code);
 }
 
-ErrorCode TransactionHost::end(const std::string& id, TransactionOf& producer, bool commit, wire::Version version) {
+ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& producer, bool commit, wire::Version version) {
   wire::EndTxnRequest request;
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
@@ -167,7 +167,7 @@ std::vector<std::string> TransactionHost::read(const std::string& topic, bool co
   return values;
 }
 
-ErrorCode TransactionHost::commit_offset(const std::string& group, const TransactionOf& producer, int64_t offset,
+ErrorCode TransactionHost::commit_offset(const std::string& group, const ProducerIdAndEpoch& producer, int64_t offset,
                                          wire::Version version, const std::string& id) {
   wire::TxnOffsetCommitRequest::Partition partition;
   partition.committed_offset = offset;

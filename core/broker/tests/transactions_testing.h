@@ -2,7 +2,7 @@
 // each topic has one partition, __consumer_offsets included.
 //
 //   TransactionHost host;
-//   const TransactionOf producer = host.init("id");
+//   const ProducerIdAndEpoch producer = host.init("id");
 //   host.add("id", producer, "a");
 //   host.produce("a", producer, 0);
 //   host.end("id", producer, true);
@@ -25,16 +25,16 @@ struct TransactionHost : BrokerHost {
 
   // Each call sends a request and returns its result. Calls that return a code return errors, and the others fail the
   // test.
-  ErrorCode init(const std::string& id, TransactionOf& producer, int32_t timeout_ms = 60'000);
-  TransactionOf init(const std::string& id);
-  ErrorCode add(const std::string& id, const TransactionOf& producer, const std::string& topic,
+  ErrorCode init(const std::string& id, ProducerIdAndEpoch& producer, int32_t timeout_ms = 60'000);
+  ProducerIdAndEpoch init(const std::string& id);
+  ErrorCode add(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& topic,
                 const std::vector<int32_t>& indexes = {0});
-  ErrorCode add_offsets(const std::string& id, const TransactionOf& producer, const std::string& group);
+  ErrorCode add_offsets(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& group);
   // From version 5 on `producer` gets the id and epoch for the next transaction.
-  ErrorCode end(const std::string& id, TransactionOf& producer, bool commit, wire::Version version = 4);
+  ErrorCode end(const std::string& id, ProducerIdAndEpoch& producer, bool commit, wire::Version version = 4);
   struct Produced {
     std::string topic;
-    TransactionOf producer;
+    ProducerIdAndEpoch producer;
     int32_t sequence = 0;
     std::string value = "value";
     std::string id = "id";
@@ -43,7 +43,7 @@ struct TransactionHost : BrokerHost {
   ErrorCode produce(const Produced& what);
   struct Marked {
     std::string topic;
-    TransactionOf producer;
+    ProducerIdAndEpoch producer;
     bool commit = true;
     int32_t coordinator_epoch = 0;
     int8_t transaction_version = 0;
@@ -54,7 +54,7 @@ struct TransactionHost : BrokerHost {
   std::vector<std::string> read(const std::string& topic, bool committed);
   const wire::FetchResponse::Partition& fetch(const std::string& topic, bool committed, int64_t from = 0);
 
-  ErrorCode commit_offset(const std::string& group, const TransactionOf& producer, int64_t offset,
+  ErrorCode commit_offset(const std::string& group, const ProducerIdAndEpoch& producer, int64_t offset,
                           wire::Version version = 3, const std::string& id = "id");
   static constexpr int64_t kUnstable = -2;
   // The committed offset for topic "a", kUnstable while a transaction may change it, or nothing.

@@ -10,7 +10,7 @@
 
 namespace ottla::group_testing {
 
-GroupFixture::GroupFixture(uint64_t seed) : TenantFixture(Duration::from_ms(100)), entropy(seed) {
+GroupFixture::GroupFixture(uint64_t seed) : CoordinatorFixture(Duration::from_ms(100)), entropy(seed) {
   set_image(metadata_testing::cluster_of(2, 4));
   context.entropy = &entropy;
   context.sink = &sink;
@@ -22,7 +22,7 @@ void GroupFixture::set_image(ImagePtr image) {
   context.topics_changed = context.topics_changed + 1;
 }
 
-std::unique_ptr<Tenant> GroupFixture::make(Timeline& timeline, Journal& journal) {
+std::unique_ptr<CoordinatorShard> GroupFixture::make(Timeline& timeline, Journal& journal) {
   return std::make_unique<GroupCoordinator>(context, timeline, journal);
 }
 
@@ -35,7 +35,7 @@ void GroupFixture::expect_every_prefix_equals_live() {
     RecordIterator records(batch, scratch);
     RecordView record;
     while (records.next(record).value()) {
-      TransactionOf of;
+      ProducerIdAndEpoch of;
       if (batch.attributes().transactional()) of = {batch.producer_id(), batch.producer_epoch()};
       timeline.advance(record.offset());
       if (batch.attributes().control()) {

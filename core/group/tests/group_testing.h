@@ -78,7 +78,7 @@ struct Member {
   std::optional<std::string> instance = {};
 };
 
-class GroupFixture final : public tenant_testing::TenantFixture {
+class GroupFixture final : public coordinator_testing::CoordinatorFixture {
  public:
   explicit GroupFixture(uint64_t seed = 1);
 
@@ -117,7 +117,7 @@ class GroupFixture final : public tenant_testing::TenantFixture {
   GroupContext context;
 
  private:
-  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
   std::string dump() override { return groups().hard().dump(); }
 };
 

@@ -78,7 +78,7 @@ void TransactionAgent::find_coordinator(int8_t type, Then then) {
 }
 
 // `known`: the producer goes on after an error, as the one that it is (KIP-360).
-void TransactionAgent::find_identity(std::optional<TransactionOf> known, Then then) {
+void TransactionAgent::find_identity(std::optional<ProducerIdAndEpoch> known, Then then) {
   ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       "InitProducerId", CoordinatorKey::of_transactions(id_),
       [this, known](wire::InitProducerIdRequest& request, wire::Arena&) {
@@ -97,7 +97,7 @@ void TransactionAgent::find_identity(std::optional<TransactionOf> known, Then th
       4, std::move(then));
 }
 
-void TransactionAgent::become(const TransactionOf& producer) {
+void TransactionAgent::become(const ProducerIdAndEpoch& producer) {
   if (identity_.producer.producer != kNoProducer) last_identity_ = std::move(identity_);
   identity_ = {.producer = producer};
 }

@@ -56,7 +56,7 @@ class TransactionAgent {
  private:
   // All that is needed to write as this producer would.
   struct Identity {
-    TransactionOf producer;
+    ProducerIdAndEpoch producer;
     std::map<TopicPartition, Sequence> sequences = {};
   };
   struct Batch {
@@ -82,8 +82,8 @@ class TransactionAgent {
   void crash();
   void crash_for_a_while();
   void find_coordinator(int8_t type, Then then);
-  void find_identity(std::optional<TransactionOf> known, Then then);
-  void become(const TransactionOf& producer);
+  void find_identity(std::optional<ProducerIdAndEpoch> known, Then then);
+  void become(const ProducerIdAndEpoch& producer);
   void retire_last_identity();
   void find_input();
   void ready();

@@ -81,7 +81,7 @@ void TransactionLife::use_up_epochs(const std::string& id) {
       },
       "there is no producer id");
   if (broken()) return;
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, id, last, 0);
   BatchBuilder builder;
   BytesBuffer out;

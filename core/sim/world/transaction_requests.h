@@ -30,7 +30,7 @@ inline constexpr wire::Version kAddPartitionsOfClients = 3;  // only brokers use
 // The values that go into the requests. A request points into them, so they must outlive it.
 struct TransactionWords {
   std::string id;  // the transactional id; empty for a batch outside of transactions
-  TransactionOf producer = {};
+  ProducerIdAndEpoch producer = {};
   TopicPartition partition = {};
   std::string group = {};
   Offset offset{0};

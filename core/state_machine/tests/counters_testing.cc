@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace ottla::tenant_testing {
+namespace ottla::coordinator_testing {
 namespace {
 
 auto text_of(std::string text) {
@@ -13,8 +13,8 @@ auto text_of(std::string text) {
 
 }  // namespace
 
-void Counters::set(const std::vector<std::pair<std::string, int>>& values, Told& told, const TransactionOf& of) {
-  TenantRecords records;
+void Counters::set(const std::vector<std::pair<std::string, int>>& values, Told& told, const ProducerIdAndEpoch& of) {
+  CoordinatorRecords records;
   for (const auto& [name, value] : values) records.add(text_of("=" + name), text_of(std::to_string(value)));
   auto reply = std::make_unique<ToldReply>(told);
   if (const ErrorCode error = journal_.write(records, of); error != ErrorCode::none) return reply->refuse(error);
@@ -26,7 +26,7 @@ void Counters::set(const std::vector<std::pair<std::string, int>>& values, Told&
 }
 
 void Counters::remove(const std::string& name, Told& told) {
-  TenantRecords records;
+  CoordinatorRecords records;
   records.add_tombstone(text_of("=" + name));
   auto reply = std::make_unique<ToldReply>(told);
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) return reply->refuse(error);
@@ -68,7 +68,7 @@ bool Counters::replay(const ReplayedRecord& record) {
   return true;
 }
 
-void Counters::transaction_ended(const TransactionOf& transaction, bool committed) {
+void Counters::transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) {
   if (committed) {
     for (const auto& [name, value] : open_[transaction.producer.value()]) values_.set(name, value);
   }
@@ -89,4 +89,4 @@ void Counters::refuse_waiting(ErrorCode why) {
   waiting_.clear();
 }
 
-}  // namespace ottla::tenant_testing
+}  // namespace ottla::coordinator_testing

@@ -8,7 +8,7 @@
 
 #include "core/state_machine/tenant.h"
 
-namespace ottla::tenant_testing {
+namespace ottla::coordinator_testing {
 
 // What became of one request.
 struct Told {
@@ -30,12 +30,12 @@ class ToldReply final : public Reply {
   Told& told_;
 };
 
-class Counters final : public Tenant {
+class Counters final : public CoordinatorShard {
  public:
   Counters(Timeline& timeline, Journal& journal) : values_(timeline), journal_(journal) {}
 
   // Writes all of them, or none.
-  void set(const std::vector<std::pair<std::string, int>>& values, Told& told, const TransactionOf& of = {});
+  void set(const std::vector<std::pair<std::string, int>>& values, Told& told, const ProducerIdAndEpoch& of = {});
   void remove(const std::string& name, Told& told);
   // Is answered when the counter is set next.
   void wait(const std::string& name, Told& told);
@@ -47,7 +47,7 @@ class Counters final : public Tenant {
   [[nodiscard]] int rolled_back_count() const { return rolled_back_count_; }
 
   bool replay(const ReplayedRecord& record) override;
-  void transaction_ended(const TransactionOf& transaction, bool committed) override;
+  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) override;
   void loaded(Instant, Timestamp) override { ++loaded_count_; }
   void rolled_back(ErrorCode why) override;
   void unloaded(ErrorCode why) override;
@@ -66,13 +66,13 @@ class Counters final : public Tenant {
   int rolled_back_count_ = 0;
 };
 
-class CountersMaker final : public TenantMaker {
+class CountersMaker final : public CoordinatorShardFactory {
  public:
-  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override {
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override {
     ++made;
     return std::make_unique<Counters>(timeline, journal);
   }
   int made = 0;
 };
 
-}  // namespace ottla::tenant_testing
+}  // namespace ottla::coordinator_testing

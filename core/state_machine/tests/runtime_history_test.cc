@@ -10,10 +10,10 @@ namespace ottla {
 namespace {
 
 using controller_testing::MemoryLog;
-using tenant_testing::Counters;
-using tenant_testing::CountersMaker;
-using tenant_testing::RuntimeFixture;
-using tenant_testing::Told;
+using coordinator_testing::Counters;
+using coordinator_testing::CountersMaker;
+using coordinator_testing::RuntimeFixture;
+using coordinator_testing::Told;
 using Plain = std::map<std::string, int>;
 
 // The writes of a random history, how many of them are committed, and what must become of each request.
@@ -119,7 +119,7 @@ struct History {
   }
 };
 
-TEST(TenantRuntime, random_histories_agree_with_their_logs_at_every_step_and_every_prefix) {
+TEST(CoordinatorRuntime, random_histories_agree_with_their_logs_at_every_step_and_every_prefix) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
     History history(seed);
@@ -149,7 +149,7 @@ TEST(TenantRuntime, random_histories_agree_with_their_logs_at_every_step_and_eve
       prefix.commit();
       CountersMaker maker;
       MemoryLog copy = prefix;
-      TenantRuntime runtime(
+      CoordinatorRuntime runtime(
           {.name = "copy", .maker = &maker, .log = &copy, .sink = &history.fixture.sink, .batch_size_max = 1000},
           Instant(), Timestamp::from_ms(1));
       copy.lead(LeaderEpoch(2));

@@ -8,15 +8,15 @@
 namespace ottla {
 namespace {
 
-using tenant_testing::RuntimeFixture;
-using tenant_testing::Told;
-using tenant_testing::ToldReply;
-using State = TenantRuntime::State;
+using coordinator_testing::RuntimeFixture;
+using coordinator_testing::Told;
+using coordinator_testing::ToldReply;
+using State = CoordinatorRuntime::State;
 using Plain = std::map<std::string, int>;
 
 constexpr LeaderEpoch kFirst{1};
 
-TEST(TenantRuntime, an_answer_goes_out_when_its_records_are_committed) {
+TEST(CoordinatorRuntime, an_answer_goes_out_when_its_records_are_committed) {
   RuntimeFixture fixture;
   fixture.lead();
   Told told;
@@ -31,7 +31,7 @@ TEST(TenantRuntime, an_answer_goes_out_when_its_records_are_committed) {
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
 }
 
-TEST(TenantRuntime, an_operation_that_only_reads_waits_for_the_records_that_it_saw) {
+TEST(CoordinatorRuntime, an_operation_that_only_reads_waits_for_the_records_that_it_saw) {
   RuntimeFixture fixture;
   fixture.lead();
   Told nothing_to_see;
@@ -47,7 +47,7 @@ TEST(TenantRuntime, an_operation_that_only_reads_waits_for_the_records_that_it_s
   EXPECT_EQ(looked.sent, 1);
 }
 
-TEST(TenantRuntime, operations_of_a_turn_share_a_batch_until_it_is_full) {
+TEST(CoordinatorRuntime, operations_of_a_turn_share_a_batch_until_it_is_full) {
   RuntimeFixture fixture;
   fixture.lead();
   const size_t before = fixture.log.batch_count();
@@ -62,7 +62,7 @@ TEST(TenantRuntime, operations_of_a_turn_share_a_batch_until_it_is_full) {
   EXPECT_EQ(told.sent, 20);
 }
 
-TEST(TenantRuntime, records_too_large_for_a_batch_are_refused_and_change_nothing) {
+TEST(CoordinatorRuntime, records_too_large_for_a_batch_are_refused_and_change_nothing) {
   RuntimeFixture fixture;
   fixture.lead();
   Told told;
@@ -72,7 +72,7 @@ TEST(TenantRuntime, records_too_large_for_a_batch_are_refused_and_change_nothing
   EXPECT_FALSE(fixture.runtime.flush());
 }
 
-TEST(TenantRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
+TEST(CoordinatorRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
   RuntimeFixture fixture;
   fixture.lead();
   Told kept;
@@ -98,7 +98,7 @@ TEST(TenantRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 3}}));
 }
 
-TEST(TenantRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operation_refuses_the_rest) {
+TEST(CoordinatorRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operation_refuses_the_rest) {
   RuntimeFixture fixture;
   fixture.lead();
   Told told[5];
@@ -110,7 +110,7 @@ TEST(TenantRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operation_r
   EXPECT_EQ(fixture.counters().newest(), Plain());
 }
 
-TEST(TenantRuntime, lost_leadership_refuses_every_request_and_drops_the_state) {
+TEST(CoordinatorRuntime, lost_leadership_refuses_every_request_and_drops_the_state) {
   RuntimeFixture fixture;
   fixture.lead();
   Told appended;
@@ -131,7 +131,7 @@ TEST(TenantRuntime, lost_leadership_refuses_every_request_and_drops_the_state) {
   EXPECT_EQ(fixture.counters().newest(), Plain()) << "neither was committed";
 }
 
-TEST(TenantRuntime, a_refused_append_may_show_that_leadership_is_lost) {
+TEST(CoordinatorRuntime, a_refused_append_may_show_that_leadership_is_lost) {
   RuntimeFixture fixture;
   fixture.lead();
   Told told;
@@ -143,7 +143,7 @@ TEST(TenantRuntime, a_refused_append_may_show_that_leadership_is_lost) {
   fixture.log.lose();
 }
 
-TEST(TenantRuntime, serves_once_the_whole_log_is_committed_and_read) {
+TEST(CoordinatorRuntime, serves_once_the_whole_log_is_committed_and_read) {
   RuntimeFixture fixture;
   EXPECT_EQ(fixture.runtime.check(), ErrorCode::not_coordinator);
   fixture.log.hold_reads(true);
@@ -158,7 +158,7 @@ TEST(TenantRuntime, serves_once_the_whole_log_is_committed_and_read) {
   EXPECT_EQ(fixture.counters().loaded_count(), 1);
 }
 
-TEST(TenantRuntime, a_long_log_is_read_a_step_a_turn) {
+TEST(CoordinatorRuntime, a_long_log_is_read_a_step_a_turn) {
   RuntimeFixture fixture(1);  // reads one batch a step
   fixture.lead();
   Told told;
@@ -182,7 +182,7 @@ TEST(TenantRuntime, a_long_log_is_read_a_step_a_turn) {
   EXPECT_EQ(fixture.maker.made, 2);
 }
 
-TEST(TenantRuntime, a_reply_is_refused_when_its_commit_takes_too_long) {
+TEST(CoordinatorRuntime, a_reply_is_refused_when_its_commit_takes_too_long) {
   RuntimeFixture fixture;
   fixture.lead();
   Told told;
@@ -198,7 +198,7 @@ TEST(TenantRuntime, a_reply_is_refused_when_its_commit_takes_too_long) {
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
 }
 
-TEST(TenantRuntime, records_of_another_writer_are_read_before_the_next_operation) {
+TEST(CoordinatorRuntime, records_of_another_writer_are_read_before_the_next_operation) {
   RuntimeFixture fixture;
   fixture.lead();
   RuntimeFixture tool;  // an administrator's tool, which makes a batch of its own
@@ -219,10 +219,10 @@ TEST(TenantRuntime, records_of_another_writer_are_read_before_the_next_operation
   EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 7}}));
 }
 
-TEST(TenantRuntime, records_of_a_transaction_get_their_own_batch_and_take_effect_when_it_ends) {
+TEST(CoordinatorRuntime, records_of_a_transaction_get_their_own_batch_and_take_effect_when_it_ends) {
   RuntimeFixture fixture;
   fixture.lead();
-  const TransactionOf transaction{ProducerId(5), ProducerEpoch(2)};
+  const ProducerIdAndEpoch transaction{ProducerId(5), ProducerEpoch(2)};
   Told plain;
   Told of_transaction;
   fixture.set("a", 1, plain);
@@ -249,7 +249,7 @@ TEST(TenantRuntime, records_of_a_transaction_get_their_own_batch_and_take_effect
   EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}, {"b", 1}})) << "the records and the marker were loaded";
 }
 
-TransactionEnd end_of(const TransactionOf& transaction, bool commit) {
+TransactionEnd end_of(const ProducerIdAndEpoch& transaction, bool commit) {
   return {.type = commit ? ControlRecordType::commit : ControlRecordType::abort,
           .marker = {},
           .producer_id = transaction.producer,
@@ -257,11 +257,11 @@ TransactionEnd end_of(const TransactionOf& transaction, bool commit) {
           .timestamp = Timestamp()};
 }
 
-TEST(TenantRuntime, a_marker_has_the_same_effect_when_it_is_written_and_when_it_is_loaded) {
+TEST(CoordinatorRuntime, a_marker_has_the_same_effect_when_it_is_written_and_when_it_is_loaded) {
   RuntimeFixture fixture;
   fixture.lead();
-  const TransactionOf first{ProducerId(5), ProducerEpoch(2)};
-  const TransactionOf second{ProducerId(6), ProducerEpoch(0)};
+  const ProducerIdAndEpoch first{ProducerId(5), ProducerEpoch(2)};
+  const ProducerIdAndEpoch second{ProducerId(6), ProducerEpoch(0)};
   Told told;
   fixture.counters().set({{"a", 1}}, told, first);
   fixture.counters().set({{"b", 1}}, told, second);
@@ -284,10 +284,10 @@ TEST(TenantRuntime, a_marker_has_the_same_effect_when_it_is_written_and_when_it_
   EXPECT_EQ(fixture.counters().newest(), ended);
 }
 
-TEST(TenantRuntime, a_marker_that_the_log_refuses_changes_nothing) {
+TEST(CoordinatorRuntime, a_marker_that_the_log_refuses_changes_nothing) {
   RuntimeFixture fixture;
   fixture.lead();
-  const TransactionOf transaction{ProducerId(5), ProducerEpoch(2)};
+  const ProducerIdAndEpoch transaction{ProducerId(5), ProducerEpoch(2)};
   Told told;
   fixture.counters().set({{"a", 1}}, told, transaction);
   fixture.runtime.flush();
@@ -311,7 +311,7 @@ TEST(TenantRuntime, a_marker_that_the_log_refuses_changes_nothing) {
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"b", 1}}));
 }
 
-TEST(TenantRuntime, a_marker_behind_lost_records_is_refused) {
+TEST(CoordinatorRuntime, a_marker_behind_lost_records_is_refused) {
   RuntimeFixture fixture;
   fixture.lead();
   Told lost;
@@ -326,7 +326,7 @@ TEST(TenantRuntime, a_marker_behind_lost_records_is_refused) {
   EXPECT_EQ(fixture.counters().rolled_back_count(), 1);
 }
 
-TEST(TenantRuntime, abandoning_the_log_ends_the_tenant) {
+TEST(CoordinatorRuntime, abandoning_the_log_ends_the_tenant) {
   RuntimeFixture fixture;
   fixture.lead();
   Told waiting;

@@ -10,13 +10,13 @@
 #include "core/state_machine/runtime.h"
 #include "core/state_machine/tests/counters_testing.h"
 
-namespace ottla::tenant_testing {
+namespace ottla::coordinator_testing {
 
 struct RuntimeFixture {
   sim::SimLog sink;
   controller_testing::MemoryLog log;
   CountersMaker maker;
-  TenantRuntime runtime;
+  CoordinatorRuntime runtime;
 
   explicit RuntimeFixture(size_t load_step = size_t{1} << 20)
       : runtime({.name = "counters-0",
@@ -40,4 +40,4 @@ struct RuntimeFixture {
   }
 };
 
-}  // namespace ottla::tenant_testing
+}  // namespace ottla::coordinator_testing

@@ -5,17 +5,17 @@
 
 #include "core/base/assert.h"
 
-namespace ottla::tenant_testing {
+namespace ottla::coordinator_testing {
 
-void TenantFixture::start(std::string name) {
-  runtime = std::make_unique<TenantRuntime>(
-      TenantRuntime::Options{
+void CoordinatorFixture::start(std::string name) {
+  runtime = std::make_unique<CoordinatorRuntime>(
+      CoordinatorRuntime::Options{
           .name = std::move(name), .maker = this, .log = &log, .sink = &sink, .batch_size_max = 1'000'000},
       now, wall);
   lead();
 }
 
-void TenantFixture::lead() {
+void CoordinatorFixture::lead() {
   epoch_ += 1;
   log.lead(epoch_);
   log.commit();
@@ -23,17 +23,17 @@ void TenantFixture::lead() {
   OTTLA_ASSERT(runtime->check() == ErrorCode::none);
 }
 
-Tenant& TenantFixture::tenant() {
+CoordinatorShard& CoordinatorFixture::tenant() {
   OTTLA_ASSERT(runtime->check() == ErrorCode::none);
   return runtime->tenant();
 }
 
-void TenantFixture::commit() {
+void CoordinatorFixture::commit() {
   if (runtime->flush()) dumps_.emplace_back(log.log_end(), dump());
   log.commit();
 }
 
-void TenantFixture::pass(Duration time) {
+void CoordinatorFixture::pass(Duration time) {
   const Instant end = now + time;
   while (now < end) {
     const Duration step = std::min(end - now, step_);
@@ -44,13 +44,13 @@ void TenantFixture::pass(Duration time) {
   }
 }
 
-void TenantFixture::fail_over() {
+void CoordinatorFixture::fail_over() {
   commit();
   log.lose();
   lead();
 }
 
-void TenantFixture::compare_every_prefix(const std::function<void(const BatchView& batch)>& replay,
+void CoordinatorFixture::compare_every_prefix(const std::function<void(const BatchView& batch)>& replay,
                                          const std::function<void(const std::string& live)>& compare) {
   commit();
   const auto whole = log.read(Offset(0), SIZE_MAX);
@@ -70,4 +70,4 @@ void TenantFixture::compare_every_prefix(const std::function<void(const BatchVie
   EXPECT_GT(compared, 0U);
 }
 
-}  // namespace ottla::tenant_testing
+}  // namespace ottla::coordinator_testing

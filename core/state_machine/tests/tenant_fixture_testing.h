@@ -1,5 +1,5 @@
 // A tenant over a log in memory, with a clock of its own. The fixtures for the coordinators' tests derive from it. Each
-// says how to make its tenant (TenantMaker) and how to print its hard state, and calls start() at the end of its
+// says how to make its tenant (CoordinatorShardFactory) and how to print its hard state, and calls start() at the end of its
 // constructor.
 #pragma once
 
@@ -14,12 +14,12 @@
 #include "core/sim/sim_log.h"
 #include "core/state_machine/runtime.h"
 
-namespace ottla::tenant_testing {
+namespace ottla::coordinator_testing {
 
-class TenantFixture : protected TenantMaker {
+class CoordinatorFixture : protected CoordinatorShardFactory {
  public:
-  TenantFixture(const TenantFixture&) = delete;
-  TenantFixture& operator=(const TenantFixture&) = delete;
+  CoordinatorFixture(const CoordinatorFixture&) = delete;
+  CoordinatorFixture& operator=(const CoordinatorFixture&) = delete;
 
   // Appends and commits everything that was written. Answers that waited for that go out.
   void commit();
@@ -32,14 +32,14 @@ class TenantFixture : protected TenantMaker {
   sim::SimLog sink;
   Instant now;
   Timestamp wall = Timestamp::from_ms(1'700'000'000'000);
-  std::unique_ptr<TenantRuntime> runtime;
+  std::unique_ptr<CoordinatorRuntime> runtime;
 
  protected:
-  explicit TenantFixture(Duration step) : step_(step) {}
-  ~TenantFixture() override = default;
+  explicit CoordinatorFixture(Duration step) : step_(step) {}
+  ~CoordinatorFixture() override = default;
 
   void start(std::string name);
-  Tenant& tenant();
+  CoordinatorShard& tenant();
   [[nodiscard]] virtual std::string dump() = 0;
   // Called after each step of pass().
   virtual void settle() { commit(); }
@@ -57,4 +57,4 @@ class TenantFixture : protected TenantMaker {
   std::vector<std::pair<Offset, std::string>> dumps_;  // the log's end, and the live state at that moment
 };
 
-}  // namespace ottla::tenant_testing
+}  // namespace ottla::coordinator_testing

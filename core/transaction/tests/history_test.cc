@@ -15,7 +15,7 @@ using namespace transaction_testing;
 
 struct Client {
   std::string id;
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
   int16_t speaks = 0;
   std::vector<TopicPartition> inside;  // partitions whose addition was acknowledged
 };
@@ -99,11 +99,11 @@ class History {
   }
 
   void come(const std::string& id, const std::optional<Client>& as) {
-    std::optional<TransactionOf> known;
+    std::optional<ProducerIdAndEpoch> known;
     if (as) known = as->producer;
     const auto answer = fixture.init(id, known, Duration::from_s(10));
     if (answer->error() != ErrorCode::none) return;
-    const TransactionOf given = answer->producer();
+    const ProducerIdAndEpoch given = answer->producer();
     if (!as) {
       const auto number = std::pair(given.producer.value(), given.epoch.value());
       EXPECT_TRUE(given_.insert(number).second) << "given twice";
@@ -126,9 +126,9 @@ class History {
     const auto answer = fixture.end(client.id, client.producer, commits);
     if (prng_.chance(1, 4)) return;  // the answer is lost
     if (answer->error() != ErrorCode::none) return;
-    const TransactionOf next = answer->producer();
+    const ProducerIdAndEpoch next = answer->producer();
     const bool v2 = client.speaks >= kTransactionsV2;
-    const TransactionOf marked{client.producer.producer, client.producer.epoch + (v2 ? 1 : 0)};
+    const ProducerIdAndEpoch marked{client.producer.producer, client.producer.epoch + (v2 ? 1 : 0)};
     if (commits && v2) {
       for (const TopicPartition& partition : client.inside) promised_.emplace_back(marked, partition);
     }
@@ -140,7 +140,7 @@ class History {
   int16_t level_;
   std::vector<Client> clients_;
   std::set<std::pair<int64_t, int16_t>> given_;
-  std::vector<std::pair<TransactionOf, TopicPartition>> promised_;
+  std::vector<std::pair<ProducerIdAndEpoch, TopicPartition>> promised_;
 };
 
 TEST(TransactionHistories, keep_every_promise) {

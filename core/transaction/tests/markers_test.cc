@@ -10,11 +10,11 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-TransactionOf raised(TransactionOf producer) { return {producer.producer, producer.epoch + 1}; }
+ProducerIdAndEpoch raised(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
 
 TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   fixture.markers.refusals = {{kB1, ErrorCode::not_leader_or_follower}};
   fixture.end("t", producer, true);
   EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), true);
@@ -33,7 +33,7 @@ TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
 
 TEST(TransactionMarkers, are_requested_again_when_no_answer_comes) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
   fixture.end("t", producer, false);
   fixture.pass(Duration::from_s(60));
@@ -46,7 +46,7 @@ TEST(TransactionMarkers, are_requested_again_when_no_answer_comes) {
 
 TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_newer_epoch) {
   TransactionFixture fixture;
-  const TransactionOf producer =
+  const ProducerIdAndEpoch producer =
       fixture.begin("t", {kA0, {"deleted", PartitionIndex(0)}, {kA0.topic, PartitionIndex(99)}});
   fixture.markers.refusals = {{kA0, ErrorCode::invalid_producer_epoch}};
   fixture.end("t", producer, true);
@@ -56,7 +56,7 @@ TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_new
 
 TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   fixture.markers.refusals = {{kB1, ErrorCode::unknown_topic_or_partition}};
   fixture.end("t", producer, true);
   fixture.pass(Duration::from_s(5));
@@ -68,7 +68,7 @@ TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
 
 TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.refusals = {{kA0, ErrorCode::transaction_coordinator_fenced}};
   fixture.end("t", producer, true);
   const LeaderEpoch first = fixture.markers.asked().back().coordinator_epoch;
@@ -83,9 +83,9 @@ TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
 TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
   for (const bool commits : {true, false}) {
     TransactionFixture fixture;
-    const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+    const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
     fixture.markers.hold = true;
-    const TransactionOf next = fixture.end("t", producer, commits)->producer();
+    const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
     fixture.fail_over();
     fixture.markers.hold = false;
     fixture.markers.take_waiting();  // the old coordinator's request: nobody takes the answers
@@ -101,7 +101,7 @@ TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
 
 TEST(TransactionMarkers, complete_the_transaction_after_its_last_record_was_lost) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
   fixture.end("t", producer, true);
   fixture.log.fail_next_append(LogError::no_space);
@@ -116,7 +116,7 @@ TEST(TransactionMarkers, complete_the_transaction_after_its_last_record_was_lost
 TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
   for (const int16_t level : {int16_t{0}, int16_t{1}, kTransactionsV2}) {
     TransactionFixture fixture(level);
-    const TransactionOf producer = fixture.begin("t", {kA0}, Duration::from_s(10));
+    const ProducerIdAndEpoch producer = fixture.begin("t", {kA0}, Duration::from_s(10));
     fixture.pass(Duration::from_ms(9'500));
     EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);  // does not prolong it
     EXPECT_EQ(fixture.status("t"), "Ongoing");
@@ -151,7 +151,7 @@ TEST(TransactionTimeouts, survive_a_change_of_coordinator_and_a_wall_clock_that_
 
 TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_epochs_are_used_up) {
   TransactionFixture fixture;
-  const TransactionOf last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
+  const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.ids_left = 0;

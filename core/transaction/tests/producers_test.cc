@@ -6,7 +6,7 @@ namespace {
 
 using namespace transaction_testing;
 
-TransactionOf raised(TransactionOf producer, int16_t by = 1) { return {producer.producer, producer.epoch + by}; }
+ProducerIdAndEpoch raised(ProducerIdAndEpoch producer, int16_t by = 1) { return {producer.producer, producer.epoch + by}; }
 
 constexpr ProducerEpoch kLastGiven{INT16_MAX - 1};
 
@@ -15,7 +15,7 @@ TEST(TransactionalProducers, get_an_id_and_an_epoch_that_rises_with_each_new_pro
   const auto asked = fixture.ask_init("t");
   EXPECT_FALSE(asked->answered());  // the record may still be lost
   fixture.commit();
-  const TransactionOf first = asked->producer();
+  const ProducerIdAndEpoch first = asked->producer();
   EXPECT_EQ(first.epoch, ProducerEpoch(0));
   EXPECT_EQ(fixture.init("t")->producer(), raised(first));
   EXPECT_NE(fixture.init("u")->producer().producer, first.producer);
@@ -45,7 +45,7 @@ TEST(TransactionalProducers, are_told_to_retry_while_no_producer_id_is_at_hand) 
 // KIP-360.
 TEST(TransactionalProducers, get_the_next_epoch_after_an_error_and_may_ask_for_it_twice) {
   TransactionFixture fixture;
-  const TransactionOf first = fixture.init("t")->producer();
+  const ProducerIdAndEpoch first = fixture.init("t")->producer();
   EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));
   EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));  // the answer was lost
   fixture.fail_over();
@@ -57,17 +57,17 @@ TEST(TransactionalProducers, get_the_next_epoch_after_an_error_and_may_ask_for_i
 
 TEST(TransactionalProducers, are_fenced_when_another_took_over_their_id) {
   TransactionFixture fixture;
-  const TransactionOf first = fixture.init("t")->producer();
-  const TransactionOf second = fixture.init("t")->producer();
+  const ProducerIdAndEpoch first = fixture.init("t")->producer();
+  const ProducerIdAndEpoch second = fixture.init("t")->producer();
   EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.init("t", TransactionOf{ProducerId(7), ProducerEpoch(0)})->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.init("t", ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(0)})->error(), ErrorCode::producer_fenced);
   EXPECT_EQ(fixture.init("t", second)->producer(), raised(second));
 }
 
 // The coordinator forgets ids that expire.
 TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_was_forgotten) {
   TransactionFixture fixture;
-  const TransactionOf given = fixture.init("t", TransactionOf{ProducerId(7), ProducerEpoch(3)})->producer();
+  const ProducerIdAndEpoch given = fixture.init("t", ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(3)})->producer();
   EXPECT_EQ(given.epoch, ProducerEpoch(0));
   EXPECT_NE(given.producer, ProducerId(7));
 }
@@ -75,11 +75,11 @@ TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_was_forgotten) {
 TEST(TransactionalProducers, get_a_new_id_when_the_epochs_are_used_up) {
   for (const bool goes_on : {true, false}) {
     TransactionFixture fixture;
-    const TransactionOf last{ProducerId(5), kLastGiven};
+    const ProducerIdAndEpoch last{ProducerId(5), kLastGiven};
     fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
-    std::optional<TransactionOf> known;
+    std::optional<ProducerIdAndEpoch> known;
     if (goes_on) known = last;
-    const TransactionOf next = fixture.init("t", known)->producer();
+    const ProducerIdAndEpoch next = fixture.init("t", known)->producer();
     EXPECT_NE(next.producer, last.producer);
     EXPECT_EQ(next.epoch, ProducerEpoch(0));
     fixture.fail_over();
@@ -96,7 +96,7 @@ TEST(TransactionalProducers, get_a_new_id_when_the_epochs_are_used_up) {
 TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_them) {
   for (const int16_t level : {int16_t{0}, int16_t{1}, kTransactionsV2}) {
     TransactionFixture fixture(level);
-    const TransactionOf old = fixture.begin("t", {kA0, kB1});
+    const ProducerIdAndEpoch old = fixture.begin("t", {kA0, kB1});
     fixture.markers.hold = true;
     EXPECT_EQ(fixture.init("t")->error(), ErrorCode::concurrent_transactions);
     EXPECT_EQ(fixture.status("t"), "PrepareAbort");
@@ -118,8 +118,8 @@ TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_t
 
 TEST(TransactionalProducers, do_not_abort_their_new_transaction_by_an_old_request) {
   TransactionFixture fixture;
-  const TransactionOf first = fixture.init("t")->producer();
-  const TransactionOf next = fixture.init("t", first)->producer();
+  const ProducerIdAndEpoch first = fixture.init("t")->producer();
+  const ProducerIdAndEpoch next = fixture.init("t", first)->producer();
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
   EXPECT_EQ(fixture.status("t"), "Ongoing");
@@ -128,9 +128,9 @@ TEST(TransactionalProducers, do_not_abort_their_new_transaction_by_an_old_reques
 
 TEST(TransactionalProducers, are_told_to_retry_while_a_transaction_is_ending) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
-  const TransactionOf next = fixture.end("t", producer, true)->producer();
+  const ProducerIdAndEpoch next = fixture.end("t", producer, true)->producer();
   EXPECT_EQ(fixture.init("t")->error(), ErrorCode::concurrent_transactions);
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::concurrent_transactions);
   EXPECT_EQ(fixture.coordinator().verify("t", next, kA0), ErrorCode::concurrent_transactions);
@@ -145,7 +145,7 @@ TEST(TransactionalProducers, are_forgotten_after_a_while_unless_they_have_an_ope
   fixture.context.settings.id_check_interval = Duration::from_s(10);
   fixture.fail_over();  // intervals count from a load
   fixture.init("unused");
-  const TransactionOf producer = fixture.begin("open", {kA0}, Duration::from_s(900));
+  const ProducerIdAndEpoch producer = fixture.begin("open", {kA0}, Duration::from_s(900));
   fixture.pass(Duration::from_s(90));
   EXPECT_EQ(fixture.status("unused"), "Empty");
   fixture.pass(Duration::from_s(30));

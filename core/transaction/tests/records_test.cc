@@ -21,7 +21,7 @@ const Transaction kFull{.producer = ProducerId(9),
                         .started_at = Timestamp::from_ms(1'700'000'000'000),
                         .client_version = 2};
 
-std::string dump_of(const TenantRecords& records) {
+std::string dump_of(const CoordinatorRecords& records) {
   Timeline timeline;
   TransactionState state(timeline);
   wire::Arena arena;
@@ -34,7 +34,7 @@ std::string dump_of(const TenantRecords& records) {
 }
 
 TEST(TransactionRecords, hold_every_member_of_a_transaction) {
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, "t", kFull, 1);
   wire::Arena arena;
   EXPECT_EQ(read_transaction_key(records[0].key, arena), "t");
@@ -46,12 +46,12 @@ TEST(TransactionRecords, hold_every_member_of_a_transaction) {
 }
 
 TEST(TransactionRecords, leave_out_newer_members_in_version_0) {
-  TenantRecords old;
+  CoordinatorRecords old;
   add_transaction(old, "t", kFull, 0);
   Transaction less = kFull;
   less.previous_producer = less.next_producer = kNoProducer;
   less.client_version = 0;
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, "t", less, 1);
   EXPECT_EQ(dump_of(old), dump_of(records));
   add_transaction_tombstone(records, "t");
@@ -64,7 +64,7 @@ TEST(TransactionRecords, have_the_bytes_that_Kafka_reads) {
   small.epoch = ProducerEpoch(2);
   small.timeout = Duration::from_ms(3);
   small.updated_at = Timestamp::from_ms(4);
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, "ab", small, 0);
   add_transaction(records, "ab", kFull, 1);
   EXPECT_EQ(hex_encode(records[0].key), "000000026162");
@@ -81,7 +81,7 @@ TEST(TransactionRecords, have_the_bytes_that_Kafka_reads) {
 }
 
 TEST(TransactionRecords, that_cannot_be_read_are_skipped) {
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, "t", kFull, 1);
   const std::string key(records[0].key.text());
   const std::string value(records[0].value->text());

@@ -25,7 +25,7 @@ ErrorCode Question::error() const {
   return answer_.error;
 }
 
-TransactionOf Question::producer() const {
+ProducerIdAndEpoch Question::producer() const {
   EXPECT_EQ(error(), ErrorCode::none);
   return answer_.producer;
 }
@@ -64,7 +64,7 @@ void TestMarkers::take_waiting() {
 
 void TestMarkers::drop_waiting() { waiting_.clear(); }
 
-std::optional<bool> TestMarkers::end_of(const TransactionOf& producer, const TopicPartition& partition) const {
+std::optional<bool> TestMarkers::end_of(const ProducerIdAndEpoch& producer, const TopicPartition& partition) const {
   const auto found = written_.find({{producer.producer.value(), producer.epoch.value()}, partition});
   if (found == written_.end()) return std::nullopt;
   return found->second;
@@ -72,7 +72,7 @@ std::optional<bool> TestMarkers::end_of(const TransactionOf& producer, const Top
 
 // --- The fixture
 
-TransactionFixture::TransactionFixture(int16_t level) : TenantFixture(Duration::from_ms(500)), client_version(level) {
+TransactionFixture::TransactionFixture(int16_t level) : CoordinatorFixture(Duration::from_ms(500)), client_version(level) {
   context.image = metadata_testing::cluster_of(2, 4);
   context.markers = &markers;
   context.producer_ids = this;
@@ -90,7 +90,7 @@ void TransactionFixture::set_level(int16_t level) {
   context.image = metadata_testing::applied(context.image, records);
 }
 
-std::unique_ptr<Tenant> TransactionFixture::make(Timeline& timeline, Journal& journal) {
+std::unique_ptr<CoordinatorShard> TransactionFixture::make(Timeline& timeline, Journal& journal) {
   return std::make_unique<TransactionCoordinator>(context, timeline, journal);
 }
 
@@ -163,49 +163,49 @@ void TransactionFixture::expect_every_prefix_equals_live() {
 
 // --- Producers
 
-QuestionPtr TransactionFixture::ask_init(const std::string& id, const std::optional<TransactionOf>& known,
+QuestionPtr TransactionFixture::ask_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
                                          Duration timeout) {
   auto question = std::make_shared<Question>();
   coordinator().init_producer_id(id, timeout, known, std::make_unique<TestReply>(question));
   return question;
 }
 
-QuestionPtr TransactionFixture::ask_add(const std::string& id, const TransactionOf& producer,
+QuestionPtr TransactionFixture::ask_add(const std::string& id, const ProducerIdAndEpoch& producer,
                                         std::vector<TopicPartition> partitions) {
   auto question = std::make_shared<Question>();
   coordinator().add_partitions(id, producer, partitions, client_version, std::make_unique<TestReply>(question));
   return question;
 }
 
-QuestionPtr TransactionFixture::ask_end(const std::string& id, const TransactionOf& producer, bool commits) {
+QuestionPtr TransactionFixture::ask_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
   auto question = std::make_shared<Question>();
   coordinator().end(id, producer, commits, client_version, std::make_unique<TestReply>(question));
   return question;
 }
 
-QuestionPtr TransactionFixture::init(const std::string& id, const std::optional<TransactionOf>& known,
+QuestionPtr TransactionFixture::init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
                                      Duration timeout) {
   auto question = ask_init(id, known, timeout);
   settle();
   return question;
 }
 
-QuestionPtr TransactionFixture::add(const std::string& id, const TransactionOf& producer,
+QuestionPtr TransactionFixture::add(const std::string& id, const ProducerIdAndEpoch& producer,
                                     std::vector<TopicPartition> partitions) {
   auto question = ask_add(id, producer, std::move(partitions));
   settle();
   return question;
 }
 
-QuestionPtr TransactionFixture::end(const std::string& id, const TransactionOf& producer, bool commits) {
+QuestionPtr TransactionFixture::end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
   auto question = ask_end(id, producer, commits);
   settle();
   return question;
 }
 
-TransactionOf TransactionFixture::begin(const std::string& id, const std::vector<TopicPartition>& partitions,
+ProducerIdAndEpoch TransactionFixture::begin(const std::string& id, const std::vector<TopicPartition>& partitions,
                                         Duration timeout) {
-  const TransactionOf producer = init(id, std::nullopt, timeout)->producer();
+  const ProducerIdAndEpoch producer = init(id, std::nullopt, timeout)->producer();
   EXPECT_EQ(add(id, producer, partitions)->error(), ErrorCode::none);
   return producer;
 }
@@ -237,7 +237,7 @@ TransactionPtr TransactionFixture::find(const std::string& id) {
 }
 
 void TransactionFixture::plant(const std::string& id, const Transaction& transaction) {
-  TenantRecords records;
+  CoordinatorRecords records;
   add_transaction(records, id, transaction, 1);
   EXPECT_EQ(runtime->journal().write(records), ErrorCode::none);
   fail_over();

@@ -1,7 +1,7 @@
 // A coordinator of transactions on a log in memory, producers that ask it, and partitions that take its markers.
 //
 //   TransactionFixture fixture;                                      // transactions v2; topics of four partitions
-//   const TransactionOf producer = fixture.begin("t", {kA0, kB1});   // init, add
+//   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});   // init, add
 //   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::none);
 //   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 #pragma once
@@ -30,7 +30,7 @@ class Question {
   [[nodiscard]] bool answered() const { return answers_ > 0; }
   // Both expect that the request was answered, and only once.
   [[nodiscard]] ErrorCode error() const;
-  [[nodiscard]] TransactionOf producer() const;
+  [[nodiscard]] ProducerIdAndEpoch producer() const;
 
  private:
   friend class TestReply;
@@ -51,7 +51,7 @@ class TestMarkers final : public MarkerChannel {
   std::map<TopicPartition, ErrorCode> refusals;  // partitions that answer with an error instead of writing
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.
-  [[nodiscard]] std::optional<bool> end_of(const TransactionOf& producer, const TopicPartition& partition) const;
+  [[nodiscard]] std::optional<bool> end_of(const ProducerIdAndEpoch& producer, const TopicPartition& partition) const;
   [[nodiscard]] const std::vector<TransactionMarkers>& asked() const { return asked_; }
 
  private:
@@ -67,7 +67,7 @@ class TestMarkers final : public MarkerChannel {
   std::vector<TransactionMarkers> asked_;
 };
 
-class TransactionFixture final : public tenant_testing::TenantFixture, private ProducerIdSource {
+class TransactionFixture final : public coordinator_testing::CoordinatorFixture, private ProducerIdSource {
  public:
   // `level` is that of the feature transaction.version.
   explicit TransactionFixture(int16_t level = kTransactionsV2);
@@ -78,17 +78,17 @@ class TransactionFixture final : public tenant_testing::TenantFixture, private P
   // compacted log gives the same.
   void expect_every_prefix_equals_live();
 
-  QuestionPtr ask_init(const std::string& id, const std::optional<TransactionOf>& known = std::nullopt,
+  QuestionPtr ask_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
                        Duration timeout = Duration::from_s(60));
-  QuestionPtr ask_add(const std::string& id, const TransactionOf& producer, std::vector<TopicPartition> partitions);
-  QuestionPtr ask_end(const std::string& id, const TransactionOf& producer, bool commits);
+  QuestionPtr ask_add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);
+  QuestionPtr ask_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
   // The same three, followed by settle().
-  QuestionPtr init(const std::string& id, const std::optional<TransactionOf>& known = std::nullopt,
+  QuestionPtr init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
                    Duration timeout = Duration::from_s(60));
-  QuestionPtr add(const std::string& id, const TransactionOf& producer, std::vector<TopicPartition> partitions);
-  QuestionPtr end(const std::string& id, const TransactionOf& producer, bool commits);
+  QuestionPtr add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);
+  QuestionPtr end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
   // Returns a new producer whose transaction has these partitions.
-  TransactionOf begin(const std::string& id, const std::vector<TopicPartition>& partitions,
+  ProducerIdAndEpoch begin(const std::string& id, const std::vector<TopicPartition>& partitions,
                       Duration timeout = Duration::from_s(60));
   // What DescribeTransactions says: the name of the state, or of the error.
   std::string status(const std::string& id);
@@ -104,7 +104,7 @@ class TransactionFixture final : public tenant_testing::TenantFixture, private P
   int ids_left = 1'000'000;  // producer ids that can still be given out
 
  private:
-  std::unique_ptr<Tenant> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
   std::string dump() override { return coordinator().hard().dump(); }
   std::optional<ProducerId> take() override;
 

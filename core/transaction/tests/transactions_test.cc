@@ -10,11 +10,11 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-TransactionOf raised(TransactionOf producer) { return {producer.producer, producer.epoch + 1}; }
+ProducerIdAndEpoch raised(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
 
 TEST(Transactions, have_a_partition_once_its_record_is_committed) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.init("t")->producer();
+  const ProducerIdAndEpoch producer = fixture.init("t")->producer();
   const auto asked = fixture.ask_add("t", producer, {kB1, kA0, kB1});
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA0), ErrorCode::transaction_abortable);
   fixture.runtime->flush();
@@ -35,7 +35,7 @@ TEST(Transactions, have_a_partition_once_its_record_is_committed) {
 
 TEST(Transactions, write_no_record_for_a_partition_that_they_have) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   const Offset end = fixture.log.log_end();
   EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.log.log_end(), end);
@@ -43,7 +43,7 @@ TEST(Transactions, write_no_record_for_a_partition_that_they_have) {
 
 TEST(Transactions, are_not_open_when_their_first_record_was_lost) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.init("t")->producer();
+  const ProducerIdAndEpoch producer = fixture.init("t")->producer();
   const auto lost = fixture.ask_add("t", producer, {kA0});
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
@@ -55,8 +55,8 @@ TEST(Transactions, are_not_open_when_their_first_record_was_lost) {
 
 TEST(Transactions, belong_to_one_producer_in_one_epoch) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
-  const TransactionOf stranger{ProducerId(7), producer.epoch};
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch stranger{ProducerId(7), producer.epoch};
   EXPECT_EQ(fixture.add("t", stranger, {kA3})->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.add("u", producer, {kA3})->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.add("", producer, {kA3})->error(), ErrorCode::invalid_request);
@@ -72,9 +72,9 @@ TEST(Transactions, belong_to_one_producer_in_one_epoch) {
 
 TEST(Transactions, v2_raise_the_epoch_at_every_end) {
   TransactionFixture fixture;
-  TransactionOf producer = fixture.begin("t", {kA0, kB1});
+  ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   for (const bool commits : {true, false, true}) {
-    const TransactionOf next = fixture.end("t", producer, commits)->producer();
+    const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
     EXPECT_EQ(next, raised(producer));
     EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
     EXPECT_EQ(fixture.markers.end_of(next, kA0), commits);
@@ -90,7 +90,7 @@ TEST(Transactions, v2_raise_the_epoch_at_every_end) {
 TEST(Transactions, v1_keep_the_epoch) {
   for (const int16_t level : {int16_t{0}, int16_t{1}}) {
     TransactionFixture fixture(level);
-    const TransactionOf producer = fixture.begin("t", {kA0});
+    const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
     EXPECT_EQ(fixture.end("t", producer, true)->producer(), producer);
     EXPECT_EQ(fixture.markers.end_of(producer, kA0), true);
     EXPECT_EQ(fixture.markers.asked().back().transaction_version, 0);
@@ -106,14 +106,14 @@ TEST(Transactions, v1_keep_the_epoch) {
 TEST(Transactions, keep_the_epoch_until_the_cluster_has_finalized_v2) {
   TransactionFixture fixture(1);
   fixture.client_version = kTransactionsV2;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   EXPECT_EQ(fixture.end("t", producer, true)->producer(), producer);
 }
 
 // Before that the next coordinator might decide otherwise.
 TEST(Transactions, answer_and_send_markers_only_when_the_decision_is_committed) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   const auto asked = fixture.ask_end("t", producer, true);
   fixture.runtime->tick(fixture.now, fixture.wall);
   fixture.runtime->flush();
@@ -128,7 +128,7 @@ TEST(Transactions, answer_and_send_markers_only_when_the_decision_is_committed) 
 
 TEST(Transactions, may_end_either_way_after_the_first_decision_was_lost) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   const auto lost = fixture.ask_end("t", producer, true);
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
@@ -141,7 +141,7 @@ TEST(Transactions, may_end_either_way_after_the_first_decision_was_lost) {
 
 TEST(Transactions, end_by_a_decision_that_was_committed_after_its_request_had_timed_out) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   const auto late = fixture.ask_end("t", producer, true);
   fixture.runtime->flush();
   fixture.now = fixture.now + Duration::from_s(6);
@@ -158,9 +158,9 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
   for (const int16_t level : {int16_t{1}, kTransactionsV2}) {
     for (const bool commits : {true, false}) {
       TransactionFixture fixture(level);
-      const TransactionOf producer = fixture.begin("t", {kA0});
+      const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
       fixture.markers.hold = true;
-      const TransactionOf next = fixture.end("t", producer, commits)->producer();
+      const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
       // As Kafka does, we look at nothing else while the end is under way.
       EXPECT_EQ(fixture.end("t", producer, commits)->error(), ErrorCode::concurrent_transactions);
       EXPECT_EQ(fixture.end("t", producer, !commits)->error(), ErrorCode::concurrent_transactions);
@@ -179,9 +179,9 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
 TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
   for (const bool commits : {true, false}) {
     TransactionFixture fixture;
-    const TransactionOf producer = fixture.begin("t", {kA0});
+    const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
     fixture.markers.hold = true;
-    const TransactionOf next = fixture.end("t", producer, commits)->producer();
+    const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
     EXPECT_EQ(fixture.end("t", next, true)->error(), ErrorCode::concurrent_transactions);
     EXPECT_EQ(fixture.end("t", next, false)->error(), ErrorCode::concurrent_transactions);
     fixture.markers.take_waiting();
@@ -195,11 +195,11 @@ TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
 // written.
 TEST(Transactions, v2_tell_a_producer_with_a_new_id_to_retry_while_markers_are_written) {
   TransactionFixture fixture;
-  const TransactionOf last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
+  const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.markers.hold = true;
-  const TransactionOf next = fixture.end("t", last, true)->producer();
+  const ProducerIdAndEpoch next = fixture.end("t", last, true)->producer();
   EXPECT_NE(next.producer, last.producer);
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::concurrent_transactions);
   EXPECT_EQ(fixture.coordinator().verify("t", next, kA0), ErrorCode::concurrent_transactions);
@@ -213,7 +213,7 @@ TEST(Transactions, v2_tell_a_producer_with_a_new_id_to_retry_while_markers_are_w
 
 TEST(Transactions, v1_cannot_end_when_they_are_empty) {
   TransactionFixture fixture(1);
-  const TransactionOf producer = fixture.init("t")->producer();
+  const ProducerIdAndEpoch producer = fixture.init("t")->producer();
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::invalid_txn_state);
   EXPECT_EQ(fixture.end("t", producer, false)->error(), ErrorCode::invalid_txn_state);
 }
@@ -221,10 +221,10 @@ TEST(Transactions, v1_cannot_end_when_they_are_empty) {
 // A v2 producer does not announce its partitions, so it may abort without knowing whether any record was written.
 TEST(Transactions, v2_may_abort_when_they_are_empty) {
   TransactionFixture fixture;
-  TransactionOf producer = fixture.init("t")->producer();
+  ProducerIdAndEpoch producer = fixture.init("t")->producer();
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::invalid_txn_state);
   for (int i = 0; i < 3; ++i) {
-    const TransactionOf next = fixture.end("t", producer, false)->producer();
+    const ProducerIdAndEpoch next = fixture.end("t", producer, false)->producer();
     EXPECT_EQ(next, raised(producer));
     EXPECT_EQ(fixture.end("t", producer, false)->producer(), next);  // repeated
     producer = next;
@@ -237,13 +237,13 @@ TEST(Transactions, v2_may_abort_when_they_are_empty) {
 
 TEST(Transactions, v2_get_a_new_producer_id_when_the_epochs_are_used_up) {
   TransactionFixture fixture;
-  const TransactionOf last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
+  const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.ids_left = 0;
   EXPECT_EQ(fixture.end("t", last, true)->error(), ErrorCode::coordinator_load_in_progress);
   fixture.ids_left = 1;
-  const TransactionOf next = fixture.end("t", last, true)->producer();
+  const ProducerIdAndEpoch next = fixture.end("t", last, true)->producer();
   EXPECT_NE(next.producer, last.producer);
   EXPECT_EQ(next.epoch, ProducerEpoch(0));
   EXPECT_EQ(fixture.markers.end_of(raised(last), kA0), true);  // the last epoch fences
@@ -259,7 +259,7 @@ TEST(Transactions, v2_get_a_new_producer_id_when_the_epochs_are_used_up) {
 TEST(Transactions, cannot_begin_in_the_last_epoch) {
   for (const int16_t level : {int16_t{1}, kTransactionsV2}) {
     TransactionFixture fixture(level);
-    const TransactionOf top{ProducerId(5), ProducerEpoch(INT16_MAX)};
+    const ProducerIdAndEpoch top{ProducerId(5), ProducerEpoch(INT16_MAX)};
     fixture.plant("t", {.producer = top.producer,
                         .epoch = top.epoch,
                         .timeout = Duration::from_s(60),
@@ -288,7 +288,7 @@ TEST(Transactions, end_even_when_they_are_open_in_the_last_epoch) {
 
 TEST(Transactions, take_no_more_partitions_than_fit_into_the_record_of_their_end) {
   TransactionFixture fixture;
-  const TransactionOf producer = fixture.begin("t", {kA0});
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   std::vector<TopicPartition> many;
   for (int i = 0; i < 3000; ++i) many.push_back({std::string(240, 'x') + std::to_string(i), PartitionIndex(0)});
   EXPECT_EQ(fixture.add("t", producer, many)->error(), ErrorCode::message_too_large);

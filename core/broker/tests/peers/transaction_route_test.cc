@@ -35,7 +35,7 @@ class MarkersElsewhere : public testing::Test {
   }
 
   WithOtherNode host;
-  TransactionOf producer;
+  ProducerIdAndEpoch producer;
 };
 
 TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
@@ -183,7 +183,7 @@ class CoordinatorElsewhere : public testing::Test {
 
   WithOtherNode host;
   std::string id = "i";
-  TransactionOf producer{ProducerId(77), ProducerEpoch(3)};
+  ProducerIdAndEpoch producer{ProducerId(77), ProducerEpoch(3)};
 };
 
 TEST_F(CoordinatorElsewhere, is_asked_before_the_first_record) {
