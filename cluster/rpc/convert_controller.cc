@@ -68,7 +68,7 @@ void write(const HeartbeatTaken& answer, peer::ControllerResponse::Builder respo
   to.setFenced(fenced);
   to.setMayShutDown(may_shut_down);
 }
-void write(const InSyncSetsTaken& answer, peer::ControllerResponse::Builder response) {
+void write(const AlterPartitionResult& answer, peer::ControllerResponse::Builder response) {
   const auto& [errors] = answer;
   auto partitions = response.initInSyncSets().initPartitions(count_of(errors));
   for (uint32_t i = 0; i < partitions.size(); ++i) partitions[i].setError(static_cast<int16_t>(errors[i]));
@@ -176,8 +176,8 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
       return response;
     }
     case peer::ControllerResponse::IN_SYNC_SETS: {
-      const auto read_error = [](peer::InSyncAnswer::Reader one) { return error_from_wire(one.getError()); };
-      response.what = InSyncSetsTaken{
+      const auto read_error = [](peer::AlterIsrResult::Reader one) { return error_from_wire(one.getError()); };
+      response.what = AlterPartitionResult{
           .errors = read_list(from.getInSyncSets().getPartitions(), limits::kPartitionsMax, read_error)};
       return response;
     }

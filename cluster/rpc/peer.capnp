@@ -298,7 +298,7 @@ enum LastLife {
   diskLost @2;
 }
 
-struct InSyncAnswer {
+struct AlterIsrResult {
   error @0 :Int16;  # Kafka's number
 }
 
@@ -384,7 +384,7 @@ struct ControllerResponse {
       count @10 :Int32;
     }
     inSyncSets :group {
-      partitions @12 :List(InSyncAnswer);  # in the order of the request
+      partitions @12 :List(AlterIsrResult);  # in the order of the request
     }
   }
 }

@@ -63,7 +63,7 @@ class Markers::Writing final : public Parked {
     log_ = access.number;
     if (access.error != ErrorCode::none) return tell(access.error);
     if (!access.replica->ready()) return false;  // the log's notice wakes it
-    if (!access.replica->enough_in_sync()) return tell(ErrorCode::not_enough_replicas);
+    if (!access.replica->has_min_isr()) return tell(ErrorCode::not_enough_replicas);
     const auto appended = markers_.append(marker_, *access.replica);
     if (!appended.ok()) return tell(error_code(appended.error()));
     epoch_ = access.replica->leader_epoch();

@@ -45,7 +45,7 @@ ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Par
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, asked.index);
   DecidedPartition decided(*partition, {}, promise_of(operation, *topic, *partition).needed);
-  set_in_sync(decided.now(), members);
+  set_isr(decided.now(), members);
   decided.now().on_disk |= asked.on_disk && operation.promise_of(*topic).persisted;
   auto changed = decided.change();
   if (changed && partition->recovering) changed->recovering = false;  // the others have followed the new leader
@@ -61,7 +61,7 @@ void alter_partition(Operation& operation, const AlterPartition& request, Contro
     response.error = broker == nullptr ? ErrorCode::broker_id_not_registered : ErrorCode::stale_broker_epoch;
     return;
   }
-  InSyncSetsTaken taken;
+  AlterPartitionResult taken;
   for (const AlterPartition::Partition& one : request.partitions) {
     taken.errors.push_back(alter(operation, request.id, one));
   }

@@ -103,7 +103,7 @@ struct ProducerIdBlock {
 
 // What became of each partition of an AlterPartition, in the same order. With invalid_update_version, or an older
 // leader epoch, it was changed before, perhaps by an earlier copy of the same request.
-struct InSyncSetsTaken {
+struct AlterPartitionResult {
   std::vector<ErrorCode> errors;
 };
 
@@ -112,7 +112,7 @@ struct ControllerResponse {
       ErrorCode::none;  // for the whole request: not_controller, request_timed_out, stale_broker_epoch, ...
   std::string message;
   Bytes body;  // the response to a forwarded request, in the client's version; set when error is none
-  std::variant<std::monostate, BrokerRegistered, HeartbeatTaken, ProducerIdBlock, InSyncSetsTaken> what;
+  std::variant<std::monostate, BrokerRegistered, HeartbeatTaken, ProducerIdBlock, AlterPartitionResult> what;
   Offset applied_end{0};  // see above; 0: no need to wait
 };
 

@@ -46,7 +46,7 @@ void end_move(Operation& operation, const LiveBrokers& live, const TopicImage& t
     after.directories.push_back(partition.directory_of(id).value_or(kMigratingDirectory));
   }
   DecidedPartition decided(partition, live,
-                           needed_in_sync(operation.promise_of(topic).min_in_sync, after.replicas.size(), 0));
+                           effective_min_isr(operation.promise_of(topic).min_in_sync, after.replicas.size(), 0));
   for (const BrokerId id : partition.removing()) {
     if (!may_take_away(decided.now(), id)) return;
     take_away(decided.now(), id);

@@ -17,7 +17,7 @@ bool has_one_copy(const PartitionImage& partition) {
   if (partition.replicas().size() == 1) return true;
   const std::span<const BrokerId> in_sync = partition.in_sync();
   const bool is_alone = in_sync.size() == 1 && !contains(partition.adding(), in_sync.front()) &&
-                        partition.eligible().empty() && partition.last_known_eligible().empty();
+                        partition.eligible().empty() && partition.last_known_elr().empty();
   return is_alone && partition.replicas().size() - partition.adding().size() == 1;
 }
 
@@ -81,7 +81,7 @@ DecidedPartition::DecidedPartition(const PartitionImage& partition, const LiveBr
                        .available = found != live.end() && found->id == id && has_copy(partition, *found)});
   }
   now_ = {.copies = copies_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
-  if (!partition.last_known_eligible().empty()) now_.last_leader = partition.last_known_eligible().front();
+  if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
 void DecidedPartition::elect(bool may_lose, BrokerId most) {
@@ -114,7 +114,7 @@ std::optional<PartitionChange> DecidedPartition::change() const {
   PartitionChange change{.leader = {},
                          .in_sync = changed(before_.in_sync(), std::move(in_sync)),
                          .eligible = changed(before_.eligible(), std::move(eligible)),
-                         .last_leader = changed(before_.last_known_eligible(), std::move(last_leader))};
+                         .last_leader = changed(before_.last_known_elr(), std::move(last_leader))};
   if (now_.new_epoch) change.leader = now_.leader;
   if (!is_clean_) change.recovering = true;
   if (now_.on_disk != before_.on_disk) change.on_disk = now_.on_disk;
@@ -126,7 +126,7 @@ PartitionPromise promise_of(const Operation& operation, const TopicImage& topic,
   const TopicPromise promise = operation.promise_of(topic);
   // A new controller gives no records up while a broker that has them all may only be slow to speak.
   const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
-  return {.needed = needed_in_sync(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
+  return {.needed = effective_min_isr(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
           .may_lose = promise.may_lose_records && std::ranges::none_of(partition.in_sync(), is_awaited) &&
                       std::ranges::none_of(partition.eligible(), is_awaited)};
 }
@@ -137,7 +137,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_one_copy(partition) && !is_election) return change_single(partition, event);
   const bool has_part = partition.leader == broker || contains(partition.in_sync(), broker) ||
-                        contains(partition.eligible(), broker) || contains(partition.last_known_eligible(), broker);
+                        contains(partition.eligible(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !has_part) return std::nullopt;
 
   DecidedPartition decided(partition, live, promise.needed);
@@ -149,13 +149,13 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
       // one.
       const PartitionCopy* leader = find_copy(now, now.leader);
-      if (leader != nullptr && !leader->available) leave_in_sync(now, leader->broker);
+      if (leader != nullptr && !leader->available) remove_from_isr(now, leader->broker);
       begin_life(now, broker, life_end(partition, event));
       break;
     }
-    case What::gone: leave_in_sync(now, broker); break;
+    case What::gone: remove_from_isr(now, broker); break;
     case What::stops: {
-      leave_in_sync(now, broker);
+      remove_from_isr(now, broker);
       decided.elect(promise.may_lose, promise.most);
       return now.leader == kNoBroker ? std::nullopt : decided.change();
     }
@@ -178,7 +178,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 // for good.
 void promise_from_birth(PartitionImage& partition, const TopicPromise& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;
-  if (partition.in_sync().size() >= needed_in_sync(promise.min_in_sync, partition.replicas().size(), 0)) return;
+  if (partition.in_sync().size() >= effective_min_isr(promise.min_in_sync, partition.replicas().size(), 0)) return;
   ReplicaSets sets = *partition.sets;
   for (const BrokerId id : partition.replicas()) {
     if (!contains(partition.in_sync(), id)) sets.brokers.push_back(id);
@@ -231,8 +231,8 @@ void change_promise(Operation& operation, const TopicImage& topic, const TopicPr
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;
     DecidedPartition decided(partition, {}, 1);
-    need_in_sync(decided.now(),
-                 needed_in_sync(now.min_in_sync, partition.replicas().size(), partition.adding().size()));
+    update_min_isr(decided.now(),
+                 effective_min_isr(now.min_in_sync, partition.replicas().size(), partition.adding().size()));
     if (!now.persisted) {
       become_replicated(decided.now());
     } else if (!before.persisted) {

@@ -107,7 +107,7 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
   append_list(sets, ReplicaSets::adding, record.adding_replicas);
   append_list(sets, ReplicaSets::removing, record.removing_replicas);
   append_list(sets, ReplicaSets::eligible, record.eligible_leader_replicas.or_empty());
-  append_list(sets, ReplicaSets::last_known_eligible, record.last_known_elr.or_empty());
+  append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr.or_empty());
   sets.directories.assign(record.directories.begin(), record.directories.end());
   if (!fits(sets)) return refuse("too many replicas");
 
@@ -140,7 +140,7 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
   append_list(sets, ReplicaSets::adding, record.adding_replicas, partition.adding());
   append_list(sets, ReplicaSets::removing, record.removing_replicas, partition.removing());
   append_list(sets, ReplicaSets::eligible, record.eligible_leader_replicas, partition.eligible());
-  append_list(sets, ReplicaSets::last_known_eligible, record.last_known_elr, partition.last_known_eligible());
+  append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr, partition.last_known_elr());
   if (record.directories) {
     sets.directories.assign(record.directories->begin(), record.directories->end());
   } else {
@@ -184,7 +184,7 @@ MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
     for (size_t index = 0; index < there->now->partitions.size(); ++index) {
       const PartitionImage& partition = there->now->partitions[index];
       if (partition.sets == nullptr) continue;
-      if (partition.eligible().empty() && partition.last_known_eligible().empty()) continue;
+      if (partition.eligible().empty() && partition.last_known_elr().empty()) continue;
       wire::PartitionChangeRecord change;
       change.topic_id = id;
       change.partition_id = static_cast<int32_t>(index);

@@ -54,7 +54,7 @@ void add_topic(std::string& out, const TopicImage& topic) {
     if (!partition.adding().empty()) add_list(out, "adding", partition.adding());
     if (!partition.removing().empty()) add_list(out, "removing", partition.removing());
     if (!partition.eligible().empty()) add_list(out, "eligible", partition.eligible());
-    if (!partition.last_known_eligible().empty()) add_list(out, "last known", partition.last_known_eligible());
+    if (!partition.last_known_elr().empty()) add_list(out, "last known", partition.last_known_elr());
     if (partition.recovering) out += " recovering";
     if (partition.on_disk) out += " on disk";
     out += "\n";

@@ -34,7 +34,7 @@ inline constexpr Uuid kLostDirectory{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 
 
 // The brokers of a partition. Many partitions of a cluster have the same ones, so they share one object.
 struct ReplicaSets {
-  enum List : uint8_t { replicas, in_sync, adding, removing, eligible, last_known_eligible };
+  enum List : uint8_t { replicas, in_sync, adding, removing, eligible, last_known_elr };
   static constexpr size_t kListCount = 6;
 
   std::vector<BrokerId> brokers;                 // all lists, one after another
@@ -59,8 +59,8 @@ class PartitionImage {
   [[nodiscard]] std::span<const BrokerId> adding() const { return sets->list(ReplicaSets::adding); }
   [[nodiscard]] std::span<const BrokerId> removing() const { return sets->list(ReplicaSets::removing); }
   [[nodiscard]] std::span<const BrokerId> eligible() const { return sets->list(ReplicaSets::eligible); }
-  [[nodiscard]] std::span<const BrokerId> last_known_eligible() const {
-    return sets->list(ReplicaSets::last_known_eligible);
+  [[nodiscard]] std::span<const BrokerId> last_known_elr() const {
+    return sets->list(ReplicaSets::last_known_elr);
   }
   [[nodiscard]] bool has_replica(BrokerId broker) const;
   // The directory in which the broker keeps the partition; nothing when the broker has no replica or did not say.

@@ -72,7 +72,7 @@ void add_partition(const TopicId& topic, PartitionIndex index, const PartitionIm
   const Numbers adding(partition.adding());
   const Numbers removing(partition.removing());
   const Numbers eligible(partition.eligible());
-  const Numbers last_known(partition.last_known_eligible());
+  const Numbers last_known(partition.last_known_elr());
   wire::PartitionRecord record;
   record.partition_id = index.value();
   record.topic_id = topic;

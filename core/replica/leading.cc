@@ -60,11 +60,11 @@ void Leading::take_image(const PartitionImage& image, int64_t min_in_sync) {
   on_disk_ = image.on_disk;
   replica_count_ = image.replicas().size();
   adding_count_ = image.adding().size();
-  set_min_in_sync(min_in_sync);
+  set_min_isr(min_in_sync);
 }
 
-void Leading::set_min_in_sync(int64_t min_in_sync) {
-  needed_ = needed_in_sync(min_in_sync, replica_count_, adding_count_);
+void Leading::set_min_isr(int64_t min_in_sync) {
+  needed_ = effective_min_isr(min_in_sync, replica_count_, adding_count_);
 }
 
 void Leading::begin_epoch(Offset start, const Own& own) {
@@ -239,24 +239,24 @@ void Leading::measure_lag(Follower& follower, const Own& own) {
 
 // With fewer in sync than needed, somebody who is eligible may have everything only in its memory.
 bool Leading::all_on_disk(const Own& own) const {
-  if (!own.persisted || !enough_in_sync()) return false;
+  if (!own.persisted || !has_min_isr()) return false;
   return std::ranges::all_of(known_, [&](const KnownReplica& one) {
     const ReplicaEnds& ends = &one == &known_.front() ? own.ends : one.ends;
-    return !one.in_sync || may_join_in_sync(ends, own.high_watermark, epoch_start_, true);
+    return !one.in_sync || may_join_isr(ends, own.high_watermark, epoch_start_, true);
   });
 }
 
-void Leading::look_at_in_sync(const Own& own, Duration lag_max) {
+void Leading::maybe_alter_isr(const Own& own, Duration lag_max) {
   if (!begun_ || asked_.has_value()) return;
   looked_too_early_ = own.now < ask_at_;
   if (looked_too_early_) return;
-  std::vector<InSyncRequest::Member> members{{.id = self_}};
+  std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
   for (const Follower& one : followers_) {
     const KnownReplica& replica = known(one);
     const bool lags = one.behind_since != Instant::never() && own.now - one.behind_since >= lag_max;
     const bool may_join =
-        one.stream != StreamNumber() && may_join_in_sync(replica.ends, own.high_watermark, epoch_start_, own.persisted);
+        one.stream != StreamNumber() && may_join_isr(replica.ends, own.high_watermark, epoch_start_, own.persisted);
     const bool wanted = replica.in_sync ? !lags : may_join;
     changes |= wanted != replica.in_sync;
     if (wanted) members.push_back({.id = one.id, .broker_epoch = replica.in_sync ? -1 : one.broker_epoch});
@@ -264,7 +264,7 @@ void Leading::look_at_in_sync(const Own& own, Duration lag_max) {
   const bool on_disk = !on_disk_ && members.size() >= needed_ && all_on_disk(own);
   if (!changes && !on_disk) return;
   for (const Follower& one : followers_) {
-    known(one).asked = std::ranges::find(members, one.id, &InSyncRequest::Member::id) != members.end();
+    known(one).asked = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
   }
   asked_ = {.topic = topic_,
             .index = index_,
@@ -301,15 +301,15 @@ Instant Leading::resign(Instant now) {
   return Instant::never();
 }
 
-std::optional<InSyncRequest> Leading::take_request(Instant now) {
+std::optional<AlterIsrRequest> Leading::take_request(Instant now) {
   if (!asked_.has_value() || under_way_ || now < ask_at_) return std::nullopt;
   under_way_ = true;
   return asked_;
 }
 
-void Leading::answered(int32_t partition_epoch, InSyncAnswer answer, Instant now) {
+void Leading::answered(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
   if (!asked_.has_value() || asked_->partition_epoch != partition_epoch) return;
-  if (is_planted(ReplicaBug::lost_answer_awaited) && answer == InSyncAnswer::none) return;
+  if (is_planted(ReplicaBug::lost_answer_awaited) && answer == AlterIsrResult::none) return;
   under_way_ = false;
   ask_at_ = now + kRepeatAfter;
   if (!may_forget_request(answer)) return;

@@ -23,7 +23,7 @@
 namespace ottla {
 
 // A leader asks the controller for another in-sync set of its partition.
-struct InSyncRequest {
+struct AlterIsrRequest {
   // A replica in the life that the leader knows; -1: it does not know any, and the replica is in sync already.
   struct Member {
     BrokerId id = kNoBroker;
@@ -59,12 +59,12 @@ class Leading {
 
   // The next version of the partition, which answers what was asked for under an older one.
   void take_image(const PartitionImage& image, int64_t min_in_sync);
-  void set_min_in_sync(int64_t min_in_sync);
+  void set_min_isr(int64_t min_in_sync);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
   void begin_epoch(Offset start, const Own& own);
   [[nodiscard]] bool has_begun() const { return begun_; }
 
-  [[nodiscard]] bool enough_in_sync() const { return ottla::enough_in_sync(known_, needed_); }
+  [[nodiscard]] bool has_min_isr() const { return ottla::has_min_isr(known_, needed_); }
   [[nodiscard]] Offset next_high_watermark(const Own& own);
 
   // --- Streams (messages.h)
@@ -125,14 +125,14 @@ class Leading {
   // --- The in-sync set
 
   // Decides whether to ask for another one. It is due when somebody has told something, and at next_look().
-  void look_at_in_sync(const Own& own, Duration lag_max);
+  void maybe_alter_isr(const Own& own, Duration lag_max);
   [[nodiscard]] Instant next_look(Duration lag_max) const;
   // The leader's log has failed. Asks for a set without this broker, so that a copy leads that has everything. Returns
   // when to call this again.
   Instant resign(Instant now);
   // The request that has to be sent now. It stays under way until it is answered.
-  std::optional<InSyncRequest> take_request(Instant now);
-  void answered(int32_t partition_epoch, InSyncAnswer answer, Instant now);
+  std::optional<AlterIsrRequest> take_request(Instant now);
+  void answered(int32_t partition_epoch, AlterIsrResult answer, Instant now);
 
  private:
   struct Follower {
@@ -190,7 +190,7 @@ class Leading {
   RecordsReader reader_;
   uint64_t question_ = 0;  // whether this broker still leads
 
-  std::optional<InSyncRequest> asked_;
+  std::optional<AlterIsrRequest> asked_;
   bool under_way_ = false;
   Instant ask_at_;  // no request is sent before
   bool looked_too_early_ = false;

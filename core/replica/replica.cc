@@ -44,7 +44,7 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
   return leads() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
-bool Replica::enough_in_sync() const { return leading_ != nullptr ? leading_->enough_in_sync() : in_sync_; }
+bool Replica::has_min_isr() const { return leading_ != nullptr ? leading_->has_min_isr() : in_sync_; }
 
 LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   if (!leads() || !ready()) return Failure(LogError::not_ready);
@@ -97,7 +97,7 @@ ReplicatedLog& Replica::replicated() {
 void Replica::take_settings(const TopicSettings& settings) {
   log_.set_settings(settings.log);
   min_in_sync_ = settings.min_in_sync;
-  if (leading_ != nullptr) leading_->set_min_in_sync(min_in_sync_);
+  if (leading_ != nullptr) leading_->set_min_isr(min_in_sync_);
   mark_moved();
   advance();
 }

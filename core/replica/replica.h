@@ -49,7 +49,7 @@ struct ReplicaContext {
   std::vector<LogNumber> moved;  // replicas that moved, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be written down; may name one many times
-  std::vector<InSyncRequest> in_sync_requests;  // to the controller
+  std::vector<AlterIsrRequest> in_sync_requests;  // to the controller
   Instant next_look = Instant::never();         // when a replica with copies elsewhere has something to do
 };
 
@@ -77,12 +77,12 @@ class Replica {
   [[nodiscard]] bool ready() const { return epoch_begun_ && log_.state() == LogState::ready; }
 
   // Fails with not_ready unless it leads and is ready. The caller has checked the batch (record/batch_check.h); its
-  // epoch is set here. For acks=all the caller looks at enough_in_sync() first, and answers when high_watermark() is
+  // epoch is set here. For acks=all the caller looks at has_min_isr() first, and answers when high_watermark() is
   // above the batch's last offset; for acks=1 it answers when durable_end() is. After no_space or io the next call may
   // succeed.
   LogResult<AppendedBatch> append(LeaderAppend append);
   // Whether the in-sync set has min.insync.replicas members, or all replicas of the partition if those are fewer.
-  [[nodiscard]] bool enough_in_sync() const;
+  [[nodiscard]] bool has_min_isr() const;
 
   [[nodiscard]] Offset log_start() const { return log_.log_start(); }
   [[nodiscard]] Offset log_end() const { return log_.log_end(); }

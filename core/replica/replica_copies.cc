@@ -39,7 +39,7 @@ void Replica::look() {
   Instant next = following_ == nullptr ? Instant::never() : following_->next_look();
   if (leading_ != nullptr) {
     if (resigns) next = leading_->resign(context_.now);
-    if (!resigns) leading_->look_at_in_sync(own(), context_.lag_max);
+    if (!resigns) leading_->maybe_alter_isr(own(), context_.lag_max);
     if (auto request = leading_->take_request(context_.now)) context_.in_sync_requests.push_back(std::move(*request));
     if (!resigns) next = leading_->next_look(context_.lag_max);
   }

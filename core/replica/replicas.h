@@ -104,8 +104,8 @@ class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic:
   // Appends what other brokers have to hear.
   void speak(std::vector<ReplicationEnvelope>& out);
   // What the controller has to be asked. Each request must be answered once, `none` if nobody knows what became of it.
-  std::vector<InSyncRequest> take_in_sync_requests() { return std::exchange(context_.in_sync_requests, {}); }
-  void answered(const InSyncRequest& request, InSyncAnswer answer);
+  std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.in_sync_requests, {}); }
+  void answered(const AlterIsrRequest& request, AlterIsrResult answer);
 
   // What is here of partitions that nobody may lead any more. If there are many, each call tells some of them.
   std::vector<Remains> remains();

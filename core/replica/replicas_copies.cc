@@ -69,7 +69,7 @@ void ReplicaManager::speak(std::vector<ReplicationEnvelope>& out) {
   traffic_.speak(self == nullptr ? -1 : self->epoch, out);
 }
 
-void ReplicaManager::answered(const InSyncRequest& request, InSyncAnswer answer) {
+void ReplicaManager::answered(const AlterIsrRequest& request, AlterIsrResult answer) {
   Replica* replica = find(request.topic, request.index);
   if (replica == nullptr || replica->leading_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
   replica->leading_->answered(request.partition_epoch, answer, now_);

@@ -10,13 +10,13 @@ namespace {
 
 // With fewer than needed in sync, or without a leader, nothing is acknowledged. So whoever leaves the set then goes on
 // having all that was.
-void settle_eligible(PartitionStanding& partition) {
+void update_elr(PartitionStanding& partition) {
   const auto in_sync = std::ranges::count_if(partition.copies, &PartitionCopy::in_sync);
   const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.needed;
   for (PartitionCopy& copy : partition.copies) copy.eligible &= !copy.in_sync && !acknowledges;
 }
 
-void put_in_sync(PartitionCopy& copy, bool in_sync) {
+void set_in_sync(PartitionCopy& copy, bool in_sync) {
   copy.eligible |= copy.in_sync;
   copy.in_sync = in_sync;
 }
@@ -53,14 +53,14 @@ ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said) {
   return is_planted(ReplicaBug::believes_earlier_epochs) ? said : ReplicaEnds();
 }
 
-size_t needed_in_sync(int64_t min_in_sync, size_t replicas, size_t adding) {
+size_t effective_min_isr(int64_t min_in_sync, size_t replicas, size_t adding) {
   const auto wanted = static_cast<size_t>(std::max<int64_t>(min_in_sync, 1));
   return std::min(wanted, std::max<size_t>(replicas - std::min(adding, replicas), 1));
 }
 
 // Only those that the controller has written are enough. Before it adds a replica that the leader has asked for, it may
 // elect an eligible one that lacks the record.
-bool enough_in_sync(std::span<const KnownReplica> replicas, size_t needed) {
+bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed) {
   const auto counts = [](const KnownReplica& one) {
     return one.in_sync || (one.asked && is_planted(ReplicaBug::asked_are_enough));
   };
@@ -69,7 +69,7 @@ bool enough_in_sync(std::span<const KnownReplica> replicas, size_t needed) {
 
 // Whoever is asked for counts at once: the controller may have added it, and may elect it, before the leader hears.
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted) {
-  if (!enough_in_sync(replicas, needed) && !is_planted(ReplicaBug::moves_below_min)) return now;
+  if (!has_min_isr(replicas, needed) && !is_planted(ReplicaBug::moves_below_min)) return now;
   Offset least(INT64_MAX);
   for (const KnownReplica& one : replicas) {
     const bool counts = one.in_sync || (one.asked && !is_planted(ReplicaBug::asked_do_not_count));
@@ -80,14 +80,14 @@ Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, s
 
 // Up to the start of the epoch as well: a new leader's high watermark is what it heard as a follower, and more may be
 // acknowledged.
-bool may_join_in_sync(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted) {
+bool may_join_isr(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted) {
   const Offset end = end_that_counts(said, persisted && !is_planted(ReplicaBug::joins_before_sync));
   return end >= high_watermark && (end >= epoch_start || is_planted(ReplicaBug::joins_below_epoch));
 }
 
-bool may_forget_request(InSyncAnswer answer) {
-  return answer == InSyncAnswer::refused ||
-         (answer == InSyncAnswer::none && is_planted(ReplicaBug::forgets_its_request));
+bool may_forget_request(AlterIsrResult answer) {
+  return answer == AlterIsrResult::refused ||
+         (answer == AlterIsrResult::none && is_planted(ReplicaBug::forgets_its_request));
 }
 
 // --- The controller
@@ -97,20 +97,20 @@ PartitionCopy* find_copy(const PartitionStanding& partition, BrokerId broker) {
   return found == partition.copies.end() ? nullptr : &*found;
 }
 
-void set_in_sync(PartitionStanding& partition, std::span<const BrokerId> members) {
+void set_isr(PartitionStanding& partition, std::span<const BrokerId> members) {
   for (PartitionCopy& copy : partition.copies) {
-    put_in_sync(copy, std::ranges::find(members, copy.broker) != members.end());
+    set_in_sync(copy, std::ranges::find(members, copy.broker) != members.end());
   }
-  settle_eligible(partition);
+  update_elr(partition);
 }
 
-void need_in_sync(PartitionStanding& partition, size_t needed) {
+void update_min_isr(PartitionStanding& partition, size_t needed) {
   partition.needed = needed;
-  if (!is_planted(ReplicaBug::eligible_outlive_min)) settle_eligible(partition);
+  if (!is_planted(ReplicaBug::eligible_outlive_min)) update_elr(partition);
 }
 
 // A copy that is alone stays in sync: nobody else has more, and the partition waits for it.
-void leave_in_sync(PartitionStanding& partition, BrokerId broker) {
+void remove_from_isr(PartitionStanding& partition, BrokerId broker) {
   if (partition.leader == broker && broker != kNoBroker) {
     partition.last_leader = broker;
     partition.leader = kNoBroker;
@@ -118,14 +118,14 @@ void leave_in_sync(PartitionStanding& partition, BrokerId broker) {
   }
   PartitionCopy* copy = find_copy(partition, broker);
   if (copy == nullptr || partition.copies.size() == 1) return;
-  put_in_sync(*copy, false);
-  settle_eligible(partition);
+  set_in_sync(*copy, false);
+  update_elr(partition);
 }
 
 // The kernel keeps what a killed process wrote. If its end cost a place among the eligible, a kill and a power cut
 // would be enough to leave the partition without a leader until the controller has compared what is left of it.
 void begin_life(PartitionStanding& partition, BrokerId broker, LifeEnd last) {
-  leave_in_sync(partition, broker);
+  remove_from_isr(partition, broker);
   bool has_all = last == LifeEnd::killed;
   if (last == LifeEnd::power_lost) {
     has_all = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
@@ -146,8 +146,8 @@ BrokerId electable(const PartitionStanding& partition) {
 void lead(PartitionStanding& partition, BrokerId broker) {
   partition.leader = broker;
   partition.new_epoch = true;
-  if (PartitionCopy* copy = find_copy(partition, broker)) put_in_sync(*copy, true);
-  settle_eligible(partition);
+  if (PartitionCopy* copy = find_copy(partition, broker)) set_in_sync(*copy, true);
+  update_elr(partition);
 }
 
 // A replica whose broker has started again may have lost its tail since it spoke.
@@ -163,7 +163,7 @@ bool may_take_away(const PartitionStanding& partition, BrokerId broker) {
 // A new leader epoch begins. Otherwise a copy that is deleted and made anew would be taken for the old one, by what
 // that had said.
 void take_away(PartitionStanding& partition, BrokerId broker) {
-  leave_in_sync(partition, broker);
+  remove_from_isr(partition, broker);
   if (PartitionCopy* copy = find_copy(partition, broker)) copy->eligible = false;
   if (!is_planted(ReplicaBug::moves_in_old_epoch)) partition.new_epoch = true;
 }

@@ -59,22 +59,22 @@ struct KnownReplica {
 ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said);
 // How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
 // until they are there, a partition needs no more than it had before.
-size_t needed_in_sync(int64_t min_in_sync, size_t replicas, size_t adding);
-bool enough_in_sync(std::span<const KnownReplica> replicas, size_t needed);
+size_t effective_min_isr(int64_t min_in_sync, size_t replicas, size_t adding);
+bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed);
 // The high watermark after something has moved. It never goes back.
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted);
 // Whether the leader may ask for an in-sync set with this replica. `epoch_start` is where the leader's log ended when
 // its epoch began.
-bool may_join_in_sync(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted);
+bool may_join_isr(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted);
 
 // What the leader has heard of its request for another in-sync set.
-enum class InSyncAnswer : uint8_t {
+enum class AlterIsrResult : uint8_t {
   none,      // the request or its answer was lost
   outdated,  // the partition has changed since, perhaps by this request
   refused,   // the partition is as it was, and stays so
 };
 // Whether it may ask for another set. Until then it repeats what it has asked, and goes on counting it.
-bool may_forget_request(InSyncAnswer answer);
+bool may_forget_request(AlterIsrResult answer);
 
 // --- The controller
 
@@ -92,7 +92,7 @@ struct PartitionStanding {
   BrokerId last_leader = kNoBroker;  // while there is none
   bool new_epoch = false;            // a leader epoch begins
   bool on_disk = false;              // whoever is in sync or eligible has all that was acknowledged on its disk
-  size_t needed = 1;                 // in sync, see needed_in_sync()
+  size_t needed = 1;                 // in sync, see effective_min_isr()
 };
 
 // How the last life of a broker has ended.
@@ -104,10 +104,10 @@ enum class LifeEnd : uint8_t {
 
 PartitionCopy* find_copy(const PartitionStanding& partition, BrokerId broker);
 // The in-sync set becomes `members`, or what is eligible is worked out again for another `needed`.
-void set_in_sync(PartitionStanding& partition, std::span<const BrokerId> members);
-void need_in_sync(PartitionStanding& partition, size_t needed);
+void set_isr(PartitionStanding& partition, std::span<const BrokerId> members);
+void update_min_isr(PartitionStanding& partition, size_t needed);
 // The broker is fenced, stops, or has a new life.
-void leave_in_sync(PartitionStanding& partition, BrokerId broker);
+void remove_from_isr(PartitionStanding& partition, BrokerId broker);
 // The broker has registered a new life, which ends the earlier one whether or not anybody has missed it.
 void begin_life(PartitionStanding& partition, BrokerId broker, LifeEnd last);
 // Who may lead without losing an acknowledged record; kNoBroker if nobody may.

@@ -118,7 +118,7 @@ void ProduceWork::append(Part& part) {
   if (is_internal_topic(topic->name) && request_->client_id() != kAdminClientId) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }
-  if (asked_->acks == kAcksAll && !access.replica->enough_in_sync()) {
+  if (asked_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
   }
   if (!access.replica->ready()) return;  // the log's notice wakes the request
@@ -181,7 +181,7 @@ void ProduceWork::look_at_ends(Part& part) {
   }
   if (committed(asked_->acks, *replica, part.end)) {
     enter(part, Stage::done);
-    if (asked_->acks == kAcksAll && !replica->enough_in_sync()) {
+    if (asked_->acks == kAcksAll && !replica->has_min_isr()) {
       fail(part, ErrorCode::not_enough_replicas_after_append);
     }
     return;

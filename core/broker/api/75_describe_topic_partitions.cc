@@ -72,7 +72,7 @@ class Page {
     told.replica_nodes = broker_numbers(partition.replicas(), arena_);
     told.isr_nodes = broker_numbers(partition.in_sync(), arena_);
     told.eligible_leader_replicas = broker_numbers(partition.eligible(), arena_);
-    told.last_known_elr = broker_numbers(partition.last_known_eligible(), arena_);
+    told.last_known_elr = broker_numbers(partition.last_known_elr(), arena_);
     told.offline_replicas = view_.offline_replicas(partition, arena_);
   }
 

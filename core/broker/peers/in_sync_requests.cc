@@ -7,28 +7,28 @@ namespace ottla {
 namespace {
 
 // An error that speaks of the whole request says nothing of a partition: it may have been carried out.
-InSyncAnswer answer_of(ErrorCode error) {
+AlterIsrResult answer_of(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
     case ErrorCode::fenced_leader_epoch:
     case ErrorCode::invalid_update_version:
-    case ErrorCode::unknown_topic_or_partition: return InSyncAnswer::outdated;
+    case ErrorCode::unknown_topic_or_partition: return AlterIsrResult::outdated;
     case ErrorCode::ineligible_replica:
     case ErrorCode::eligible_leaders_not_available:
-    case ErrorCode::invalid_request: return InSyncAnswer::refused;
-    default: return InSyncAnswer::none;
+    case ErrorCode::invalid_request: return AlterIsrResult::refused;
+    default: return AlterIsrResult::none;
   }
 }
 
 }  // namespace
 
 void InSyncRequests::turn(int64_t broker_epoch) {
-  std::vector<InSyncRequest> wanted = replicas_.take_in_sync_requests();
+  std::vector<AlterIsrRequest> wanted = replicas_.take_alter_isr_requests();
   if (wanted.empty()) return;
   AlterPartition request{.id = self_, .epoch = broker_epoch, .partitions = {}};
-  for (const InSyncRequest& one : wanted) {
+  for (const AlterIsrRequest& one : wanted) {
     std::vector<AlterPartition::Replica> members;
-    for (const InSyncRequest::Member& member : one.members) members.push_back({member.id, member.broker_epoch});
+    for (const AlterIsrRequest::Member& member : one.members) members.push_back({member.id, member.broker_epoch});
     request.partitions.push_back({.topic = one.topic,
                                   .index = one.index,
                                   .leader_epoch = one.leader_epoch,
@@ -42,10 +42,10 @@ void InSyncRequests::turn(int64_t broker_epoch) {
 bool InSyncRequests::answered(const ControllerAnswer& answer) {
   const auto asked = under_way_.extract(answer.id);
   if (asked.empty()) return false;
-  const auto* taken = std::get_if<InSyncSetsTaken>(&answer.response.what);
+  const auto* taken = std::get_if<AlterPartitionResult>(&answer.response.what);
   for (size_t i = 0; i < asked.mapped().size(); ++i) {
     const bool is_told = answer.response.error == ErrorCode::none && taken != nullptr && i < taken->errors.size();
-    replicas_.answered(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : InSyncAnswer::none);
+    replicas_.answered(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : AlterIsrResult::none);
   }
   return true;
 }

@@ -23,7 +23,7 @@ class InSyncRequests {
   const BrokerId self_;
   ReplicaManager& replicas_;
   ControllerChannel& controller_;
-  std::map<ControllerRequestId, std::vector<InSyncRequest>> under_way_;
+  std::map<ControllerRequestId, std::vector<AlterIsrRequest>> under_way_;
 };
 
 }  // namespace ottla

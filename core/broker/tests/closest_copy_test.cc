@@ -83,7 +83,7 @@ TEST_F(ClosestCopy, serves_while_it_is_in_sync) {
   host.create_on("t", {2, 1});
   EXPECT_EQ(fetch("t", "here").error_code, 0);
   EXPECT_EQ(fetch("t", "").error_code, code(ErrorCode::not_leader_or_follower));
-  host.set_in_sync("t", {2});
+  host.set_isr("t", {2});
   EXPECT_EQ(fetch("t", "here").error_code, code(ErrorCode::not_leader_or_follower));
 }
 
@@ -96,7 +96,7 @@ TEST_F(ClosestCopy, sends_waiting_consumers_away_when_it_falls_behind) {
   host.send(host.client, waiting.request, 12);
   host.settle();
   ASSERT_FALSE(host.has_answer(host.client));
-  host.set_in_sync("t", {2});
+  host.set_isr("t", {2});
   ASSERT_TRUE(host.has_answer(host.client));
   EXPECT_EQ(only(host.receive<wire::FetchResponse>(host.client)).error_code, code(ErrorCode::not_leader_or_follower));
 }

@@ -475,7 +475,7 @@ TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
                                   .in_sync = std::move(members)});
     const ControllerResponse response = cluster.ask({std::move(request)});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
-    return std::get<InSyncSetsTaken>(response.what).errors.at(0);
+    return std::get<AlterPartitionResult>(response.what).errors.at(0);
   };
   EXPECT_EQ(ask(0, {{leader}}), ErrorCode::none);
   EXPECT_EQ(partition("a").in_sync().size(), 1U);

@@ -174,7 +174,7 @@ TEST(ControllerHistory, every_leader_is_an_unfenced_replica_in_sync) {
       image.for_each_topic([&](const TopicImage& topic) {
         for (const PartitionImage& partition : topic.partitions) {
           // Somebody leads, or is waited for.
-          EXPECT_FALSE(partition.in_sync().empty() && partition.last_known_eligible().empty());
+          EXPECT_FALSE(partition.in_sync().empty() && partition.last_known_elr().empty());
           for (const BrokerId broker : partition.in_sync()) EXPECT_TRUE(partition.has_replica(broker));
           if (partition.leader == kNoBroker) continue;
           const auto in_sync = partition.in_sync();

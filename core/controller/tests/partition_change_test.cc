@@ -80,7 +80,7 @@ PartitionImage partition_of(const Row& row) {
   add({}, ReplicaSets::adding);
   add({}, ReplicaSets::removing);
   add(row.eligible, ReplicaSets::eligible);
-  add(row.last_leader, ReplicaSets::last_known_eligible);
+  add(row.last_leader, ReplicaSets::last_known_elr);
   PartitionImage partition;
   partition.leader = BrokerId(row.leader);
   partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));

@@ -91,7 +91,7 @@ class Promises : public testing::Test {
                                   .in_sync = {}});
       for (size_t at = 0; at < left; ++at) asked.partitions[0].in_sync.push_back({members[at], -1});
       const ControllerResponse response = cluster.ask({asked});
-      ASSERT_EQ(std::get<InSyncSetsTaken>(response.what).errors, std::vector{ErrorCode::none});
+      ASSERT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
     }
   }
   [[nodiscard]] const PartitionImage& partition(std::string_view topic) const {
@@ -108,7 +108,7 @@ class Promises : public testing::Test {
                                 .in_sync = {},
                                 .on_disk = true});
     for (const BrokerId member : now.in_sync()) asked.partitions[0].in_sync.push_back({member, -1});
-    return std::get<InSyncSetsTaken>(cluster.ask({asked}).what).errors[0];
+    return std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors[0];
   }
   [[nodiscard]] size_t eligible_count(std::string_view topic) const { return partition(topic).eligible().size(); }
 

@@ -56,7 +56,7 @@ class AfterADisaster : public testing::Test {
       if (behind != 0) asked.partitions[0].in_sync.push_back({BrokerId(id), -1});
       if (behind == 0) behind = id;
     }
-    ASSERT_EQ(std::get<InSyncSetsTaken>(cluster.ask({asked}).what).errors, std::vector{ErrorCode::none});
+    ASSERT_EQ(std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors, std::vector{ErrorCode::none});
   }
   [[nodiscard]] const PartitionImage& partition() const { return cluster.image().find_topic("t")->partitions[0]; }
 

@@ -56,9 +56,9 @@ void CopiesWorld::look_for_those_back() {
   });
 }
 
-InSyncAnswer CopiesWorld::decide(BrokerId leader, const InSyncRequest& request) {
+AlterIsrResult CopiesWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
   std::vector<AlterPartition::Replica> members;
-  for (const InSyncRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
+  for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
   AlterPartition asked{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
   asked.partitions.push_back({.topic = request.topic,
                               .index = request.index,
@@ -67,9 +67,9 @@ InSyncAnswer CopiesWorld::decide(BrokerId leader, const InSyncRequest& request) 
                               .in_sync = std::move(members),
                               .on_disk = request.on_disk});
   const ControllerResponse response = ask_controller({.what = std::move(asked)});
-  const ErrorCode error = std::get<InSyncSetsTaken>(response.what).errors.front();
+  const ErrorCode error = std::get<AlterPartitionResult>(response.what).errors.front();
   const bool is_refused = error == ErrorCode::ineligible_replica || error == ErrorCode::eligible_leaders_not_available;
-  return is_refused ? InSyncAnswer::refused : InSyncAnswer::outdated;
+  return is_refused ? AlterIsrResult::refused : AlterIsrResult::outdated;
 }
 
 // Questions and answers get lost, too. Then the leader hears that nobody knows.
@@ -83,14 +83,14 @@ void CopiesWorld::answer_questions() {
     }
     const bool is_lost = !is_calm_ && prng.chance(1, 10);
     if (!question.answer.has_value()) {
-      question.answer = is_lost ? InSyncAnswer::none : decide(id(question.broker), question.request);
+      question.answer = is_lost ? AlterIsrResult::none : decide(id(question.broker), question.request);
       question.arrives = now_ + delay();
       questions_.push_back(std::move(question));
       continue;
     }
     Broker& broker = brokers_[question.broker];
     if (!broker.is_up || broker.life != question.life) continue;
-    broker.world->replicas().answered(question.request, is_lost ? InSyncAnswer::none : *question.answer);
+    broker.world->replicas().answered(question.request, is_lost ? AlterIsrResult::none : *question.answer);
   }
 }
 

@@ -10,7 +10,7 @@ void CopiesWorld::produce(size_t broker) {
   for (int32_t index = 0; index < kPartitions; ++index) {
     if (!prng.chance(1, 4)) continue;
     Replica* replica = world.find(kTopic, index);
-    if (replica == nullptr || !replica->leads() || !replica->ready() || !replica->enough_in_sync()) continue;
+    if (replica == nullptr || !replica->leads() || !replica->ready() || !replica->has_min_isr()) continue;
     const std::string value = std::to_string(++written_);
     const auto appended =
         replica->append({.batch = batch_of({value}, {}, world.wall), .max_timestamp = world.wall, .now = world.wall});

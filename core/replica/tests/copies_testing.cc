@@ -230,7 +230,7 @@ void CopiesWorld::speak(size_t broker) {
     if (!letters.empty()) arrives = std::max(arrives, letters.back().arrives);
     letters.push_back({arrives, std::move(one.message)});
   }
-  for (InSyncRequest& request : replicas.take_in_sync_requests()) {
+  for (AlterIsrRequest& request : replicas.take_alter_isr_requests()) {
     questions_.push_back({.arrives = now_ + delay(),
                           .broker = broker,
                           .life = brokers_[broker].life,

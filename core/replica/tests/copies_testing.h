@@ -90,8 +90,8 @@ class CopiesWorld {
     Instant arrives;
     size_t broker = 0;
     uint8_t life = 0;
-    InSyncRequest request;
-    std::optional<InSyncAnswer> answer;
+    AlterIsrRequest request;
+    std::optional<AlterIsrResult> answer;
   };
   // A producer that waits for its record.
   struct Sent {
@@ -130,7 +130,7 @@ class CopiesWorld {
   ControllerResponse ask_controller(const ControllerRequest& request);
   void commit(RecordList records);
   void answer_questions();
-  InSyncAnswer decide(BrokerId leader, const InSyncRequest& request);
+  AlterIsrResult decide(BrokerId leader, const AlterIsrRequest& request);
 
   const PartitionImage& partition(const MetadataImage& image, int32_t index) const;
   [[nodiscard]] Duration delay() { return Duration::from_ms(prng.chance(1, 50) ? 100 : prng.between(1, 4)); }

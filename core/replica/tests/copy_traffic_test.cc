@@ -110,7 +110,7 @@ TEST_F(ReplicationTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_le
   follow(1);
   said<ReplicationResponse>();
   tell(0, {Offset(0), Offset(0)});
-  ASSERT_EQ(world.replicas().take_in_sync_requests().size(), 1U);
+  ASSERT_EQ(world.replicas().take_alter_isr_requests().size(), 1U);
   const uint64_t question = replica.ask_whether_leading();
   ASSERT_NE(question, 0U);
   const auto asked = said<ReplicationBatches>();

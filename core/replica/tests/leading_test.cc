@@ -64,10 +64,10 @@ class LeadingTest : public testing::Test {
   }
   // The members of the set that the leader asks for now.
   std::vector<int32_t> asks() {
-    leading_.look_at_in_sync(own(), kLagMax);
+    leading_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
     if (const auto request = leading_.take_request(now_)) {
-      for (const InSyncRequest::Member& one : request->members) ids.push_back(one.id.value());
+      for (const AlterIsrRequest::Member& one : request->members) ids.push_back(one.id.value());
       says_on_disk_ = request->on_disk;
     }
     return ids;
@@ -119,11 +119,11 @@ TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   append(1);
   EXPECT_EQ(hear(2, 1, 5), Offset(4));
   // The answer is lost, so the same request is repeated, and still counts.
-  leading_.answered(11, InSyncAnswer::none, now_);
+  leading_.answered(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_EQ(hear(2, 1, 5), Offset(4));
-  leading_.answered(11, InSyncAnswer::refused, now_);
+  leading_.answered(11, AlterIsrResult::refused, now_);
   EXPECT_EQ(hear(2, 1, 5), Offset(5));
 }
 
@@ -178,7 +178,7 @@ TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_TRUE(says_on_disk_);
 
-  leading_.answered(10, InSyncAnswer::refused, now_);
+  leading_.answered(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(asks(), Ids()) << "not at once";
   const Instant later = leading_.next_look(kLagMax);
   ASSERT_NE(later, Instant::never());

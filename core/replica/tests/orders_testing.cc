@@ -179,7 +179,7 @@ class World {
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.in_sync, b)) continue;
       // Perhaps wrongly: it leads on until it hears.
-      decides({"the controller gives up %d", b}, changed([&](auto& standing) { leave_in_sync(standing, id(b)); }));
+      decides({"the controller gives up %d", b}, changed([&](auto& standing) { remove_from_isr(standing, id(b)); }));
       if (partition.has_leader && leader != b) {
         decides({"the controller lets %d lead", b}, changed([&](auto& standing) { ottla::lead(standing, id(b)); }));
       }
@@ -189,7 +189,7 @@ class World {
     if (!orders_.min_changes) return;
     Partition next = partition;
     next.min_in_sync = static_cast<uint8_t>(3 - partition.min_in_sync);
-    next = after(next, living(), 0, [&](auto& standing) { need_in_sync(standing, needed(next)); });
+    next = after(next, living(), 0, [&](auto& standing) { update_min_isr(standing, needed(next)); });
     decides({"min.insync.replicas becomes %d", next.min_in_sync - 1}, next);
   }
 
@@ -226,11 +226,11 @@ class World {
     if (!grants) {
       can({"the controller refuses what %d asked for", leader}, [&](State& next) {
         next.request = {};
-        if (may_forget_request(InSyncAnswer::refused)) next.brokers[leader].asked = 0;
+        if (may_forget_request(AlterIsrResult::refused)) next.brokers[leader].asked = 0;
       });
       return;
     }
-    Partition next = changed([&](auto& standing) { set_in_sync(standing, members(now_.request.in_sync)); });
+    Partition next = changed([&](auto& standing) { set_isr(standing, members(now_.request.in_sync)); });
     next.on_disk = now_.request.on_disk;
     decides({"the controller does what %d asked for", leader}, next,
             [&](State& then) { then.brokers[leader].asked = now_.brokers[leader].asked; });  // it has yet to hear
@@ -331,7 +331,7 @@ class World {
         advance(next, b);
       });
     }
-    if (leader.asked != 0 && may_forget_request(InSyncAnswer::none)) {
+    if (leader.asked != 0 && may_forget_request(AlterIsrResult::none)) {
       can({"%d waits no more for an answer", b}, [&](State& next) {
         next.brokers[b].asked = 0;
         advance(next, b);
@@ -346,11 +346,11 @@ class World {
     const Partition& partition = image(now_, b);
     const Offset epoch_start = end_of(leader.log, partition.leader_epoch - 1).end_offset;
     const auto may_join = [&](int f, bool persisted) {
-      return may_join_in_sync(ends(leader.said[f]), Offset(leader.high_watermark), epoch_start, persisted);
+      return may_join_isr(ends(leader.said[f]), Offset(leader.high_watermark), epoch_start, persisted);
     };
     Set may = partition.in_sync;
     // Nobody is eligible then who has not said so.
-    bool synced = partition.persisted && enough_in_sync(known(leader, partition), needed(partition));
+    bool synced = partition.persisted && has_min_isr(known(leader, partition), needed(partition));
     for (int f = 0; f < kBrokers; ++f) {
       if (has(partition.in_sync, f)) synced &= may_join(f, true);
       const bool follows = has(leader.followers & partition.assigned, f) && !(calm_ && has(leader.outdated, f));

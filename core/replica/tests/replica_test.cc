@@ -151,7 +151,7 @@ TEST(Replica, refuses_appends_while_another_broker_leads) {
 TEST(Replica, needs_no_more_in_sync_replicas_than_the_partition_has) {
   ReplicaWorld world(10);
   world.create_topic("t", 1, {{"min.insync.replicas", "2"}});
-  EXPECT_TRUE(world.find("t")->enough_in_sync());  // the partition has one replica
+  EXPECT_TRUE(world.find("t")->has_min_isr());  // the partition has one replica
   const std::vector<int32_t> two = {1, 2};
   const std::vector<Uuid> directories(2, kUnassignedDirectory);
   RecordList records;
@@ -162,7 +162,7 @@ TEST(Replica, needs_no_more_in_sync_replicas_than_the_partition_has) {
   changed.directories = wire::Array<Uuid>(directories);
   records.add(changed);
   world.change(records);
-  EXPECT_FALSE(world.find("t")->enough_in_sync());
+  EXPECT_FALSE(world.find("t")->has_min_isr());
   // State machines are refused, as producers with acks=all are.
   ReplicatedLog& log = world.find("t")->replicated();
   const Bytes batch = replica_testing::batch_of({"a"}, {}, world.wall);

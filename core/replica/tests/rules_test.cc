@@ -29,11 +29,11 @@ TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
 }
 
 TEST(ReplicaRules, need_no_more_in_sync_than_there_were_before_copies_are_added) {
-  EXPECT_EQ(needed_in_sync(2, 3, 0), 2U);
-  EXPECT_EQ(needed_in_sync(2, 1, 0), 1U);
-  EXPECT_EQ(needed_in_sync(2, 3, 2), 1U);
-  EXPECT_EQ(needed_in_sync(0, 3, 0), 1U);
-  EXPECT_EQ(needed_in_sync(2, 2, 2), 1U);
+  EXPECT_EQ(effective_min_isr(2, 3, 0), 2U);
+  EXPECT_EQ(effective_min_isr(2, 1, 0), 1U);
+  EXPECT_EQ(effective_min_isr(2, 3, 2), 1U);
+  EXPECT_EQ(effective_min_isr(0, 3, 0), 1U);
+  EXPECT_EQ(effective_min_isr(2, 2, 2), 1U);
 }
 
 TEST(ReplicaRules, begin_at_the_leaders_start_where_nothing_can_be_compared) {

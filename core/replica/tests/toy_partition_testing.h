@@ -106,7 +106,7 @@ inline ReplicaEnds ends(const Broker& broker) {
 }
 
 inline size_t needed(const Partition& partition) {
-  return needed_in_sync(partition.min_in_sync, static_cast<size_t>(size(partition.assigned)), 0);
+  return effective_min_isr(partition.min_in_sync, static_cast<size_t>(size(partition.assigned)), 0);
 }
 
 inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Partition& partition) {

@@ -34,7 +34,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
   const Offset now = leader.high_watermark();
   const std::string begin = "The high watermark stands at " + std::to_string(now.value());
   if (now == leader.log_end()) return begin + ", the end of the log: every copy that is in sync has everything.";
-  if (!leader.enough_in_sync()) {
+  if (!leader.has_min_isr()) {
     std::vector<std::string> names;
     for (const BrokerId node : image.in_sync()) names.push_back(node_name(node));
     return begin + ": only " + listed(names) + (names.size() == 1 ? " is" : " are") +

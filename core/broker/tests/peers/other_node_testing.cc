@@ -86,7 +86,7 @@ void WithOtherNode::create_there(std::string_view name, int32_t partition_count)
   create_on(name, {kOther.value()}, partition_count);
 }
 
-void WithOtherNode::set_in_sync(std::string_view name, const std::vector<int32_t>& nodes) {
+void WithOtherNode::set_isr(std::string_view name, const std::vector<int32_t>& nodes) {
   AlterPartition::Partition wanted{.topic = topic_id(name),
                                    .index = PartitionIndex(0),
                                    .leader_epoch = partition(name).leader_epoch,
@@ -95,7 +95,7 @@ void WithOtherNode::set_in_sync(std::string_view name, const std::vector<int32_t
   for (const int32_t id : nodes) wanted.in_sync.push_back({.id = BrokerId(id)});
   const ControllerResponse response =
       ask_controller({AlterPartition{.id = kOther, .epoch = epoch_, .partitions = {wanted}}});
-  EXPECT_EQ(std::get<InSyncSetsTaken>(response.what).errors, std::vector{ErrorCode::none});
+  EXPECT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
 }
 
 void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {

@@ -31,7 +31,7 @@ struct WithOtherNode : TransactionHost {
   // A topic whose partitions have copies on these nodes. The first one leads.
   void create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
   // Node 2 leads the partition, and asks for another in-sync set.
-  void set_in_sync(std::string_view name, const std::vector<int32_t>& nodes);
+  void set_isr(std::string_view name, const std::vector<int32_t>& nodes);
   // Adds a partition on node 2 to a topic.
   void widen_there(std::string_view name);
   // Fences node 2 and lets it return, so that it leads its partitions in a new epoch.
