@@ -16,7 +16,7 @@
 #include "core/broker/parking.h"
 #include "core/metadata/delta.h"
 #include "core/replica/replicas.h"
-#include "core/state_machine/runtime.h"
+#include "core/state_machine/coordinator_runtime.h"
 
 namespace ottla {
 

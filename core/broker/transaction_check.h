@@ -19,7 +19,7 @@
 #include "core/log/producer_state.h"
 #include "core/model/errors.h"
 #include "core/model/ids.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 #include "core/wire/versions.h"
 
 namespace ottla {

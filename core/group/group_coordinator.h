@@ -1,5 +1,5 @@
 // The coordinator of the groups that hash to one partition of __consumer_offsets. It is a tenant: see
-// core/state_machine/tenant.h.
+// core/state_machine/coordinator_shard.h.
 //
 // It passes each request to the part that knows the answer. The parts do not know each other:
 //

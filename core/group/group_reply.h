@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 #include "core/wire/codec.h"
 
 namespace ottla {

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "core/group/consumer_state.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 #include "core/wire/internal_records.h"
 

@@ -4,7 +4,7 @@
 
 #include "core/record/control_records.h"
 #include "core/record/record_iterator.h"
-#include "core/state_machine/runtime.h"
+#include "core/state_machine/coordinator_runtime.h"
 
 namespace ottla {
 

@@ -8,7 +8,7 @@
 
 #include "core/model/errors.h"
 #include "core/model/ids.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

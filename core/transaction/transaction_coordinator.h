@@ -1,5 +1,5 @@
 // Coordinates the transactions whose ids hash to one partition of __transaction_state. It is a tenant
-// (core/state_machine/tenant.h).
+// (core/state_machine/coordinator_shard.h).
 //
 //   init_producer_id.cc   gives a producer its id and epoch, and fences the producer before it
 //   partitions.cc         puts partitions into a transaction

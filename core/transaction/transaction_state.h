@@ -23,7 +23,7 @@
 
 #include "core/base/time.h"
 #include "core/model/ids.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 
 namespace ottla {

@@ -19,7 +19,7 @@
 #include "core/group/group_coordinator.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/sim/seeded_entropy.h"
-#include "core/state_machine/tests/tenant_fixture_testing.h"
+#include "core/state_machine/tests/coordinator_fixture_testing.h"
 
 namespace ottla::group_testing {
 

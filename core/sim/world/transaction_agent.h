@@ -24,7 +24,7 @@
 #include "core/sim/world/agents.h"
 #include "core/sim/world/transaction_promises.h"
 #include "core/sim/world/transaction_requests.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 
 namespace ottla::sim {
 

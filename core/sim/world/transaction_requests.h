@@ -6,7 +6,7 @@
 
 #include "core/client/admin.h"
 #include "core/model/errors.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 #include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/24_add_partitions_to_txn.h"

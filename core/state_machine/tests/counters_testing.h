@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 
 namespace ottla::coordinator_testing {
 

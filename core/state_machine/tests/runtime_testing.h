@@ -7,7 +7,7 @@
 
 #include "core/controller/tests/memory_log_testing.h"
 #include "core/sim/sim_log.h"
-#include "core/state_machine/runtime.h"
+#include "core/state_machine/coordinator_runtime.h"
 #include "core/state_machine/tests/counters_testing.h"
 
 namespace ottla::coordinator_testing {

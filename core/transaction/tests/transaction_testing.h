@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/metadata/tests/image_testing.h"
-#include "core/state_machine/tests/tenant_fixture_testing.h"
+#include "core/state_machine/tests/coordinator_fixture_testing.h"
 #include "core/transaction/transaction_coordinator.h"
 
 namespace ottla::transaction_testing {

@@ -1,4 +1,4 @@
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 
 #include "core/record/batch_builder.h"
 

@@ -12,7 +12,7 @@
 #include "core/controller/tests/memory_log_testing.h"
 #include "core/record/batch_view.h"
 #include "core/sim/sim_log.h"
-#include "core/state_machine/runtime.h"
+#include "core/state_machine/coordinator_runtime.h"
 
 namespace ottla::coordinator_testing {
 

@@ -28,7 +28,7 @@
 #include "core/record/control_records.h"
 #include "core/record/decompression_scratch.h"
 #include "core/state_machine/commit_queue.h"
-#include "core/state_machine/tenant.h"
+#include "core/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/state_machine/runtime.h"
+#include "core/state_machine/coordinator_runtime.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "core/state_machine/tests/tenant_fixture_testing.h"
+#include "core/state_machine/tests/coordinator_fixture_testing.h"
 
 #include <gtest/gtest.h>
 #include <algorithm>
