@@ -108,7 +108,7 @@ Result<void, StartError> LocalNodes::find_cluster_id(Entropy& entropy) {
     OTTLA_TRY(const auto disks, open_disks(*member->settings, member->options.open_disk));
     std::vector<Disk*> all;
     for (const auto& disk : disks) all.push_back(disk.get());
-    OTTLA_TRY(const std::optional<DirectoryOwner> found, Broker::find_owner(all));
+    OTTLA_TRY(const std::optional<DirectoryOwner> found, Broker::find_meta_properties(all));
     if (found.has_value()) cluster_.id = found->cluster_id;
     if (found.has_value()) return {};
   }

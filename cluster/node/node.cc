@@ -174,7 +174,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     broker.voters = options.cluster->voters;
   }
   if (is_reachable) {
-    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_owner(parts->all_disks()));
+    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(parts->all_disks()));
     if (!parts->disks.empty()) {
       for (const auto& [id, address] : read_address_book(*parts->disks.front())) options.links->add(id, address);
     }

@@ -26,7 +26,7 @@ Result<OwnDirectory, StartError> take(std::string name, std::unique_ptr<PosixDis
   const IoResult<> claimed = disk->claim();
   if (!claimed.ok() && claimed.error() == IoError::locked) return OwnDirectory();
   if (!claimed.ok()) return Failure(cannot_use(name, claimed.error()));
-  OTTLA_TRY(const Owner owner, Broker::find_owner({disk.get()}));
+  OTTLA_TRY(const Owner owner, Broker::find_meta_properties({disk.get()}));
   if (!fits(owner)) return OwnDirectory();
   return OwnDirectory{.name = std::move(name), .disk = std::move(disk)};
 }

@@ -19,7 +19,7 @@ void write(const ForwardedRequest& asked, peer::ControllerRequest::Builder reque
   to.setTimeoutMs(timeout_ms);
 }
 void write(const RegisterBroker& asked, peer::ControllerRequest::Builder request) {
-  const auto& [id, incarnation, rack, listeners, directories, features, last_life, is_invited] =
+  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited] =
       asked;  // no link carries the last
   auto to = request.initRegisterBroker();
   to.setId(id.value());
@@ -28,7 +28,7 @@ void write(const RegisterBroker& asked, peer::ControllerRequest::Builder request
   write_list(listeners, to.initListeners(count_of(listeners)));
   write_list(directories, to.initDirectories(count_of(directories)));
   write_list(features, to.initFeatures(count_of(features)));
-  to.setLastLife(static_cast<peer::LastLife>(last_life));
+  to.setLastLife(static_cast<peer::LastLife>(last_shutdown));
 }
 void write(const BrokerHeartbeat& asked, peer::ControllerRequest::Builder request) {
   const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, remains] = asked;
@@ -61,7 +61,7 @@ void write(const BrokerRegistered& answer, peer::ControllerResponse::Builder res
   to.setId(id.value());
   to.setEpoch(epoch);
 }
-void write(const HeartbeatTaken& answer, peer::ControllerResponse::Builder response) {
+void write(const HeartbeatResult& answer, peer::ControllerResponse::Builder response) {
   const auto& [caught_up, fenced, may_shut_down] = answer;
   auto to = response.initHeartbeat();
   to.setCaughtUp(caught_up);
@@ -81,10 +81,10 @@ void write(const ProducerIdBlock& answer, peer::ControllerResponse::Builder resp
 }
 
 // What a later release may say is taken for the worst that this one knows of a broker that still has its disk.
-LifeEnd read_life(peer::LastLife life) {
-  static_assert(static_cast<int>(LifeEnd::killed) == static_cast<int>(peer::LastLife::KILLED));
-  static_assert(static_cast<int>(LifeEnd::disk_lost) == static_cast<int>(peer::LastLife::DISK_LOST));
-  return life <= peer::LastLife::DISK_LOST ? static_cast<LifeEnd>(life) : LifeEnd::power_lost;
+ShutdownKind read_life(peer::LastLife life) {
+  static_assert(static_cast<int>(ShutdownKind::killed) == static_cast<int>(peer::LastLife::KILLED));
+  static_assert(static_cast<int>(ShutdownKind::disk_lost) == static_cast<int>(peer::LastLife::DISK_LOST));
+  return life <= peer::LastLife::DISK_LOST ? static_cast<ShutdownKind>(life) : ShutdownKind::power_lost;
 }
 
 }  // namespace
@@ -124,7 +124,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
                          .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
                          .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
-                         .last_life = read_life(from.getLastLife())}};
+                         .last_shutdown = read_life(from.getLastLife())}};
     }
     case peer::ControllerRequest::HEARTBEAT: {
       const auto from = request.getHeartbeat();
@@ -165,7 +165,7 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
       return response;
     case peer::ControllerResponse::HEARTBEAT: {
       const auto heartbeat = from.getHeartbeat();
-      response.what = HeartbeatTaken{.caught_up = heartbeat.getCaughtUp(),
+      response.what = HeartbeatResult{.caught_up = heartbeat.getCaughtUp(),
                                      .fenced = heartbeat.getFenced(),
                                      .may_shut_down = heartbeat.getMayShutDown()};
       return response;

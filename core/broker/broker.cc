@@ -94,7 +94,7 @@ void Broker::completed(JobId id, JobResult result) {
 void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   Parts& p = *parts_;
   p.woken = true;
-  p.controller->broker_found(peer);
+  p.controller->broker_reconnected(peer);
   p.lost_nodes.is_back(peer);
   const Incarnation known = p.last_known(peer);
   if (known != incarnation && !known.is_zero()) p.peer_ended(peer, known);
@@ -124,7 +124,7 @@ Incarnation Broker::Parts::last_known(BrokerId peer) const {
 void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
   quorum->peer_ended(peer);
   lost_nodes.process_ended(peer, incarnation);
-  controller->broker_ended(peer, incarnation);
+  controller->broker_exited(peer, incarnation);
 }
 
 void Broker::peer_message(BrokerId from, PeerMessage message) {
@@ -208,7 +208,7 @@ void Broker::take_effects(Effects& effects) {
 
 void Broker::Parts::take_committed(const MetadataDelta& delta) {
   services.image = delta.after();
-  const bool first = !replicas->follows_image();
+  const bool first = !replicas->has_image();
   const bool brokers_changed =
       std::any_of(delta.configs().begin(), delta.configs().end(),
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
@@ -255,8 +255,8 @@ void Broker::Parts::note_boot() {
 }
 
 bool Broker::Parts::answer_controllers() {
-  const std::span<const ControllerAnswer> answers = route->take_answers();
-  for (const ControllerAnswer& answer : answers) {
+  const std::span<const ControllerReply> answers = route->take_answers();
+  for (const ControllerReply& answer : answers) {
     if (registration->answered(answer) || in_sync_requests->answered(answer)) continue;
     parking->answered(answer, services.image->end());
   }

@@ -95,7 +95,7 @@ class Broker {
   // Locks and reads the data directories, formats empty ones. Blocks for that long.
   static Result<std::unique_ptr<Broker>, StartError> start(const BrokerOptions& options, Instant now, Timestamp wall);
   // Nothing if all data directories are new. Blocks.
-  static Result<std::optional<DirectoryOwner>, StartError> find_owner(const std::vector<Disk*>& disks);
+  static Result<std::optional<DirectoryOwner>, StartError> find_meta_properties(const std::vector<Disk*>& disks);
   ~Broker();
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;

@@ -59,7 +59,7 @@ struct Broker::Parts final : RequestSink {
   void open(OpenDirectories opened);
   void make_replicas();
   void make_registration(const Incarnation& incarnation);
-  [[nodiscard]] LifeEnd last_life() const;
+  [[nodiscard]] ShutdownKind last_shutdown() const;
   void fill_services();
 
   // broker.cc

@@ -60,8 +60,8 @@ Broker::Parts::~Parts() {
   if (transaction_route != nullptr) transaction_route->forget_questions();
 }
 
-Result<std::optional<DirectoryOwner>, StartError> Broker::find_owner(const std::vector<Disk*>& disks) {
-  auto found = ottla::find_owner(disks);
+Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(const std::vector<Disk*>& disks) {
+  auto found = ottla::find_meta_properties(disks);
   if (!found.ok()) return Failure(start_error(found.error()));
   if (!found->has_value()) return std::optional<DirectoryOwner>();
   const MetaProperties& owner = **found;
@@ -177,7 +177,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
   if (has_role(node, "broker")) {
     for (const OpenDirectory& directory : directories.directories) broker.directories.push_back(directory.id);
   }
-  broker.last_life = last_life();
+  broker.last_shutdown = last_shutdown();
   registration = std::make_unique<Registration>(
       std::move(broker),
       Registration::Times{.heartbeat_interval = milliseconds(node, settings::kBrokerHeartbeatIntervalMs),
@@ -187,18 +187,18 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
 
 // After a clean stop everything is on the disk, and after a kill the system has it, as long as the machine runs. A loss
 // is noted until the controller knows of it, because the node may stop before it has registered, even cleanly.
-LifeEnd Broker::Parts::last_life() const {
+ShutdownKind Broker::Parts::last_shutdown() const {
   Disk& disk = *options.disks.front();
   const auto noted = read_whole_file(disk, kBootFile, limits::kMetaPropertiesSizeMax);
   const auto is_note = [&](std::string_view text) { return noted.ok() && noted->view() == BytesView::of(text); };
-  if (is_note(kLossNote)) return LifeEnd::power_lost;
+  if (is_note(kLossNote)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
-  if (std::ranges::all_of(directories.directories, is_clean)) return LifeEnd::killed;
-  if (!options.boot_id.empty() && is_note(options.boot_id)) return LifeEnd::killed;
+  if (std::ranges::all_of(directories.directories, is_clean)) return ShutdownKind::killed;
+  if (!options.boot_id.empty() && is_note(options.boot_id)) return ShutdownKind::killed;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kLossNote)); !done.ok()) {
     options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
   }
-  return LifeEnd::power_lost;
+  return ShutdownKind::power_lost;
 }
 
 void Broker::Parts::fill_services() {

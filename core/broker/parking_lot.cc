@@ -212,7 +212,7 @@ ParkedId ParkingLot::ask_controller(ControllerRequest request, std::unique_ptr<P
   return id;
 }
 
-void ParkingLot::answered(ControllerAnswer answer, Offset image_end) {
+void ParkingLot::answered(ControllerReply answer, Offset image_end) {
   const ParkedId* waiting = asked_.find(answer.id);
   if (waiting == nullptr) return;
   const ParkedId id = *waiting;

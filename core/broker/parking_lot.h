@@ -30,7 +30,7 @@ class ParkingLot final : public Parking {
   void wake(ParkedId id, Parked::Wake why, LogNumber log);
   void job_ended(JobId id, const Job& job);
   // The controller has answered. The request is woken when the image has caught up with the answer.
-  void answered(ControllerAnswer answer, Offset image_end);
+  void answered(ControllerReply answer, Offset image_end);
   void image_reached(Offset image_end);
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;

@@ -57,7 +57,7 @@ void Registration::take_leave(const ControllerResponse& response) {
   if (!trouble_.empty() || response.error == ErrorCode::broker_id_not_registered) {
     may_go_ = true;  // the cluster does not count on this broker
   } else if (said_so_) {
-    const auto* taken = std::get_if<HeartbeatTaken>(&response.what);
+    const auto* taken = std::get_if<HeartbeatResult>(&response.what);
     // If the controller has no room for this record, it has none for new leaders either, and waiting is of no use.
     may_go_ = (taken != nullptr && taken->may_shut_down) || response.error == ErrorCode::kafka_storage_error;
   } else if (response.error == ErrorCode::none) {
@@ -89,7 +89,7 @@ void Registration::take_refusal(const ControllerResponse& response) {
   }
 }
 
-bool Registration::answered(const ControllerAnswer& answer) {
+bool Registration::answered(const ControllerReply& answer) {
   if (waits_for_ != answer.id) return false;
   waits_for_.reset();
   next_ = now_ + (leaving_ ? kPollDelay : kRetryDelay);
@@ -101,7 +101,7 @@ bool Registration::answered(const ControllerAnswer& answer) {
     gives_up_ = Instant::never();
     registered_end_ = response.applied_end;
     next_ = now_;
-  } else if (const auto* heartbeat = std::get_if<HeartbeatTaken>(&response.what)) {
+  } else if (const auto* heartbeat = std::get_if<HeartbeatResult>(&response.what)) {
     if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
     next_ = now_ + (is_in() && !leaving_ ? times_.heartbeat_interval : kPollDelay);

@@ -42,7 +42,7 @@ class Registration {
   // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
   void report(Offset end) { awaited_end_ = end; }
   // False: the answer is for another sender.
-  bool answered(const ControllerAnswer& answer);
+  bool answered(const ControllerReply& answer);
 
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
   // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it

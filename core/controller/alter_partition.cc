@@ -20,7 +20,7 @@ ErrorCode replace_leader(Operation& operation, const TopicImage& topic, Partitio
   const PartitionImage& partition = *topic.find(index);
   DecidedPartition decided(partition, live_brokers(operation), promise_of(operation, topic, partition).needed);
   find_copy(decided.now(), partition.leader)->available = false;
-  begin_life(decided.now(), partition.leader, LifeEnd::disk_lost);
+  begin_life(decided.now(), partition.leader, ShutdownKind::disk_lost);
   decided.elect(false);
   if (decided.now().leader == kNoBroker) return ErrorCode::eligible_leaders_not_available;
   add_change(topic.id, index, *decided.change(), operation.records);

@@ -34,7 +34,7 @@ bool may_unfence(const Operation& operation, const BrokerImage& broker) {
 // A broker stops in steps. Others get its leaderships, learn of that from the log, and say so in their heartbeats. Then
 // the broker may go, and is fenced at once. If it is alone, it keeps its partitions: no other broker
 // could lead them, and its next start would have to give them back.
-void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatTaken& taken) {
+void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& taken) {
   taken.may_shut_down = broker.fenced;
   if (broker.fenced) return;
   change_partitions(operation, {PartitionEvent::What::stops, {broker.id}});
@@ -68,7 +68,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
         "Broker " + std::to_string(request.id.value()) + " has registered since at " + address_of(*broker) + ".";
     return;
   }
-  HeartbeatTaken taken;
+  HeartbeatResult taken;
   taken.caught_up = request.metadata_end.value() > broker->epoch;
   taken.fenced = broker->fenced;
   if (request.wants_shutdown) {

@@ -46,7 +46,7 @@ struct RegisterBroker {
   std::vector<Uuid> directories;       // for partitions; none: the node is only a controller, and stays fenced
   std::vector<FeatureRange> features;  // empty: all that this binary supports (core/metadata/features.h)
   // How the broker's last life ended, which decides for which partitions it still has everything.
-  LifeEnd last_life = LifeEnd::power_lost;
+  ShutdownKind last_shutdown = ShutdownKind::power_lost;
   bool is_invited = false;  // the controller's own node has checked its invitation; no link carries this
 };
 struct BrokerHeartbeat {
@@ -91,7 +91,7 @@ struct BrokerRegistered {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
 };
-struct HeartbeatTaken {
+struct HeartbeatResult {
   bool caught_up = false;
   bool fenced = true;
   bool may_shut_down = false;
@@ -112,7 +112,7 @@ struct ControllerResponse {
       ErrorCode::none;  // for the whole request: not_controller, request_timed_out, stale_broker_epoch, ...
   std::string message;
   Bytes body;  // the response to a forwarded request, in the client's version; set when error is none
-  std::variant<std::monostate, BrokerRegistered, HeartbeatTaken, ProducerIdBlock, AlterPartitionResult> what;
+  std::variant<std::monostate, BrokerRegistered, HeartbeatResult, ProducerIdBlock, AlterPartitionResult> what;
   Offset applied_end{0};  // see above; 0: no need to wait
 };
 
@@ -124,7 +124,7 @@ class ControllerChannel {
 };
 
 // An answer as the owner of the channel receives it.
-struct ControllerAnswer {
+struct ControllerReply {
   ControllerRequestId id;
   ControllerResponse response;
 };

@@ -213,7 +213,7 @@ class Creation {
         asked.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : asked.num_partitions;
     const int factor =
         asked.replication_factor == -1 ? placement_.default_factor(operation_.node) : asked.replication_factor;
-    topic.default_copies = asked.replication_factor == -1;
+    topic.default_replication_factor = asked.replication_factor == -1;
     if (Refusal refusal = placement_.allow(static_cast<size_t>(count))) return refusal;
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
@@ -230,7 +230,7 @@ class Creation {
     wire::TopicRecord record;
     record.name = std::string_view(topic.name);
     record.topic_id = topic.id;
-    record.ottla_default_copies = topic.default_copies;
+    record.ottla_default_copies = topic.default_replication_factor;
     operation_.records.add(record);
     add_changes(operation_, {ConfigResource::Type::topic, topic.name}, changes);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {

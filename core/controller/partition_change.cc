@@ -39,9 +39,9 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 
 // A broker may have lost the disk with this copy only. It does not know that. Where the metadata do not say which disk
 // has the copy, no power cut is believed to have left it whole.
-LifeEnd life_end(const PartitionImage& partition, const PartitionEvent& event) {
-  const bool is_sure = partition.names_directory(event.broker.id) || event.last_life == LifeEnd::killed;
-  return is_sure && has_copy(partition, event.broker) ? event.last_life : LifeEnd::disk_lost;
+ShutdownKind life_end(const PartitionImage& partition, const PartitionEvent& event) {
+  const bool is_sure = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
+  return is_sure && has_copy(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 
 std::optional<std::vector<BrokerId>> changed(std::span<const BrokerId> before, std::vector<BrokerId> now) {

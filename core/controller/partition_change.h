@@ -46,7 +46,7 @@ struct PartitionEvent {
   };
   What what;
   LiveBroker broker{};                      // none for elections; with its new directories if it restarted
-  LifeEnd last_life = LifeEnd::power_lost;  // if it restarted
+  ShutdownKind last_shutdown = ShutdownKind::power_lost;  // if it restarted
 };
 
 // Which brokers have copies, while some of them come or go, too.

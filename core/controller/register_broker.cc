@@ -108,7 +108,7 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
     broker.cordoned = before->cordoned;
   } else {
     change_partitions(operation,
-                      {PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_life});
+                      {PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown});
     broker.epoch = operation.next_offset.value() + static_cast<int64_t>(operation.records.size());
   }
   // A node that registers again after it was removed gets a number that its certificate does not have.

@@ -103,7 +103,7 @@ BrokerId ControllerRuntime::hear(const ControllerRequest& request, const Decisio
     sessions_.heard(id, registered->epoch, Offset(0));
     return id;
   }
-  const auto* taken = std::get_if<HeartbeatTaken>(&decision.response.what);
+  const auto* taken = std::get_if<HeartbeatResult>(&decision.response.what);
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.heard(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
@@ -122,7 +122,7 @@ const AccessRules* ControllerRuntime::rules() {
   return &*rules_;
 }
 
-void ControllerRuntime::broker_ended(BrokerId broker, const Incarnation& incarnation) {
+void ControllerRuntime::broker_exited(BrokerId broker, const Incarnation& incarnation) {
   ended_[broker] = incarnation;
   end_session(broker, incarnation);
 }
@@ -283,7 +283,7 @@ const MetadataDelta* ControllerRuntime::take_committed() {
   return taken_.get();
 }
 
-std::span<const ControllerAnswer> ControllerRuntime::take_answers() {
+std::span<const ControllerReply> ControllerRuntime::take_answers() {
   given_.clear();
   std::swap(given_, answers_);
   if (complete_) {

@@ -74,9 +74,9 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   ControllerRequestId send(ControllerRequest request) override;
   // This process of the broker has ended. If it is the one that is registered, it is fenced in the next turn, or when
   // this node begins to decide.
-  void broker_ended(BrokerId broker, const Incarnation& incarnation);
+  void broker_exited(BrokerId broker, const Incarnation& incarnation);
   // The broker is there after all, or again.
-  void broker_found(BrokerId broker) { ended_.erase(broker); }
+  void broker_reconnected(BrokerId broker) { ended_.erase(broker); }
 
   // The next committed change, as a finished delta; null when there is none at the moment. The first delta makes the
   // whole image. It comes when the node has read all that was committed before its start, and the registration of its
@@ -87,7 +87,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // The image for the next operation. It has records that are not committed yet.
   [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
   // The answers that can be sent now. Valid until the next call.
-  std::span<const ControllerAnswer> take_answers();
+  std::span<const ControllerReply> take_answers();
 
   // Whether this node decides requests: it leads, and its image has all that was committed before.
   [[nodiscard]] bool leads() const { return decides_; }
@@ -103,7 +103,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     bool wrote = false;  // its records are in the log
   };
   struct Waiting {
-    ControllerAnswer answer;
+    ControllerReply answer;
     bool wrote = false;
     BrokerId broker = kNoBroker;  // that asks for itself
     uint64_t question = 0;        // to the other nodes, which the answer waits for
@@ -175,8 +175,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   uint64_t last_request_ = 0;
   CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
   CommitQueue<Waiting> spreading_;  // committed changes of rights, which wait until all brokers have them
-  std::vector<ControllerAnswer> answers_;
-  std::vector<ControllerAnswer> given_;
+  std::vector<ControllerReply> answers_;
+  std::vector<ControllerReply> given_;
 
   BatchBuilder builder_;
   DecompressionScratch scratch_;

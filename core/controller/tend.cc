@@ -28,7 +28,7 @@ size_t wanted_copies(const Operation& operation, const Placement& placement, con
   };
   if (topic.name == kOffsetsTopic) return setting(settings::kOffsetsTopicReplicationFactor);
   if (topic.name == kTransactionsTopic) return setting(settings::kTransactionStateLogReplicationFactor);
-  return topic.default_copies ? static_cast<size_t>(placement.default_factor(operation.node)) : 0;
+  return topic.default_replication_factor ? static_cast<size_t>(placement.default_factor(operation.node)) : 0;
 }
 
 void grow(Operation& operation, Placement& placement, const TopicImage& topic, PartitionIndex index, size_t copies) {

@@ -42,7 +42,7 @@ void add_broker(std::string& out, const BrokerImage& broker) {
 }
 
 void add_topic(std::string& out, const TopicImage& topic) {
-  out += "topic " + topic.name + " " + topic.id.text() + (topic.default_copies ? " default copies\n" : "\n");
+  out += "topic " + topic.name + " " + topic.id.text() + (topic.default_replication_factor ? " default copies\n" : "\n");
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     out += "  " + std::to_string(index) + " leader " + std::to_string(partition.leader.value());

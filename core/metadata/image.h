@@ -79,7 +79,7 @@ class PartitionImage {
 struct TopicImage {
   std::string name;
   TopicId id;
-  bool default_copies = false;  // nobody said how many copies there should be, so it may get more when nodes come
+  bool default_replication_factor = false;  // nobody said how many copies there should be, so it may get more when nodes come
   // By index, without gaps.
   std::vector<PartitionImage> partitions;
   [[nodiscard]] const PartitionImage* find(PartitionIndex index) const;

@@ -101,7 +101,7 @@ Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes) {
   return properties;
 }
 
-Result<std::optional<MetaProperties>, DirectoryError> find_owner(std::span<Disk* const> disks) {
+Result<std::optional<MetaProperties>, DirectoryError> find_meta_properties(std::span<Disk* const> disks) {
   std::optional<MetaProperties> owner;
   for (Disk* disk : disks) {
     OTTLA_TRY(const std::optional<MetaProperties> found, read(*disk));

@@ -66,7 +66,7 @@ struct DirectoryError {
   std::optional<IoError> cause;  // the disk's error; none when the directory can be read but is not the right one
 };
 // Whose the directories are, as the first one that is not new says it. Blocks, and changes nothing.
-Result<std::optional<MetaProperties>, DirectoryError> find_owner(std::span<Disk* const> disks);
+Result<std::optional<MetaProperties>, DirectoryError> find_meta_properties(std::span<Disk* const> disks);
 // Blocks.
 Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirectoryOptions& options, Jobs& jobs,
                                                               LogSink& sink, Marks& marks, Entropy& entropy,

@@ -68,7 +68,7 @@ class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic:
   // metadata log has: logs of partitions that it does not know, or knows by another topic id, are set aside as strays
   // (folders "...-stray").
   void apply(const ImagePtr& image, const MetadataDelta& delta);
-  [[nodiscard]] bool follows_image() const { return default_settings_ != nullptr; }  // the first one has come
+  [[nodiscard]] bool has_image() const { return default_settings_ != nullptr; }  // the first one has come
 
   // The replica of a partition. If there is none, it is made and begins to load its log. Null: the partition is not on
   // this broker, or its log could not be made just now.

@@ -11,7 +11,7 @@
 namespace ottla {
 
 void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
-  const bool first = !follows_image();
+  const bool first = !has_image();
   image_ = image;
   for (const TopicChange& change : delta.topics()) {
     if (change.after != nullptr) continue;

@@ -124,10 +124,10 @@ void remove_from_isr(PartitionStanding& partition, BrokerId broker) {
 
 // The kernel keeps what a killed process wrote. If its end cost a place among the eligible, a kill and a power cut
 // would be enough to leave the partition without a leader until the controller has compared what is left of it.
-void begin_life(PartitionStanding& partition, BrokerId broker, LifeEnd last) {
+void begin_life(PartitionStanding& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  bool has_all = last == LifeEnd::killed;
-  if (last == LifeEnd::power_lost) {
+  bool has_all = last == ShutdownKind::killed;
+  if (last == ShutdownKind::power_lost) {
     has_all = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
               is_planted(ReplicaBug::believes_every_memory);
   }

@@ -96,7 +96,7 @@ struct PartitionStanding {
 };
 
 // How the last life of a broker has ended.
-enum class LifeEnd : uint8_t {
+enum class ShutdownKind : uint8_t {
   killed,      // or it has stopped. The system has all that the process wrote
   power_lost,  // only what was synced is certain
   disk_lost,
@@ -109,7 +109,7 @@ void update_min_isr(PartitionStanding& partition, size_t needed);
 // The broker is fenced, stops, or has a new life.
 void remove_from_isr(PartitionStanding& partition, BrokerId broker);
 // The broker has registered a new life, which ends the earlier one whether or not anybody has missed it.
-void begin_life(PartitionStanding& partition, BrokerId broker, LifeEnd last);
+void begin_life(PartitionStanding& partition, BrokerId broker, ShutdownKind last);
 // Who may lead without losing an acknowledged record; kNoBroker if nobody may.
 BrokerId electable(const PartitionStanding& partition);
 void lead(PartitionStanding& partition, BrokerId broker);

@@ -141,10 +141,10 @@ void ControllerRoute::take_final(uint64_t number, ControllerResponse response) {
   questions_.erase(number);
 }
 
-std::span<const ControllerAnswer> ControllerRoute::take_answers() {
-  const std::span<const ControllerAnswer> decided = options_.controller->take_answers();
+std::span<const ControllerReply> ControllerRoute::take_answers() {
+  const std::span<const ControllerReply> decided = options_.controller->take_answers();
   if (options_.alone) return decided;
-  for (const ControllerAnswer& answer : decided) {
+  for (const ControllerReply& answer : decided) {
     const auto found = askers_.find(answer.id);
     if (found == askers_.end()) continue;  // the link to the node that asked has ended
     const Asker asker = found->second;

@@ -39,7 +39,7 @@ void InSyncRequests::turn(int64_t broker_epoch) {
   under_way_.emplace(controller_.send({.what = std::move(request)}), std::move(wanted));
 }
 
-bool InSyncRequests::answered(const ControllerAnswer& answer) {
+bool InSyncRequests::answered(const ControllerReply& answer) {
   const auto asked = under_way_.extract(answer.id);
   if (asked.empty()) return false;
   const auto* taken = std::get_if<AlterPartitionResult>(&answer.response.what);

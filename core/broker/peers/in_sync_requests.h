@@ -17,7 +17,7 @@ class InSyncRequests {
   // Sends what is wanted now as one request. `broker_epoch`: this broker's registration.
   void turn(int64_t broker_epoch);
   // False: the answer is for another sender.
-  bool answered(const ControllerAnswer& answer);
+  bool answered(const ControllerReply& answer);
 
  private:
   const BrokerId self_;

@@ -41,7 +41,7 @@ class QuorumRequests final : public LocalController {
   [[nodiscard]] BrokerId leader() const override { return options_.quorum->leader(); }
   [[nodiscard]] LeaderEpoch epoch() const override { return options_.quorum->epoch(); }
   [[nodiscard]] bool leads() const override { return options_.controller->leads(); }
-  std::span<const ControllerAnswer> take_answers() override;
+  std::span<const ControllerReply> take_answers() override;
 
  private:
   // A request to change the voters.
@@ -75,8 +75,8 @@ class QuorumRequests final : public LocalController {
   Instant now_;
   uint64_t last_request_ = 0;
   std::vector<Change> changes_;
-  std::vector<ControllerAnswer> answers_;
-  std::vector<ControllerAnswer> given_;
+  std::vector<ControllerReply> answers_;
+  std::vector<ControllerReply> given_;
 };
 
 }  // namespace ottla

@@ -40,7 +40,7 @@ class RegistrationTest : public testing::Test {
   void answer(ControllerResponse response) {
     EXPECT_TRUE(registration_.answered({ControllerRequestId(controller_.asked.size()), std::move(response)}));
   }
-  void answer(HeartbeatTaken taken) {
+  void answer(HeartbeatResult taken) {
     ControllerResponse response;
     response.what = taken;
     answer(std::move(response));
@@ -58,7 +58,7 @@ class RegistrationTest : public testing::Test {
     answer(std::move(response));
     ASSERT_NE(heartbeat(), nullptr);
     ControllerResponse taken;
-    taken.what = HeartbeatTaken{.caught_up = true, .fenced = false};
+    taken.what = HeartbeatResult{.caught_up = true, .fenced = false};
     taken.applied_end = unfenced_end;
     answer(std::move(taken));
     ASSERT_EQ(registration_.may_serve(*image_), image_->end() >= unfenced_end);
@@ -112,12 +112,12 @@ TEST_F(RegistrationTest, waits_for_the_controllers_consent_to_stop) {
   EXPECT_TRUE(beat->wants_shutdown);
   EXPECT_FALSE(registration_.may_go());
   // Other brokers take over its partitions meanwhile.
-  answer(HeartbeatTaken{.caught_up = true, .fenced = false, .may_shut_down = false});
+  answer(HeartbeatResult{.caught_up = true, .fenced = false, .may_shut_down = false});
   EXPECT_FALSE(registration_.may_go());
   beat = heartbeat(kInterval);
   ASSERT_NE(beat, nullptr);
   EXPECT_TRUE(beat->wants_shutdown);
-  answer(HeartbeatTaken{.caught_up = true, .fenced = false, .may_shut_down = true});
+  answer(HeartbeatResult{.caught_up = true, .fenced = false, .may_shut_down = true});
   EXPECT_TRUE(registration_.may_go());
   EXPECT_EQ(turn(kInterval), nullptr) << "nothing is left to say";
   EXPECT_EQ(registration_.next_deadline(), Instant::never());
@@ -129,7 +129,7 @@ TEST_F(RegistrationTest, says_that_it_stops_after_the_message_under_way) {
   registration_.leave();
   EXPECT_EQ(turn(), nullptr);
   // This answer would allow the stop, but it belongs to a message that did not ask for it.
-  answer(HeartbeatTaken{.caught_up = true, .fenced = false, .may_shut_down = true});
+  answer(HeartbeatResult{.caught_up = true, .fenced = false, .may_shut_down = true});
   EXPECT_FALSE(registration_.may_go());
   const BrokerHeartbeat* beat = heartbeat();
   ASSERT_NE(beat, nullptr);

@@ -25,12 +25,12 @@ class Brokers : public testing::Test {
     request.topics = std::span(&topic, 1);
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
-  HeartbeatTaken beat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
+  HeartbeatResult beat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
                       std::optional<Offset> end = std::nullopt) {
     const auto response =
         cluster.ask({BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
-    return std::get<HeartbeatTaken>(response.what);
+    return std::get<HeartbeatResult>(response.what);
   }
   // Returns the epoch of each.
   std::map<int32_t, int64_t> start_three() {
@@ -83,10 +83,10 @@ TEST_F(Brokers, stay_fenced_until_they_have_read_their_registration) {
   EXPECT_EQ(broker.features[1].name, "group.version");
   EXPECT_EQ(broker.features[2].name, "transaction.version");
 
-  const HeartbeatTaken behind = beat(1, epoch, false, false, Offset(epoch));
+  const HeartbeatResult behind = beat(1, epoch, false, false, Offset(epoch));
   EXPECT_FALSE(behind.caught_up);
   EXPECT_TRUE(behind.fenced);
-  const HeartbeatTaken caught_up = beat(1, epoch);
+  const HeartbeatResult caught_up = beat(1, epoch);
   EXPECT_TRUE(caught_up.caught_up);
   EXPECT_FALSE(caught_up.fenced);
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(1))->fenced);
@@ -295,9 +295,9 @@ TEST_F(Brokers, a_new_controller_fences_at_once_who_has_ended) {
   for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
   cluster.log.lose();
   for (const int32_t id : {1, 2}) {
-    cluster.runtime->broker_ended(BrokerId(id), cluster.image().find_broker(BrokerId(id))->incarnation);
+    cluster.runtime->broker_exited(BrokerId(id), cluster.image().find_broker(BrokerId(id))->incarnation);
   }
-  cluster.runtime->broker_found(BrokerId(2));
+  cluster.runtime->broker_reconnected(BrokerId(2));
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   cluster.pass(Duration::from_ms(1));
@@ -340,7 +340,7 @@ TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
   std::map<int32_t, int64_t> epochs;
   for (const int32_t id : {1, 2}) {
     RegisterBroker again = TestCluster::registration(id, 99);
-    again.last_life = LifeEnd::killed;
+    again.last_shutdown = ShutdownKind::killed;
     epochs[id] = register_as(again);
   }
   for (int step = 0; step < 10; ++step) {
@@ -358,7 +358,7 @@ TEST_F(Brokers, lead_as_soon_as_a_new_controller_hears_them) {
   for (const int32_t id : {1, 2}) cluster.start_broker(id);
   create("t", 2, 2);
   cluster.log.lose();
-  cluster.runtime->broker_ended(BrokerId(1), cluster.image().find_broker(BrokerId(1))->incarnation);
+  cluster.runtime->broker_exited(BrokerId(1), cluster.image().find_broker(BrokerId(1))->incarnation);
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   cluster.pass(Duration::from_ms(1));

@@ -39,7 +39,7 @@ void TestCluster::lose_to_another(LeaderEpoch epoch, std::string_view topic, boo
 
 void TestCluster::publish() {
   while (const MetadataDelta* delta = runtime->take_committed()) images.push_back(delta->after());
-  for (const ControllerAnswer& each : runtime->take_answers()) answers.push_back(each);
+  for (const ControllerReply& each : runtime->take_answers()) answers.push_back(each);
 }
 
 void TestCluster::turn() {
@@ -59,7 +59,7 @@ void TestCluster::pass(Duration time) {
 }
 
 const ControllerResponse* TestCluster::answer(ControllerRequestId id) const {
-  for (const ControllerAnswer& each : answers) {
+  for (const ControllerReply& each : answers) {
     if (each.id == id) return &each.response;
   }
   return nullptr;
@@ -104,7 +104,7 @@ int64_t TestCluster::start_broker(int32_t id, std::optional<std::string> rack) {
   const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
   const ControllerResponse beat = ask({BrokerHeartbeat{BrokerId(id), epoch, image().end(), false, false}});
   EXPECT_EQ(beat.error, ErrorCode::none) << beat.message;
-  EXPECT_FALSE(std::get<HeartbeatTaken>(beat.what).fenced);
+  EXPECT_FALSE(std::get<HeartbeatResult>(beat.what).fenced);
   return epoch;
 }
 

@@ -84,7 +84,7 @@ class TestCluster {
   std::unique_ptr<ControllerRuntime> runtime;
   Instant now = Instant::from_ns(0);
   std::vector<ImagePtr> images;  // in the order of publication
-  std::vector<ControllerAnswer> answers;
+  std::vector<ControllerReply> answers;
 
  private:
   wire::Arena arena_;

@@ -277,9 +277,9 @@ TEST(CopiesNobodyNamed, are_noted_in_the_log) {
   Request request;
   request.topics = topics;
   for (const auto& made : cluster.call<Response>(request, 7).topics) EXPECT_EQ(made.error_code, 0);
-  EXPECT_TRUE(cluster.image().find_topic("any")->default_copies);
-  EXPECT_FALSE(cluster.image().find_topic("one")->default_copies);
-  EXPECT_FALSE(cluster.image().find_topic("placed")->default_copies);
+  EXPECT_TRUE(cluster.image().find_topic("any")->default_replication_factor);
+  EXPECT_FALSE(cluster.image().find_topic("one")->default_replication_factor);
+  EXPECT_FALSE(cluster.image().find_topic("placed")->default_replication_factor);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
 

@@ -158,7 +158,7 @@ TEST(PartitionChange, lets_nobody_lead_without_the_directory_that_has_its_copy) 
 
 // A power cut takes nothing from a copy that is on the disk, as long as its broker still has that disk.
 TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
-  const auto becomes = [](bool on_disk, LifeEnd last_life, uint8_t has) {
+  const auto becomes = [](bool on_disk, ShutdownKind last_shutdown, uint8_t has) {
     PartitionImage partition = partition_of({"", {1, 2}, 1, {}, What::restarted, kNone, ""});
     ReplicaSets sets = *partition.sets;
     for (uint8_t number = 11; number <= 13; ++number) sets.directories.push_back(Uuid{{number}});
@@ -167,13 +167,13 @@ TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
     const Uuid directories[] = {Uuid{{has}}};
     const Uuid leaders[] = {Uuid{{11}}};
     const LiveBrokers live{{BrokerId(1), leaders}};
-    return text(change(partition, live, {.needed = 2}, {What::restarted, {BrokerId(2), directories}, last_life}));
+    return text(change(partition, live, {.needed = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
   };
-  EXPECT_EQ(becomes(true, LifeEnd::power_lost, 12), "in sync 1, eligible 2");
-  EXPECT_EQ(becomes(false, LifeEnd::power_lost, 12), "in sync 1");
-  EXPECT_EQ(becomes(false, LifeEnd::killed, 12), "in sync 1, eligible 2");
-  EXPECT_EQ(becomes(true, LifeEnd::power_lost, 22), "in sync 1") << "it has another disk";
-  EXPECT_EQ(becomes(true, LifeEnd::killed, 22), "in sync 1");
+  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "in sync 1, eligible 2");
+  EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "in sync 1");
+  EXPECT_EQ(becomes(false, ShutdownKind::killed, 12), "in sync 1, eligible 2");
+  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 22), "in sync 1") << "it has another disk";
+  EXPECT_EQ(becomes(true, ShutdownKind::killed, 22), "in sync 1");
 }
 
 // The only copy waits for its broker, and stays in sync. That holds while it moves, too, until the new one has joined.

@@ -58,7 +58,7 @@ bool leaders_have_their_copies(uint64_t seed) {
 
     RegisterBroker again = TestCluster::registration(prng.chance(1, 2) ? 1 : 2, ++life);
     if (prng.chance(1, 2)) again.directories = {Uuid{{3, static_cast<uint8_t>(again.id.value()), life}}};
-    cluster.runtime->broker_ended(again.id, cluster.image().find_broker(again.id)->incarnation);
+    cluster.runtime->broker_exited(again.id, cluster.image().find_broker(again.id)->incarnation);
     cluster.pass(Duration::from_ms(200));
     const ControllerResponse registered = cluster.ask({again});
     if (registered.error != ErrorCode::none) return false;

@@ -32,10 +32,10 @@ class AfterADisaster : public testing::Test {
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
     if (durability == "persisted") leave_one_behind();
     for (int32_t id = 1; id <= 3; ++id) {
-      cluster.runtime->broker_ended(BrokerId(id), cluster.image().find_broker(BrokerId(id))->incarnation);
+      cluster.runtime->broker_exited(BrokerId(id), cluster.image().find_broker(BrokerId(id))->incarnation);
       cluster.pass(Duration::from_ms(200));
       RegisterBroker again = TestCluster::registration(id, 100);
-      again.last_life = LifeEnd::power_lost;
+      again.last_shutdown = ShutdownKind::power_lost;
       if (durability == "persisted" && id != behind) again.directories = {Uuid{{3, static_cast<uint8_t>(id)}}};
       const ControllerResponse registered = cluster.ask({again});
       ASSERT_EQ(registered.error, ErrorCode::none) << registered.message;

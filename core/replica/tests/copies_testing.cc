@@ -90,7 +90,7 @@ void CopiesWorld::start(size_t broker) {
   registration.incarnation = Uuid{{1, static_cast<uint8_t>(broker), ++it.life}};
   registration.listeners = {{"PLAINTEXT", "127.0.0.1", static_cast<uint16_t>(9092 + broker), 0}};
   registration.directories = {it.directory};
-  registration.last_life = it.last_life;
+  registration.last_shutdown = it.last_shutdown;
   sessions_.forget(id(broker));
   it.epoch = std::get<BrokerRegistered>(ask_controller({.what = registration}).what).epoch;
   sessions_.heard(id(broker), it.epoch, Offset(0));
@@ -115,7 +115,7 @@ void CopiesWorld::end(size_t broker) {
 }
 
 void CopiesWorld::kill(size_t broker) {
-  brokers_[broker].last_life = LifeEnd::killed;
+  brokers_[broker].last_shutdown = ShutdownKind::killed;
   end(broker);
 }
 
@@ -135,7 +135,7 @@ bool CopiesWorld::bears(size_t broker, bool disk) const {
 
 bool CopiesWorld::cut_power(size_t broker) {
   if (!bears(broker, false)) return false;
-  brokers_[broker].last_life = LifeEnd::power_lost;
+  brokers_[broker].last_shutdown = ShutdownKind::power_lost;
   lost_[broker].epoch = brokers_[broker].epoch;
   end(broker);
   brokers_[broker].world->disk().crash();
@@ -144,7 +144,7 @@ bool CopiesWorld::cut_power(size_t broker) {
 
 bool CopiesWorld::lose_disk(size_t broker) {
   if (!bears(broker, true)) return false;
-  brokers_[broker].last_life = LifeEnd::power_lost;  // it does not know better
+  brokers_[broker].last_shutdown = ShutdownKind::power_lost;  // it does not know better
   lost_[broker] = {.epoch = brokers_[broker].epoch, .disk = true};
   end(broker);
   brokers_[broker].world->disks.front() = std::make_unique<sim::SimDisk>(prng.next(), sim::SimDiskOptions());

@@ -76,7 +76,7 @@ class CopiesWorld {
   struct Broker {
     std::unique_ptr<ReplicaWorld> world;
     bool is_up = false;
-    LifeEnd last_life = LifeEnd::killed;
+    ShutdownKind last_shutdown = ShutdownKind::killed;
     int64_t epoch = -1;
     uint8_t life = 0;
     Uuid directory{};

@@ -295,8 +295,8 @@ class World {
   }
 
   void start(int b) {
-    constexpr LifeEnd kEnds[] = {LifeEnd::killed, LifeEnd::killed, LifeEnd::power_lost, LifeEnd::disk_lost};
-    const LifeEnd last = kEnds[now_.brokers[b].life];
+    constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost, ShutdownKind::disk_lost};
+    const ShutdownKind last = kEnds[now_.brokers[b].life];
     const Partition next = changed([&](auto& standing) { begin_life(standing, id(b), last); });
     decides({"%d starts again", b}, next, [&](State& then) {
       Broker& broker = then.brokers[b];

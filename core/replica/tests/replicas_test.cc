@@ -320,7 +320,7 @@ TEST(ReplicaManager, run_the_directories_and_leave_partitions_alone_before_the_f
     replicas.sync();
     finish_jobs();
   }
-  EXPECT_FALSE(replicas.follows_image());
+  EXPECT_FALSE(replicas.has_image());
   EXPECT_EQ(directory.find({"t", PartitionIndex(0)})->state(), LogState::dormant);
   replicas.stop();
   finish_jobs();

@@ -22,7 +22,7 @@ class ScriptedLocal final : public LocalController {
     asked.push_back(std::move(request));
     return ControllerRequestId(asked.size());
   }
-  std::span<const ControllerAnswer> take_answers() override {
+  std::span<const ControllerReply> take_answers() override {
     given_ = std::exchange(answers, {});
     return given_;
   }
@@ -31,10 +31,10 @@ class ScriptedLocal final : public LocalController {
   LeaderEpoch epoch_now{4};
   bool decides = false;
   std::deque<ControllerRequest> asked;
-  std::vector<ControllerAnswer> answers;
+  std::vector<ControllerReply> answers;
 
  private:
-  std::vector<ControllerAnswer> given_;
+  std::vector<ControllerReply> given_;
 };
 
 class Route : public testing::Test {

@@ -40,7 +40,7 @@ class Requests : public testing::Test {
     while (cluster->now < asked + Duration::from_s(40)) {
       requests->tick(cluster->now);
       if (requests->turn()) (*cluster)[leader].is_awake = true;
-      for (const ControllerAnswer& answer : requests->take_answers()) {
+      for (const ControllerReply& answer : requests->take_answers()) {
         EXPECT_EQ(answer.id, id);
         response = answer.response;
         waited = cluster->now - asked;
