@@ -50,7 +50,7 @@ class BrokerBrain final : public Brain, public PeerListener {
     return address_text(at->host, at->port);
   }
   [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
-  void claimed_by(const PeerNode& stranger) override { claimed_(stranger); }
+  void on_foreign_node(const PeerNode& stranger) override { claimed_(stranger); }
   void completed(JobId id, JobResult result) override { broker_.completed(id, std::move(result)); }
   void take_effects(Effects& effects) override { broker_.take_effects(effects); }
   void turn_ended(Instant now) override { broker_.turn_ended(now); }

@@ -37,7 +37,7 @@ ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
   host_ = std::make_unique<Host>(loop, *brain_, *options_.threads, nullptr, *options_.sink);
   host_->connect_peers(links);
   for (const VoterAddress& voter : options_.voters) voters_.push_back({.at = voter});
-  links.introduce_as(options_.self);
+  links.set_self(options_.self);
   loop_.join(*this);
 }
 
@@ -100,7 +100,7 @@ void ClusterFinder::heard(size_t index, const Introduction& said) {
   for (const auto& [id, address] : said.others) links_.add(id, address);
   if (options_.self.cluster.empty() && !node.cluster.empty()) {
     options_.self.cluster = node.cluster;
-    links_.introduce_as(options_.self);
+    links_.set_self(options_.self);
   }
   conclude();
 }
@@ -125,7 +125,7 @@ void ClusterFinder::conclude() {
                           !all([&](const Voter& voter) { return voter.at.id != self; });
     if (!all_answered || !is_first) return;
     options_.self.cluster = Uuid::random(*options_.entropy).text();
-    links_.introduce_as(options_.self);
+    links_.set_self(options_.self);
   }
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
   if (!ids_known && !is_founded_ && (!is_member_ || now_ < waits_until_)) return;

@@ -32,7 +32,7 @@ class SecretsWrite final : public Job {
 
 Doorkeeper::Doorkeeper(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink)
     : loop_(loop), links_(links), files_(files), sink_(sink), desk_(threads, [&loop] { loop.wake(); }) {
-  links_.guard_by(*this);
+  links_.set_authenticator(*this);
   loop_.join(*this);
 }
 
@@ -92,7 +92,7 @@ std::unique_ptr<TlsSession> Doorkeeper::begin_tls(int socket, TlsSession::Side s
   return side == TlsSession::Side::server ? server_->accept(socket) : client_->connect(socket, "");
 }
 
-std::optional<NodePass> Doorkeeper::find_member(const std::string& subject) const {
+std::optional<NodeIdentity> Doorkeeper::find_member(const std::string& subject) const {
   auto pass = read_pass(subject);
   if (!pass || pass->cluster != self_.cluster || !members_.has(*pass)) return std::nullopt;
   return pass;
@@ -145,10 +145,10 @@ void Doorkeeper::ask_a_voter() {
   if (others.empty() || (!is_voter && !files_.is_due(server_file_))) return;
   const auto keys = make_key_pair();
   if (!keys.ok()) return complain("cannot renew the certificate", keys.error());
-  const Errand errand{.what = is_voter ? Errand::What::fetch_authorities : Errand::What::renew,
+  const CertificateRequest errand{.what = is_voter ? CertificateRequest::What::fetch_authorities : CertificateRequest::What::renew,
                       .server_key = keys->public_key,
                       .names = files_.names()};
-  const auto hear = [this, is_voter, key = keys->private_key](const Result<ErrandAnswer, std::string>& answer) {
+  const auto hear = [this, is_voter, key = keys->private_key](const Result<CertificateResponse, std::string>& answer) {
     asks_ = false;
     if (!answer.ok() || !answer->refusal.empty()) {
       return complain(is_voter ? "waits for the keys of the authorities" : "cannot renew the certificate",
@@ -162,7 +162,7 @@ void Doorkeeper::ask_a_voter() {
     }
   };
   asks_ = true;
-  links_.run_errand(node_->address_of(others[asked_count_++ % others.size()]), errand, hear);
+  links_.send_certificate_request(node_->address_of(others[asked_count_++ % others.size()]), errand, hear);
 }
 
 void Doorkeeper::complain(std::string_view what, const std::string& why) {

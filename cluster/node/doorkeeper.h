@@ -24,7 +24,7 @@ inline constexpr Duration kInvitationTime = Duration::from_s(int64_t{30} * 60);
 // What the controller keeps of an invitation's secret.
 std::string hash_of_invitation(const std::string& secret);
 
-class Doorkeeper final : public LinkGuard, private LoopMember {
+class Doorkeeper final : public PeerAuthenticator, private LoopMember {
  public:
   // All outlive this object.
   Doorkeeper(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink);
@@ -40,18 +40,18 @@ class Doorkeeper final : public LinkGuard, private LoopMember {
   // Set when the node was removed. It must stop then, or it would serve clients by rules that never change again.
   [[nodiscard]] const std::string& dismissal() const { return dismissal_; }
 
-  // --- LinkGuard
+  // --- PeerAuthenticator
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override;
-  [[nodiscard]] std::optional<NodePass> find_member(const std::string& subject) const override;
+  [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override;
   void disowned(const std::string& why) override { dismissal_ = why; }
-  ErrandAnswer serve(const NodePass& asker, const Errand& errand) override;
-  Result<RegisterBroker, std::string> redeem(const Errand& errand) override;
-  ErrandAnswer admit(const Errand& errand, const ControllerResponse& response) override;
+  CertificateResponse serve(const NodeIdentity& asker, const CertificateRequest& errand) override;
+  Result<RegisterBroker, std::string> redeem(const CertificateRequest& errand) override;
+  CertificateResponse admit(const CertificateRequest& errand, const ControllerResponse& response) override;
 
  private:
   static constexpr Duration kLookEvery = Duration::from_s(1);
   struct OpenInvitation {
-    NodePass host;  // who asked for it
+    NodeIdentity host;  // who asked for it
     Instant ends;
   };
 
@@ -63,8 +63,8 @@ class Doorkeeper final : public LinkGuard, private LoopMember {
   void complain(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
   [[nodiscard]] bool has_authorities() const { return !nodes_authority_.empty(); }
-  ErrandAnswer invite(const NodePass& asker, const std::string& hash);
-  [[nodiscard]] Result<ErrandAnswer, std::string> certify(const Errand& errand, const NodePass& pass) const;
+  CertificateResponse invite(const NodeIdentity& asker, const std::string& hash);
+  [[nodiscard]] Result<CertificateResponse, std::string> certify(const CertificateRequest& errand, const NodeIdentity& pass) const;
 
   Loop& loop_;
   Links& links_;
@@ -72,7 +72,7 @@ class Doorkeeper final : public LinkGuard, private LoopMember {
   LogSink& sink_;
   const Node* node_ = nullptr;
 
-  NodePass self_;
+  NodeIdentity self_;
   std::string certificate_;  // of this node, without its key
   std::shared_ptr<TlsServer> server_;
   std::shared_ptr<TlsClient> client_;

@@ -14,27 +14,27 @@ std::string hash_of_invitation(const std::string& secret) {
   return hex_encode(hash.view());
 }
 
-ErrandAnswer Doorkeeper::serve(const NodePass& asker, const Errand& errand) {
+CertificateResponse Doorkeeper::serve(const NodeIdentity& asker, const CertificateRequest& errand) {
   if (node_ == nullptr || !node_->ready()) return {.refusal = "the node is starting or stopping; try again"};
   const BrokerId controller = node_->broker().quorum().leader;
-  if (errand.what == Errand::What::invite && controller != self_.id) {
+  if (errand.what == CertificateRequest::What::invite && controller != self_.id) {
     return {.refusal = "the cluster has no controller at the moment; try again",
             .controller = node_->address_of(controller)};
   }
   if (!has_authorities())
     return {.refusal = "node " + std::to_string(self_.id.value()) +
                        " does not have the keys of the authorities yet; try again"};
-  if (errand.what == Errand::What::invite) return invite(asker, errand.secret);
-  if (errand.what == Errand::What::renew) {
+  if (errand.what == CertificateRequest::What::invite) return invite(asker, errand.secret);
+  if (errand.what == CertificateRequest::What::renew) {
     const auto made = certify_server(clients_authority_, errand.server_key, errand.names, kServerCertificateDays);
-    return made.ok() ? ErrandAnswer{.server_certificate = *made} : ErrandAnswer{.refusal = made.error()};
+    return made.ok() ? CertificateResponse{.server_certificate = *made} : CertificateResponse{.refusal = made.error()};
   }
   if (!votes(asker.id)) return {.refusal = "only a voter gets the keys of the authorities"};
   sink_.info("gave the keys of the authorities to a voter", {{"node", asker.id.value()}});
   return {.nodes_authority = nodes_authority_, .clients_authority = clients_authority_};
 }
 
-ErrandAnswer Doorkeeper::invite(const NodePass& asker, const std::string& hash) {
+CertificateResponse Doorkeeper::invite(const NodeIdentity& asker, const std::string& hash) {
   const Instant now = monotonic_now();
   std::erase_if(invitations_, [&](const auto& each) { return each.second.ends <= now; });
   if (invitations_.size() >= limits::kInvitationsMax)
@@ -44,7 +44,7 @@ ErrandAnswer Doorkeeper::invite(const NodePass& asker, const std::string& hash) 
   return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
 }
 
-Result<RegisterBroker, std::string> Doorkeeper::redeem(const Errand& errand) {
+Result<RegisterBroker, std::string> Doorkeeper::redeem(const CertificateRequest& errand) {
   const auto invitation = invitations_.extract(hash_of_invitation(errand.secret));
   // A node that was removed must not come back by an invitation that it has made before.
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
@@ -67,7 +67,7 @@ Result<RegisterBroker, std::string> Doorkeeper::redeem(const Errand& errand) {
                         .is_invited = true};
 }
 
-ErrandAnswer Doorkeeper::admit(const Errand& errand, const ControllerResponse& response) {
+CertificateResponse Doorkeeper::admit(const CertificateRequest& errand, const ControllerResponse& response) {
   const auto* registered = std::get_if<BrokerRegistered>(&response.what);
   if (registered == nullptr) return {.refusal = "the controller says: " + response.message};
   const auto answer = certify(errand, {self_.cluster, registered->id, registered->epoch});
@@ -76,10 +76,10 @@ ErrandAnswer Doorkeeper::admit(const Errand& errand, const ControllerResponse& r
   return *answer;
 }
 
-Result<ErrandAnswer, std::string> Doorkeeper::certify(const Errand& errand, const NodePass& pass) const {
+Result<CertificateResponse, std::string> Doorkeeper::certify(const CertificateRequest& errand, const NodeIdentity& pass) const {
   OTTLA_TRY(const CertificateFacts of_nodes, read_certificate(nodes_authority_));
   OTTLA_TRY(const CertificateFacts of_clients, read_certificate(clients_authority_));
-  ErrandAnswer answer{
+  CertificateResponse answer{
       .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .login_secret = files_.login_secret()};
   OTTLA_TRY(answer.node_certificate, certify_node(nodes_authority_, errand.node_key, name_of(pass)));
   OTTLA_TRY(answer.server_certificate,

@@ -13,7 +13,7 @@ namespace ottla {
 namespace {
 
 struct Token {
-  NodePass controller;  // without its cluster, which has an authority of its own
+  NodeIdentity controller;  // without its cluster, which has an authority of its own
   std::string fingerprint;
   std::string secret;
 
@@ -35,18 +35,18 @@ Result<Token, std::string> read_token(std::string text) {
 }
 
 // Calls nodes, and is none itself.
-class Visitor final : LinkGuard, LogSink {
+class Visitor final : PeerAuthenticator, LogSink {
  public:
-  Visitor(std::shared_ptr<TlsClient> tls, std::optional<NodePass> wanted)
+  Visitor(std::shared_ptr<TlsClient> tls, std::optional<NodeIdentity> wanted)
       : tls_(std::move(tls)), wanted_(std::move(wanted)) {}
 
-  Result<ErrandAnswer, std::string> ask(const std::string& address, const Errand& errand) {
-    std::optional<Result<ErrandAnswer, std::string>> answer;
+  Result<CertificateResponse, std::string> ask(const std::string& address, const CertificateRequest& errand) {
+    std::optional<Result<CertificateResponse, std::string>> answer;
     Loop loop;
     JobThreads threads(1);
     const auto links = Links::make(loop, threads, *this);
-    links->guard_by(*this);
-    links->run_errand(address, errand, [&](const auto& heard) { answer.emplace(heard); });
+    links->set_authenticator(*this);
+    links->send_certificate_request(address, errand, [&](const auto& heard) { answer.emplace(heard); });
     if (!answer) loop.run_until([&] { return answer.has_value(); });
     if (!answer->ok()) return Failure(address + ": " + answer->error());
     return std::move(*answer);
@@ -54,7 +54,7 @@ class Visitor final : LinkGuard, LogSink {
 
  private:
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side) override { return tls_->connect(socket, ""); }
-  [[nodiscard]] std::optional<NodePass> find_member(const std::string& subject) const override {
+  [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override {
     auto pass = read_pass(subject);
     if (pass && wanted_ && (pass->id != wanted_->id || pass->admitted != wanted_->admitted)) return std::nullopt;
     return pass;
@@ -63,11 +63,11 @@ class Visitor final : LinkGuard, LogSink {
   [[nodiscard]] bool wants(LogLevel) const override { return false; }
 
   std::shared_ptr<TlsClient> tls_;
-  std::optional<NodePass> wanted_;
+  std::optional<NodeIdentity> wanted_;
 };
 
-Result<ErrandAnswer, std::string> bring_token(const Token& token, const std::vector<std::string>& addresses,
-                                              const Errand& errand) {
+Result<CertificateResponse, std::string> bring_token(const Token& token, const std::vector<std::string>& addresses,
+                                              const CertificateRequest& errand) {
   OTTLA_TRY(auto tls, TlsClient::make({.checks_name = false, .pinned = token.fingerprint}));
   Visitor visitor(std::move(tls), token.controller);
   std::string troubles;
@@ -91,14 +91,14 @@ Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entr
   OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
   Visitor visitor(std::move(tls), std::nullopt);
   const std::string secret = make_password(entropy);
-  const Errand errand{.what = Errand::What::invite, .secret = hash_of_invitation(secret)};
+  const CertificateRequest errand{.what = CertificateRequest::What::invite, .secret = hash_of_invitation(secret)};
   auto answer = visitor.ask(address, errand);
   if (answer.ok() && !answer->refusal.empty() && !answer->controller.empty())
     answer = visitor.ask(answer->controller, errand);
   if (!answer.ok()) return Failure("does the node run? " + answer.error());
   if (!answer->refusal.empty()) return Failure(answer->refusal);
   OTTLA_TRY(const CertificateFacts controller, read_certificate(answer->node_certificate));
-  const Token token{read_pass(controller.subject).value_or(NodePass()), authority.fingerprint, secret};
+  const Token token{read_pass(controller.subject).value_or(NodeIdentity()), authority.fingerprint, secret};
   return Invitation{token.text(), answer->controller};
 }
 
@@ -108,8 +108,8 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
   OTTLA_TRY(const KeyPair for_links, make_key_pair());
   OTTLA_TRY(const KeyPair for_clients, make_key_pair());
   const Endpoint entrance = client_endpoints(node).front();
-  const Errand errand{
-      .what = Errand::What::join,
+  const CertificateRequest errand{
+      .what = CertificateRequest::What::join,
       .secret = token.secret,
       .id = chosen_id(node),
       .incarnation = incarnation,
@@ -118,7 +118,7 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
       .node_key = for_links.public_key,
       .server_key = for_clients.public_key,
       .names = files.names()};
-  OTTLA_TRY(const ErrandAnswer answer, bring_token(token, cluster_to_join(node), errand));
+  OTTLA_TRY(const CertificateResponse answer, bring_token(token, cluster_to_join(node), errand));
   return files.folder().make(
       {{secure_file::kInvited, std::to_string(entrance.port)},
        {secure_file::kNode, answer.node_certificate + for_links.private_key},

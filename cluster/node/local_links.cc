@@ -33,7 +33,7 @@ LocalLinks::~LocalLinks() {
 }
 
 void LocalLinks::lose(BrokerId peer, PeerLoss loss) {
-  std::erase_if(news_, [&](const PeerNews& news) { return news.peer == peer; });
+  std::erase_if(news_, [&](const PeerEvent& news) { return news.peer == peer; });
   news_.push_back({peer, loss});
 }
 

@@ -44,7 +44,7 @@ class LocalLinks final : public Links {
   void add(BrokerId, std::string) override {}
   void ask(const std::string&, Answered<Introduction>) override {}
   void enroll(const std::string&, RegisterBroker, Answered<ControllerResponse>) override {}
-  void introduce_as(PeerNode) override {}
+  void set_self(PeerNode) override {}
   void start(PeerNode self, PeerListener& listener) override;
 
   // --- PeerCarrier
@@ -62,7 +62,7 @@ class LocalLinks final : public Links {
   LogSink& sink_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
-  std::deque<PeerNews> news_;
+  std::deque<PeerEvent> news_;
 };
 
 }  // namespace ottla

@@ -7,12 +7,12 @@
 
 namespace ottla {
 
-std::string name_of(const NodePass& pass) {
+std::string name_of(const NodeIdentity& pass) {
   return "node " + std::to_string(pass.id.value()) + " since " + std::to_string(pass.admitted) + " of " + pass.cluster;
 }
 
-std::optional<NodePass> read_pass(const std::string& subject) {
-  NodePass pass;
+std::optional<NodeIdentity> read_pass(const std::string& subject) {
+  NodeIdentity pass;
   int32_t id = -1;
   std::string word;
   std::istringstream(subject) >> word >> id >> word >> pass.admitted >> word >> pass.cluster;
@@ -21,7 +21,7 @@ std::optional<NodePass> read_pass(const std::string& subject) {
   return pass;
 }
 
-bool Members::has(const NodePass& pass) const {
+bool Members::has(const NodeIdentity& pass) const {
   const auto found = admitted.find(pass.id);
   return pass.admitted >= end.value() || (found != admitted.end() && found->second == pass.admitted);
 }

@@ -13,8 +13,8 @@ namespace ottla {
 
 // The common name in a node's certificate, "node 2 since 17 of CLUSTER", and the pass that a subject with that name
 // means.
-std::string name_of(const NodePass& pass);
-std::optional<NodePass> read_pass(const std::string& subject);
+std::string name_of(const NodeIdentity& pass);
+std::optional<NodeIdentity> read_pass(const std::string& subject);
 
 struct Members {
   Offset end{0};  // of the metadata that say this
@@ -22,7 +22,7 @@ struct Members {
   bool votes_alone = true;  // this node does
 
   // A node that was admitted beyond `end` counts: this one is behind, and may need it to catch up.
-  [[nodiscard]] bool has(const NodePass& pass) const;
+  [[nodiscard]] bool has(const NodeIdentity& pass) const;
 
   [[nodiscard]] std::string text() const;
   static std::optional<Members> parse(const std::string& text);

@@ -59,9 +59,9 @@ void write_link_metrics(std::string& page, const LinkCounts& counts) {
   add(page, "ottla_links_opened_total", "counter", "Links opened by either node.", static_cast<double>(counts.opened));
   add(page, "ottla_link_calls_failed_total", "counter",
       "Calls of this node that opened no link: nobody was there, or the other node refused.",
-      static_cast<double>(counts.calls_failed));
+      static_cast<double>(counts.connects_failed));
   add(page, "ottla_link_calls_refused_total", "counter", "Calls of other nodes that this one refused.",
-      static_cast<double>(counts.calls_refused));
+      static_cast<double>(counts.connects_rejected));
   const auto by_kind = [&](const char* name, const char* help, uint64_t LinkCounts::Traffic::*number) {
     page += std::string("# HELP ") + name + " " + help + "\n# TYPE " + name + " counter\n";
     const auto line = [&](const char* labels, const LinkCounts::Traffic& traffic) {
@@ -79,7 +79,7 @@ void write_link_metrics(std::string& page, const LinkCounts& counts) {
                       "# HELP %s Time until this node heard that the other one had a message. Such news may wait 5 ms "
                       "for others.\n# TYPE %s summary\n"
                       "%s_sum %.9g\n%s_count %llu\n",
-                      kRoundTrip, kRoundTrip, kRoundTrip, static_cast<double>(counts.arrival_time.ns()) * 1e-9,
+                      kRoundTrip, kRoundTrip, kRoundTrip, static_cast<double>(counts.ack_time.ns()) * 1e-9,
                       kRoundTrip, static_cast<unsigned long long>(counts.arrivals));
   page += text;
 }

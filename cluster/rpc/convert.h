@@ -21,15 +21,15 @@ namespace ottla {
 // live until the message is sent.
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent = nullptr);
 void write(const PeerNode& node, peer::Node::Builder to);
-void write(const Errand& errand, peer::Errand::Builder to);
-void write(const ErrandAnswer& answer, peer::ErrandAnswer::Builder to);
+void write(const CertificateRequest& errand, peer::CertificateRequest::Builder to);
+void write(const CertificateResponse& answer, peer::CertificateResponse::Builder to);
 
 // Nothing if the bytes are malformed, a list is longer than core allows, or the kind of message is unknown. The result
 // keeps nothing of the reader's memory but the batches that `memory` keeps.
 std::optional<PeerMessage> read(peer::Message::Reader from, const MessageMemory& memory = {});
 std::optional<PeerNode> read(peer::Node::Reader from);
 // These throw, as Cap'n Proto's own readers do.
-Errand read(peer::Errand::Reader from);
-ErrandAnswer read(peer::ErrandAnswer::Reader from);
+CertificateRequest read(peer::CertificateRequest::Reader from);
+CertificateResponse read(peer::CertificateResponse::Reader from);
 
 }  // namespace ottla

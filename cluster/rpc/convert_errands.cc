@@ -5,9 +5,9 @@
 
 namespace ottla {
 
-void write(const Errand& errand, peer::Errand::Builder to) {
+void write(const CertificateRequest& errand, peer::CertificateRequest::Builder to) {
   const auto& [what, secret, id, incarnation, address, node_key, server_key, names] = errand;
-  to.setWhat(static_cast<peer::Errand::What>(what));
+  to.setWhat(static_cast<peer::CertificateRequest::What>(what));
   to.setSecret(secret);
   write(PeerNode{.cluster = {}, .id = id, .incarnation = incarnation, .features = {}, .address = address},
         to.initNode());
@@ -17,11 +17,11 @@ void write(const Errand& errand, peer::Errand::Builder to) {
   for (unsigned i = 0; i < list.size(); ++i) list.set(i, names[i]);
 }
 
-Errand read(peer::Errand::Reader from) {
+CertificateRequest read(peer::CertificateRequest::Reader from) {
   const auto node = read(from.getNode());
-  KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::Errand::What::FETCH_AUTHORITIES);
+  KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::CertificateRequest::What::FETCH_AUTHORITIES);
   KJ_REQUIRE(from.getNames().size() <= limits::kCertificateNamesMax);
-  Errand errand{.what = static_cast<Errand::What>(from.getWhat()),
+  CertificateRequest errand{.what = static_cast<CertificateRequest::What>(from.getWhat()),
                 .secret = from.getSecret().cStr(),
                 .id = node->id,
                 .incarnation = node->incarnation,
@@ -32,7 +32,7 @@ Errand read(peer::Errand::Reader from) {
   return errand;
 }
 
-void write(const ErrandAnswer& answer, peer::ErrandAnswer::Builder to) {
+void write(const CertificateResponse& answer, peer::CertificateResponse::Builder to) {
   const auto& [refusal, controller, node_certificate, server_certificate, nodes_authority, clients_authority,
                login_secret] = answer;
   to.setRefusal(refusal);
@@ -44,7 +44,7 @@ void write(const ErrandAnswer& answer, peer::ErrandAnswer::Builder to) {
   to.setLoginSecret(login_secret);
 }
 
-ErrandAnswer read(peer::ErrandAnswer::Reader from) {
+CertificateResponse read(peer::CertificateResponse::Reader from) {
   return {.refusal = from.getRefusal().cStr(),
           .controller = from.getController().cStr(),
           .node_certificate = from.getNodeCertificate().cStr(),

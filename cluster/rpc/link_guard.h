@@ -14,16 +14,16 @@
 namespace ottla {
 
 // What the certificate of a node says.
-struct NodePass {
+struct NodeIdentity {
   std::string cluster;
   BrokerId id = kNoBroker;
   int64_t admitted = 0;  // as in BrokerImage
 
-  friend bool operator==(const NodePass&, const NodePass&) = default;
+  friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
 };
 
 // Something about certificates that is asked of a node, without a link. Keys are public ones, in PEM.
-struct Errand {
+struct CertificateRequest {
   enum class What : uint8_t { invite, join, renew, fetch_authorities };
   What what = What::invite;
   std::string secret{};  // of an invitation; to invite, its hash
@@ -37,7 +37,7 @@ struct Errand {
   std::vector<std::string> names{};
 };
 
-struct ErrandAnswer {
+struct CertificateResponse {
   std::string refusal{};     // a sentence for people; empty: it is done
   std::string controller{};  // to an invite, also a refused one: its "host:port"
   std::string node_certificate{};
@@ -48,24 +48,24 @@ struct ErrandAnswer {
   std::string login_secret{};
 };
 
-class LinkGuard {
+class PeerAuthenticator {
  public:
   virtual std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) = 0;
   // The node that a trusted certificate names, if it belongs to the cluster now.
-  [[nodiscard]] virtual std::optional<NodePass> find_member(const std::string& subject) const = 0;
+  [[nodiscard]] virtual std::optional<NodeIdentity> find_member(const std::string& subject) const = 0;
 
   // Only a guard whose node takes calls needs the rest.
   // A member says that this node is none.
   virtual void disowned(const std::string& /*why*/) {}
-  virtual ErrandAnswer serve(const NodePass& /*asker*/, const Errand&) { return {.refusal = "nobody serves here"}; }
+  virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) { return {.refusal = "nobody serves here"}; }
   // A stranger joins in two steps. This strikes its invitation off, and returns how the controller is to register it.
-  virtual Result<RegisterBroker, std::string> redeem(const Errand&) {
+  virtual Result<RegisterBroker, std::string> redeem(const CertificateRequest&) {
     return Failure(std::string("nobody serves here"));
   }
-  virtual ErrandAnswer admit(const Errand&, const ControllerResponse&) { return {.refusal = "nobody serves here"}; }
+  virtual CertificateResponse admit(const CertificateRequest&, const ControllerResponse&) { return {.refusal = "nobody serves here"}; }
 
  protected:
-  ~LinkGuard() = default;
+  ~PeerAuthenticator() = default;
 };
 
 }  // namespace ottla

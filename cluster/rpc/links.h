@@ -55,14 +55,14 @@ struct LinkCounts {
   };
   size_t open = 0;
   uint64_t opened = 0;
-  uint64_t calls_failed = 0;   // of this node: nobody was there, or refused
-  uint64_t calls_refused = 0;  // by this node
+  uint64_t connects_failed = 0;   // of this node: nobody was there, or refused
+  uint64_t connects_rejected = 0;  // by this node
   Traffic control_sent;
   Traffic data_sent;
   Traffic control_received;
   Traffic data_received;
   uint64_t arrivals = 0;  // messages of which the other node has said that they arrived
-  Duration arrival_time;  // until this node heard that, summed up
+  Duration ack_time;  // until this node heard that, summed up
 };
 
 // Hears what comes from other nodes: the broker, which has most of these calls, too.
@@ -75,24 +75,24 @@ class PeerListener {
   [[nodiscard]] virtual std::string registered_address(BrokerId peer) const = 0;
   [[nodiscard]] virtual BrokerId quorum_leader() const = 0;
   // A node of another cluster wants a link, because it takes this node for one of its own cluster. It was refused.
-  virtual void claimed_by(const PeerNode& stranger) = 0;
+  virtual void on_foreign_node(const PeerNode& stranger) = 0;
 
  protected:
   ~PeerListener() = default;
 };
 
 // What came from another node and was not told yet. There is none before somebody listens.
-struct PeerNews {
+struct PeerEvent {
   BrokerId peer;
   std::variant<Incarnation, PeerLoss, PeerMessage> what;
 };
 
 // This stands in the header because links within a process use it, too, and the library of the C interface must not
 // need Cap'n Proto's RPC.
-inline void tell(std::deque<PeerNews>& waiting, PeerListener* listener) {
+inline void tell(std::deque<PeerEvent>& waiting, PeerListener* listener) {
   if (waiting.empty()) return;  // a new deque takes memory, even an empty one
-  std::deque<PeerNews> news = std::exchange(waiting, {});
-  for (PeerNews& one : news) {
+  std::deque<PeerEvent> news = std::exchange(waiting, {});
+  for (PeerEvent& one : news) {
     if (const auto* opened = std::get_if<Incarnation>(&one.what)) {
       listener->peer_opened(one.peer, *opened);
     } else if (const auto* closed = std::get_if<PeerLoss>(&one.what)) {
@@ -120,17 +120,17 @@ class Links : public PeerCarrier {
   // Asks the node at an address for an id, if it is the controller. For a node that has none and cannot open links.
   virtual void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) = 0;
   // What this node says when it is asked. It has no links before start().
-  virtual void introduce_as(PeerNode self) = 0;
+  virtual void set_self(PeerNode self) = 0;
   virtual void start(PeerNode self, PeerListener& listener) = 0;
   [[nodiscard]] virtual LinkCounts counts() const { return {}; }
 
   // --- In a secure cluster. Nodes of one process need none of this.
   // From now on the guard is asked about each connection. It lives as long as the loop runs these links.
-  virtual void guard_by(LinkGuard&) {}
+  virtual void set_authenticator(PeerAuthenticator&) {}
   // Ends all connections to nodes that the guard does not know any more.
   virtual void drop_former_members() {}
   // NOLINTNEXTLINE(performance-unnecessary-value-param): links that run errands keep the callback
-  virtual void run_errand(const std::string& /*address*/, const Errand&, Answered<ErrandAnswer>) {}
+  virtual void send_certificate_request(const std::string& /*address*/, const CertificateRequest&, Answered<CertificateResponse>) {}
 };
 
 }  // namespace ottla

@@ -95,11 +95,11 @@ interface Door {
   # answer has the id that it gets. If the node that was asked is not the controller, it says so, and the new one asks
   # another.
 
-  errand @4 (errand :Errand) -> (answer :ErrandAnswer);
+  errand @4 (errand :CertificateRequest) -> (answer :CertificateResponse);
   # Only in a secure cluster.
 }
 
-struct Errand {
+struct CertificateRequest {
   enum What {
     invite @0;            # the controller notes an invitation; answers with its own nodeCertificate
     join @1;              # the controller strikes it off, registers the caller, and answers with everything
@@ -114,7 +114,7 @@ struct Errand {
   names @5 :List(Text);  # join, renew: by which clients call the node
 }
 
-struct ErrandAnswer {
+struct CertificateResponse {
   refusal @0 :Text;     # a sentence for people; empty: it is done
   controller @1 :Text;  # invite, also if it is refused: where the controller is, "host:port"
   nodeCertificate @2 :Text;  # this and the next three are PEM

@@ -66,7 +66,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
 
   // State that the owner keeps here.
   BrokerId peer = kNoBroker;     // at the other end, once it is known
-  std::optional<NodePass> pass;  // in a secure cluster: the member that the other end has proved to be
+  std::optional<NodeIdentity> pass;  // in a secure cluster: the member that the other end has proved to be
   bool is_closed = false;        // nothing that comes from it counts any more
 
  private:

@@ -51,7 +51,7 @@ std::string PeerLinks::doubt_about(const PeerConnection& connection, const PeerN
 void PeerLinks::drop_former_members() {
   for (const auto& [number, connection] : connections_) {
     if (!connection->pass || guard_->find_member(connection->stream().tls()->peer_name())) continue;
-    std::erase_if(news_, [peer = connection->peer](const PeerNews& news) {
+    std::erase_if(news_, [peer = connection->peer](const PeerEvent& news) {
       return peer != kNoBroker && news.peer == peer && std::holds_alternative<PeerMessage>(news.what);
     });
     connection->pass.reset();
@@ -61,9 +61,9 @@ void PeerLinks::drop_former_members() {
 
 // --- Errands
 
-void PeerLinks::run_errand(const std::string& address, const Errand& errand, Answered<ErrandAnswer> answered) {
+void PeerLinks::send_certificate_request(const std::string& address, const CertificateRequest& errand, Answered<CertificateResponse> answered) {
   OTTLA_ASSERT(guard_ != nullptr);
-  const auto hear = [this, answered](PeerConnection& connection, const ErrandAnswer& answer) {
+  const auto hear = [this, answered](PeerConnection& connection, const CertificateResponse& answer) {
     if (connection.is_closed) return;
     strangers_.at(connection.number()).failed = nullptr;
     ended(connection);
@@ -82,14 +82,14 @@ void PeerLinks::run_errand(const std::string& address, const Errand& errand, Ans
 
 kj::Promise<void> PeerLinks::called_for_errand(PeerConnection& connection, ErrandContext context) {
   KJ_REQUIRE(guard_ != nullptr && !connection.is_closed);
-  const Errand errand = read(context.getParams().getErrand());
-  auto answer = [context](const ErrandAnswer& said) mutable {
+  const CertificateRequest errand = read(context.getParams().getErrand());
+  auto answer = [context](const CertificateResponse& said) mutable {
     write(said, context.getResults().initAnswer());
     return kj::Promise<void>(kj::READY_NOW);
   };
-  if (errand.what != Errand::What::join) {
+  if (errand.what != CertificateRequest::What::join) {
     return answer(connection.pass ? guard_->serve(*connection.pass, errand)
-                                  : ErrandAnswer{.refusal = "only a node of the cluster may ask this"});
+                                  : CertificateResponse{.refusal = "only a node of the cluster may ask this"});
   }
   auto broker = guard_->redeem(errand);
   if (!broker.ok()) return answer({.refusal = broker.error()});

@@ -235,7 +235,7 @@ void PeerLinks::answered(PeerConnection& control, peer::Answer::Reader answer) {
 }
 
 void PeerLinks::call_failed(Peer& peer, bool is_refused, bool may_succeed) {
-  ++counts_.calls_failed;
+  ++counts_.connects_failed;
   close(std::move(peer.next));
   const Instant now = monotonic_now();
   peer.pause = std::min(peer.pause * 2, kPauseMax);
@@ -311,7 +311,7 @@ void PeerLinks::called(PeerConnection& control, OpenContext context) {
     refused.setWhy(why);
     refused.setAgain(again);
     refused.setNoMember(guard_ != nullptr && !control.pass);
-    ++counts_.calls_refused;
+    ++counts_.connects_rejected;
   };
   if (const std::string why = doubt_about(control, *caller); !why.empty()) return refuse(why, false);
   write(self_, answer.initNode());
@@ -322,7 +322,7 @@ void PeerLinks::called(PeerConnection& control, OpenContext context) {
                   false);
   }
   if (const std::string why = refusal_of(*caller, caller->id); !why.empty()) {
-    if (caller->cluster != self_.cluster) listener_->claimed_by(*caller);
+    if (caller->cluster != self_.cluster) listener_->on_foreign_node(*caller);
     return refuse(why, false);
   }
   if (!peers_.contains(caller->id) && peers_.size() >= limits::kPeersMax) {
@@ -448,7 +448,7 @@ void PeerLinks::link_ended(Peer& peer) {
 // The other node has begun a new link. What it said on the old one and was not served yet does not count any more.
 void PeerLinks::drop_older(Peer& peer) {
   close(std::move(peer.link));
-  std::erase_if(news_, [&](const PeerNews& news) {
+  std::erase_if(news_, [&](const PeerEvent& news) {
     return news.peer == peer.id && std::holds_alternative<PeerMessage>(news.what);
   });
   news_.push_back({peer.id, PeerLoss::link});

@@ -25,15 +25,15 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
 
   // --- Links
   void add(BrokerId node, std::string address) override;
-  void introduce_as(PeerNode self) override { self_ = std::move(self); }
+  void set_self(PeerNode self) override { self_ = std::move(self); }
   void start(PeerNode self, PeerListener& listener) override;
   void ask(const std::string& address, Answered<Introduction> answered) override;
   void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) override;
 
   [[nodiscard]] LinkCounts counts() const override;
-  void guard_by(LinkGuard& guard) override { guard_ = &guard; }
+  void set_authenticator(PeerAuthenticator& guard) override { guard_ = &guard; }
   void drop_former_members() override;
-  void run_errand(const std::string& address, const Errand& errand, Answered<ErrandAnswer> answered) override;
+  void send_certificate_request(const std::string& address, const CertificateRequest& errand, Answered<CertificateResponse> answered) override;
 
   // --- PeerCarrier
   void take(AcceptedSocket connection) override;
@@ -171,7 +171,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   std::deque<Lookup> lookups_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
-  LinkGuard* guard_ = nullptr;  // null: the cluster is not secure
+  PeerAuthenticator* guard_ = nullptr;  // null: the cluster is not secure
   Prng prng_;                   // for pauses
   std::map<BrokerId, Peer> peers_;
   std::map<uint64_t, std::unique_ptr<PeerConnection>> connections_;
@@ -179,7 +179,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   std::map<uint64_t, Stranger> strangers_;  // by the number of the connection
   std::map<uint64_t, kj::Own<kj::PromiseFulfiller<PeerMessage>>> newcomers_;  // wait for an id, by question
   uint64_t last_number_ = 0;
-  std::deque<PeerNews> news_;
+  std::deque<PeerEvent> news_;
   LinkCounts counts_;
 };
 

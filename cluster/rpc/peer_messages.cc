@@ -33,7 +33,7 @@ void PeerLinks::send(std::vector<PeerEnvelope>& messages) {
 // Whether the broker has yet to hear that a link has ended. Then it will take all that it sent before for lost, so none
 // of that may go by the next link.
 bool PeerLinks::has_untold_loss(BrokerId peer) const {
-  return std::any_of(news_.begin(), news_.end(), [&](const PeerNews& news) {
+  return std::any_of(news_.begin(), news_.end(), [&](const PeerEvent& news) {
     return news.peer == peer && std::holds_alternative<PeerLoss>(news.what);
   });
 }
@@ -64,7 +64,7 @@ void PeerLinks::say(Peer& peer, const PeerMessage& message) {
 
 void PeerLinks::arrived(Duration took) {
   ++counts_.arrivals;
-  counts_.arrival_time = counts_.arrival_time + took;
+  counts_.ack_time = counts_.ack_time + took;
 }
 
 LinkCounts PeerLinks::counts() const {

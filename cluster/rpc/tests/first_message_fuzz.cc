@@ -59,7 +59,7 @@ class Callee final : public PeerConnection::Owner, private LoopMember {
     return kj::READY_NOW;
   }
   kj::Promise<void> called_for_errand(PeerConnection&, ErrandContext context) override {
-    write(ErrandAnswer{.refusal = read(context.getParams().getErrand()).secret}, context.getResults().initAnswer());
+    write(CertificateResponse{.refusal = read(context.getParams().getErrand()).secret}, context.getResults().initAnswer());
     return kj::READY_NOW;
   }
   void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) override {

@@ -11,7 +11,7 @@ namespace ottla {
 namespace {
 
 // Here a certificate's name is only the node's id. The guard with the id 0 shows none when it calls.
-class SimpleGuard final : public LinkGuard {
+class SimpleGuard final : public PeerAuthenticator {
  public:
   SimpleGuard(const std::string& authority, int32_t id) {
     const KeyPair keys = make_key_pair().value();
@@ -22,11 +22,11 @@ class SimpleGuard final : public LinkGuard {
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override {
     return side == TlsSession::Side::server ? server_->accept(socket) : client_->connect(socket, "");
   }
-  [[nodiscard]] std::optional<NodePass> find_member(const std::string& subject) const override {
+  [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override {
     if (!members.contains(subject)) return std::nullopt;
-    return NodePass{"one", BrokerId(std::stoi(subject.substr(3)))};
+    return NodeIdentity{"one", BrokerId(std::stoi(subject.substr(3)))};
   }
-  ErrandAnswer serve(const NodePass&, const Errand&) override { return {.nodes_authority = "the key"}; }
+  CertificateResponse serve(const NodeIdentity&, const CertificateRequest&) override { return {.nodes_authority = "the key"}; }
 
   std::set<std::string> members{"CN=1", "CN=2", "CN=3"};
 
@@ -40,7 +40,7 @@ class GuardedLinks : public testing::Test {
   struct Guarded : LinkedNode {
     Guarded(GuardedLinks& test, int32_t id, int32_t certified_id)
         : LinkedNode(test.loop_.loop, test.loop_.threads, id), guard(test.authority_, certified_id) {
-      links().guard_by(guard);
+      links().set_authenticator(guard);
     }
     SimpleGuard guard;
   };
@@ -86,7 +86,7 @@ TEST_F(GuardedLinks, tell_a_stranger_nothing) {
   };
   stranger.links().ask(one_.address(), expect_none);
   stranger.links().enroll(one_.address(), {}, expect_none);
-  stranger.links().run_errand(one_.address(), {.what = Errand::What::fetch_authorities}, [&](const auto& answer) {
+  stranger.links().send_certificate_request(one_.address(), {.what = CertificateRequest::What::fetch_authorities}, [&](const auto& answer) {
     ++answer_count;
     EXPECT_EQ(answer.value().refusal, "only a node of the cluster may ask this");
   });

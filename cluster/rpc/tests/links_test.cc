@@ -120,13 +120,13 @@ TEST_F(LinksTest, count_what_they_carry) {
   EXPECT_EQ(received.data_received.messages, 1U);
   EXPECT_GE(sent.control_sent.bytes, 3'000U);
   EXPECT_GE(received.data_received.bytes, 100'000U);
-  EXPECT_GT(sent.arrival_time, Duration());
-  EXPECT_EQ(sent.calls_failed, 0U);
+  EXPECT_GT(sent.ack_time, Duration());
+  EXPECT_EQ(sent.connects_failed, 0U);
 
   const auto stranger = node(3, 1, 0, [](PeerNode& self) { self.cluster = "another"; });
   stranger->know(*two);
   stranger->say(2, 1);
-  expect([&] { return two->counts().calls_refused != 0 && stranger->counts().calls_failed != 0; });
+  expect([&] { return two->counts().connects_rejected != 0 && stranger->counts().connects_failed != 0; });
 }
 
 TEST_F(LinksTest, reach_a_node_that_only_the_metadata_know) {

@@ -32,7 +32,7 @@ class PeerDiary final : public PeerListener {
   void peer_message(BrokerId from, PeerMessage message) override;
   [[nodiscard]] std::string registered_address(BrokerId) const override { return registered; }
   [[nodiscard]] BrokerId quorum_leader() const override { return BrokerId(7); }
-  void claimed_by(const PeerNode& stranger) override { claims.push_back(stranger.cluster); }
+  void on_foreign_node(const PeerNode& stranger) override { claims.push_back(stranger.cluster); }
 
   // Answers questions for an id with 5.
   void answer_newcomers_by(Links* links) { answers_by_ = links; }
