@@ -92,22 +92,22 @@ void change_promises(Operation& operation, const ConfigResource& resource, const
       configs.erase(name);
       if (value) configs.emplace(name, *value);
     }
-    const TopicPromise before = operation.promise_of(*topic);
-    const TopicPromise now = operation.promises.of(&configs);
+    const DurabilityPolicy before = operation.promise_of(*topic);
+    const DurabilityPolicy now = operation.promises.of(&configs);
     if (now != before) change_promise(operation, *topic, before, now);
     return;
   }
   if (resource.type != ConfigResource::Type::broker || !resource.name.empty()) return;
-  const TopicPromises before = operation.promises;
+  const DurabilityPolicies before = operation.promises;
   for (const auto& [name, value] : changes) {
     if (value && is_shared_setting(name)) operation.promises.set(name, *value);
   }
   if (before.of(nullptr) == operation.promises.of(nullptr)) return;
   operation.image.for_each_topic([&](const TopicImage& topic) {
     const ConfigMap* configs = operation.image.configs(ConfigResource::Type::topic, topic.name);
-    TopicPromise now = operation.promises.of(configs);
+    DurabilityPolicy now = operation.promises.of(configs);
     if (!is_first) {  // an earlier change of the same request may have taken the topic's own values away
-      const TopicPromise usual = operation.promises.of(nullptr);
+      const DurabilityPolicy usual = operation.promises.of(nullptr);
       now.min_in_sync = std::min(now.min_in_sync, usual.min_in_sync);
       now.persisted &= usual.persisted;
     }

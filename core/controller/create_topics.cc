@@ -106,7 +106,7 @@ class Creation {
     topic.id = Uuid::random(operation_.entropy);
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
-    const TopicPromise promise = operation_.promises.of(&configs);
+    const DurabilityPolicy promise = operation_.promises.of(&configs);
     for (PartitionImage& partition : topic.partitions) promise_from_birth(partition, promise);
     record(topic, changes);
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {

@@ -23,7 +23,7 @@ Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* t
     return {ErrorCode::election_not_needed, {}};
   }
   const auto what = type == kPreferred ? PartitionEvent::What::preferred_election : PartitionEvent::What::election;
-  PartitionPromise promise = promise_of(operation, *topic, *partition);
+  ElectionPolicy promise = promise_of(operation, *topic, *partition);
   promise.may_lose |= type != kPreferred;
   promise.most = operation.sessions.remains().most(operation.image, topic->id, PartitionIndex(index));
   const auto elected = change(*partition, live, promise, {what});

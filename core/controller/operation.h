@@ -34,7 +34,7 @@ struct Operation {
   wire::Arena& arena;      // holds the answer until it is encoded
   wire::Version version;   // of the forwarded request
   Offset next_offset;      // where the first record will be
-  TopicPromises promises;  // by the image
+  DurabilityPolicies promises;  // by the image
 
   // The client that asks. `rules` is null if nobody judges it.
   const AccessRules* rules = nullptr;
@@ -57,7 +57,7 @@ struct Operation {
     if (rules == nullptr) return {.allowed = true};
     return rules->judge({client->principal, client->client_host}, operation, type, name);
   }
-  [[nodiscard]] TopicPromise promise_of(const TopicImage& topic) const {
+  [[nodiscard]] DurabilityPolicy promise_of(const TopicImage& topic) const {
     return promises.of(image.configs(ConfigResource::Type::topic, topic.name));
   }
   // A copy of `words` for the answer.

@@ -121,9 +121,9 @@ std::optional<PartitionChange> DecidedPartition::change() const {
   return change == PartitionChange() ? std::nullopt : std::optional(std::move(change));
 }
 
-PartitionPromise promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
+ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
   if (has_one_copy(partition)) return {};
-  const TopicPromise promise = operation.promise_of(topic);
+  const DurabilityPolicy promise = operation.promise_of(topic);
   // A new controller gives no records up while a broker that has them all may only be slow to speak.
   const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
   return {.needed = effective_min_isr(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
@@ -132,7 +132,7 @@ PartitionPromise promise_of(const Operation& operation, const TopicImage& topic,
 }
 
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
-                                      PartitionPromise promise, PartitionEvent event) {
+                                      ElectionPolicy promise, PartitionEvent event) {
   const BrokerId broker = event.broker.id;
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_one_copy(partition) && !is_election) return change_single(partition, event);
@@ -176,7 +176,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 // Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the
 // others are eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader
 // for good.
-void promise_from_birth(PartitionImage& partition, const TopicPromise& promise) {
+void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;
   if (partition.in_sync().size() >= effective_min_isr(promise.min_in_sync, partition.replicas().size(), 0)) return;
   ReplicaSets sets = *partition.sets;
@@ -225,8 +225,8 @@ void change_partitions(Operation& operation, PartitionEvent event) {
   });
 }
 
-void change_promise(Operation& operation, const TopicImage& topic, const TopicPromise& before,
-                    const TopicPromise& now) {
+void change_promise(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,
+                    const DurabilityPolicy& now) {
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;

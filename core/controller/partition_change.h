@@ -94,25 +94,25 @@ class DecidedPartition {
 };
 
 // What a topic's settings say of its partitions.
-struct PartitionPromise {
+struct ElectionPolicy {
   size_t needed = 1;          // replicas in sync; leaders count in the same way
   bool may_lose = false;      // unclean.leader.election.enable
   BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (remaining_copies.h)
 };
-PartitionPromise promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
+ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
 
 // None: the partition stays as it is.
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
-                                      PartitionPromise promise, PartitionEvent event);
+                                      ElectionPolicy promise, PartitionEvent event);
 
 // Says what the copies of a new partition have. Nothing was acknowledged yet, so no disk and no copy lacks anything.
-void promise_from_birth(PartitionImage& partition, const TopicPromise& promise);
+void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise);
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records);
 // Adds a record for each partition that the event changes.
 void change_partitions(Operation& operation, PartitionEvent event);
 // The topic promises something else from now on, so who is eligible is worked out again, and disks are not believed.
 // These records belong into the same batch as the settings that change.
-void change_promise(Operation& operation, const TopicImage& topic, const TopicPromise& before, const TopicPromise& now);
+void change_promise(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before, const DurabilityPolicy& now);
 
 }  // namespace ottla

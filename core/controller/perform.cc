@@ -82,7 +82,7 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
           .arena = arena,
           .version = 0,
           .next_offset = context.next_offset,
-          .promises = TopicPromises(context.image, context.node),
+          .promises = DurabilityPolicies(context.image, context.node),
           .rules = nullptr,
           .client = nullptr,
           .quorum = context.quorum,

@@ -49,7 +49,7 @@ void grow(Operation& operation, Placement& placement, const TopicImage& topic, P
 // Returns false if no records may be lost in this topic.
 bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const PartitionPromise promise = promise_of(operation, topic, partition);
+  const ElectionPolicy promise = promise_of(operation, topic, partition);
   if (!promise.may_lose) return false;
   const auto elected = change(partition, live, promise, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
@@ -63,7 +63,7 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
   const auto* left = remains.find(topic.id, index, partition.leader_epoch);
   if (partition.on_disk || left == nullptr) return;
   if (!left->is_over(operation.image, partition, operation.sessions.clock())) return;
-  PartitionPromise promise = promise_of(operation, topic, partition);
+  ElectionPolicy promise = promise_of(operation, topic, partition);
   promise.most = remains.most(operation.image, topic.id, index);
   promise.may_lose = promise.most != kNoBroker;
   const auto elected = change(partition, live, promise, {PartitionEvent::What::election});

@@ -23,7 +23,7 @@ bool is_shared_setting(std::string_view node_setting) {
   return std::ranges::find(kShared, node_setting) != std::end(kShared);
 }
 
-TopicPromises::TopicPromises(const MetadataImage& image, const SettingValues& node)
+DurabilityPolicies::DurabilityPolicies(const MetadataImage& image, const SettingValues& node)
     : shared_(SettingScope::node, node.profile()) {
   const ConfigMap* of_all = image.configs(ConfigResource::Type::broker, {});
   for (const std::string_view name : kShared) {
@@ -38,17 +38,17 @@ TopicPromises::TopicPromises(const MetadataImage& image, const SettingValues& no
   default_ = read(nullptr);
 }
 
-void TopicPromises::set(std::string_view node_setting, std::string_view value) {
+void DurabilityPolicies::set(std::string_view node_setting, std::string_view value) {
   (void)shared_.set(node_setting, value, SettingOrigin::all_brokers);
   default_ = read(nullptr);
 }
 
-TopicPromise TopicPromises::of(const ConfigMap* configs) const {
+DurabilityPolicy DurabilityPolicies::of(const ConfigMap* configs) const {
   const auto is_set = [&](std::string_view name) { return configs->contains(name); };
   return configs != nullptr && std::ranges::any_of(kOfTopics, is_set) ? read(configs) : default_;
 }
 
-TopicPromise TopicPromises::read(const ConfigMap* configs) const {
+DurabilityPolicy DurabilityPolicies::read(const ConfigMap* configs) const {
   SettingValues topic(SettingScope::topic, shared_.profile(), &shared_);
   if (configs != nullptr) {
     for (const std::string_view name : kOfTopics) {

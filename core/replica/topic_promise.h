@@ -19,29 +19,29 @@ namespace ottla {
 std::span<const std::string_view> shared_settings();
 bool is_shared_setting(std::string_view node_setting);
 
-struct TopicPromise {
+struct DurabilityPolicy {
   int64_t min_in_sync = 1;        // min.insync.replicas
   bool persisted = false;         // ottla.durability, or flush.messages=1
   bool may_lose_records = false;  // unclean.leader.election.enable
 
-  friend bool operator==(const TopicPromise&, const TopicPromise&) = default;
+  friend bool operator==(const DurabilityPolicy&, const DurabilityPolicy&) = default;
 };
 
-class TopicPromises {
+class DurabilityPolicies {
  public:
   // By the image, and by `node` where the image says nothing.
-  TopicPromises(const MetadataImage& image, const SettingValues& node);
+  DurabilityPolicies(const MetadataImage& image, const SettingValues& node);
 
   // The promise of a topic that sets `configs`; null: nothing.
-  [[nodiscard]] TopicPromise of(const ConfigMap* configs) const;
+  [[nodiscard]] DurabilityPolicy of(const ConfigMap* configs) const;
   // Takes another value of a shared setting, which has been checked.
   void set(std::string_view node_setting, std::string_view value);
 
  private:
-  [[nodiscard]] TopicPromise read(const ConfigMap* configs) const;
+  [[nodiscard]] DurabilityPolicy read(const ConfigMap* configs) const;
 
   SettingValues shared_;
-  TopicPromise default_;  // of topics that set nothing
+  DurabilityPolicy default_;  // of topics that set nothing
 };
 
 }  // namespace ottla
