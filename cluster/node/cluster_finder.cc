@@ -64,7 +64,7 @@ void ClusterFinder::turn(Instant now) {
     if (!voter.has_answered) missing += (missing.empty() ? "" : ", ") + voter.at.address;
     if (voters_[i].is_asked) continue;
     voters_[i].is_asked = true;
-    links_.ask(voter.at.address, [place = place_, i](const Result<Introduction, std::string>& said) {
+    links_.ask(voter.at.address, [place = place_, i](const Result<NodeDescription, std::string>& said) {
       if (*place == nullptr) return;
       (*place)->voters_[i].is_asked = false;
       if (said.ok()) (*place)->heard(i, *said);
@@ -75,7 +75,7 @@ void ClusterFinder::turn(Instant now) {
   options_.sink->info("waits for the other nodes, to join their cluster or to found one", {{"missing", missing}});
 }
 
-void ClusterFinder::heard(size_t index, const Introduction& said) {
+void ClusterFinder::heard(size_t index, const NodeDescription& said) {
   const PeerNode& node = said.node;
   Voter& voter = voters_[index];
   const bool is_self = node.incarnation == options_.self.incarnation;

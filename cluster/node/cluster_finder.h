@@ -64,7 +64,7 @@ class ClusterFinder final : private LoopMember {
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return false; }
   [[nodiscard]] Instant next_deadline() const override { return found_.has_value() ? Instant::never() : ask_at_; }
-  void heard(size_t index, const Introduction& said);
+  void heard(size_t index, const NodeDescription& said);
   // Another process has this node's id, and a link to the node that says so.
   void meet_twin(const std::string& address);
   void conclude();

@@ -48,7 +48,7 @@ void ClusterJoiner::tell_trouble() {
 void ClusterJoiner::ask(size_t place) {
   if (places_[place].is_asked) return;
   places_[place].is_asked = true;
-  links_.ask(places_[place].address, [here = here_, place](const Result<Introduction, std::string>& answer) {
+  links_.ask(places_[place].address, [here = here_, place](const Result<NodeDescription, std::string>& answer) {
     if (*here == nullptr) return;
     ClusterJoiner& me = **here;
     me.places_[place].is_asked = false;
@@ -65,7 +65,7 @@ void ClusterJoiner::ask(size_t place) {
   });
 }
 
-void ClusterJoiner::hear(Place& place, const Introduction& said) {
+void ClusterJoiner::hear(Place& place, const NodeDescription& said) {
   const PeerNode& node = said.node;
   const std::string address = place.address;
   if (node.cluster.empty()) {

@@ -55,7 +55,7 @@ class ClusterJoiner final : private LoopMember {
   [[nodiscard]] bool wants_turn() const override { return false; }
   [[nodiscard]] Instant next_deadline() const override { return outcome_.has_value() ? Instant::never() : ask_at_; }
   void ask(size_t place);
-  void hear(Place& place, const Introduction& said);
+  void hear(Place& place, const NodeDescription& said);
   void enroll(size_t place);
   void enrolled(Place& place, const ControllerResponse& response);
   void tell_trouble();

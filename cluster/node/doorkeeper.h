@@ -43,7 +43,7 @@ class Doorkeeper final : public PeerAuthenticator, private LoopMember {
   // --- PeerAuthenticator
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override;
   [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override;
-  void disowned(const std::string& why) override { dismissal_ = why; }
+  void on_membership_revoked(const std::string& why) override { dismissal_ = why; }
   CertificateResponse serve(const NodeIdentity& asker, const CertificateRequest& errand) override;
   Result<RegisterBroker, std::string> redeem(const CertificateRequest& errand) override;
   CertificateResponse admit(const CertificateRequest& errand, const ControllerResponse& response) override;

@@ -42,7 +42,7 @@ class LocalLinks final : public Links {
 
   // --- Links. The nodes know each other, and need no addresses.
   void add(BrokerId, std::string) override {}
-  void ask(const std::string&, Answered<Introduction>) override {}
+  void ask(const std::string&, Answered<NodeDescription>) override {}
   void enroll(const std::string&, RegisterBroker, Answered<ControllerResponse>) override {}
   void set_self(PeerNode) override {}
   void start(PeerNode self, PeerListener& listener) override;

@@ -56,7 +56,7 @@ class PeerAuthenticator {
 
   // Only a guard whose node takes calls needs the rest.
   // A member says that this node is none.
-  virtual void disowned(const std::string& /*why*/) {}
+  virtual void on_membership_revoked(const std::string& /*why*/) {}
   virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) { return {.refusal = "nobody serves here"}; }
   // A stranger joins in two steps. This strikes its invitation off, and returns how the controller is to register it.
   virtual Result<RegisterBroker, std::string> redeem(const CertificateRequest&) {

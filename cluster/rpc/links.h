@@ -40,7 +40,7 @@ struct PeerNode {
 };
 
 // What a node says to somebody who asks.
-struct Introduction {
+struct NodeDescription {
   PeerNode node;
   std::map<BrokerId, std::string> others;  // to which it has links, with their addresses
   BrokerId leader = kNoBroker;             // of the metadata quorum. If there is one, the cluster was founded
@@ -116,7 +116,7 @@ class Links : public PeerCarrier {
   using Answered = std::function<void(const Result<T, std::string>&)>;
   // Asks who takes calls at an address. The answer is there within `patience`, if only a sentence that says why there
   // is none. The object may be destroyed before that.
-  virtual void ask(const std::string& address, Answered<Introduction> answered) = 0;
+  virtual void ask(const std::string& address, Answered<NodeDescription> answered) = 0;
   // Asks the node at an address for an id, if it is the controller. For a node that has none and cannot open links.
   virtual void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) = 0;
   // What this node says when it is asked. It has no links before start().

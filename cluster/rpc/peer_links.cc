@@ -206,7 +206,7 @@ void PeerLinks::answered(PeerConnection& control, peer::Answer::Reader answer) {
   if (answer.isRefused()) {
     why = answer.getRefused().getWhy().cStr();
     again = answer.getRefused().getAgain();
-    if (guard_ != nullptr && answer.getRefused().getNoMember()) guard_->disowned(why);
+    if (guard_ != nullptr && answer.getRefused().getNoMember()) guard_->on_membership_revoked(why);
   }
   if (!why.empty()) {
     peer.refusal = std::move(why);

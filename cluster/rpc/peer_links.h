@@ -27,7 +27,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   void add(BrokerId node, std::string address) override;
   void set_self(PeerNode self) override { self_ = std::move(self); }
   void start(PeerNode self, PeerListener& listener) override;
-  void ask(const std::string& address, Answered<Introduction> answered) override;
+  void ask(const std::string& address, Answered<NodeDescription> answered) override;
   void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) override;
 
   [[nodiscard]] LinkCounts counts() const override;

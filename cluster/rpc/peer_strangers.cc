@@ -38,13 +38,13 @@ void PeerLinks::leave(PeerConnection& connection, const std::string& why) {
   if (failed != nullptr) failed(why);
 }
 
-void PeerLinks::ask(const std::string& address, Answered<Introduction> answered) {
+void PeerLinks::ask(const std::string& address, Answered<NodeDescription> answered) {
   const auto hear = [this, answered](PeerConnection& connection, peer::Door::IntroduceResults::Reader said) {
     if (connection.is_closed) return;
     const auto node = read(said.getNode());
     const auto others = said.getOthers();
     if (!node.has_value() || others.size() > kNeighboursMax) return leave(connection, "gives a malformed answer");
-    Introduction introduction{.node = *node, .others = {}, .leader = BrokerId(said.getLeader())};
+    NodeDescription introduction{.node = *node, .others = {}, .leader = BrokerId(said.getLeader())};
     for (const auto other : others) {
       std::string at = other.getAddress().cStr();
       if (is_address(at)) introduction.others.emplace(BrokerId(other.getId()), std::move(at));

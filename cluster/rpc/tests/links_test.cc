@@ -303,7 +303,7 @@ TEST_F(LinksTest, tell_a_stranger_who_they_are_and_whom_they_know) {
   one->know(*two);
   one->say(2, 1);
   expect_line(*one, "opened 2 process 1");
-  std::optional<Result<Introduction, std::string>> answer;
+  std::optional<Result<NodeDescription, std::string>> answer;
   const auto stranger = node(9);
   stranger->links().ask(one->address(), [&](const auto& said) { answer = said; });
   expect([&] { return answer.has_value(); });
