@@ -31,7 +31,7 @@ bool has_same_password(const MetadataImage& one, const MetadataImage& other, std
 void for_each_credential(const MetadataImage& image,
                          const std::function<void(std::string_view user, ScramMechanism, int32_t iterations)>& visit) {
   wire::Arena arena;
-  image.for_each_carried(
+  image.for_each_opaque_record(
       [&](BytesView bytes) {
         const auto record = read_carried<wire::UserScramCredentialRecord>(bytes, arena);
         visit(record.name.view(), static_cast<ScramMechanism>(record.mechanism), record.iterations);

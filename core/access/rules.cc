@@ -47,7 +47,7 @@ bool AccessRuleFilter::matches(const AccessRule& rule) const {
 std::vector<AccessRule> read_rules(const MetadataImage& image) {
   std::vector<AccessRule> rules;
   wire::Arena arena;
-  image.for_each_carried(
+  image.for_each_opaque_record(
       [&](BytesView bytes) {
         const auto record = read_carried<wire::AccessControlEntryRecord>(bytes, arena);
         // A principal that cannot be read is nobody's.
@@ -61,7 +61,7 @@ std::vector<AccessRule> read_rules(const MetadataImage& image) {
              .permission = static_cast<AclPermission>(record.permission_type)});
         arena.reset();
       },
-      kAccessRuleKeys);
+      kAclKeys);
   return rules;
 }
 

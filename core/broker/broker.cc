@@ -19,7 +19,7 @@ constexpr int kRoundsMax = 64;
 // The controller waits until all brokers have a change of rights, or know that another one stops.
 bool is_awaited(const MetadataDelta& delta) {
   const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
-  return delta.access_rules_changed() || delta.credentials_changed() ||
+  return delta.acls_changed() || delta.credentials_changed() ||
          std::ranges::any_of(delta.after()->brokers(), stops);
 }
 
@@ -218,7 +218,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     transactions->take_settings();
   }
   services.fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
-  const bool rules_changed = first || delta.access_rules_changed() || delta.features_changed();
+  const bool rules_changed = first || delta.acls_changed() || delta.features_changed();
   if (rules_changed && AccessRules::are_wanted(*services.image, *options.settings)) {
     services.rules = &rules.emplace(*services.image, *options.settings);
   }

@@ -232,8 +232,8 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   OTTLA_ASSERT(appended->first_offset == first && appended->last_offset + 1 == delta->end(),
                appended->first_offset.value(), first.value());
   tell_unclean_elections(*delta);
-  if (delta->access_rules_changed()) rules_.reset();
-  if (delta->access_rules_changed() || delta->credentials_changed()) rights_end_ = delta->end();
+  if (delta->acls_changed()) rules_.reset();
+  if (delta->acls_changed() || delta->credentials_changed()) rights_end_ = delta->end();
   appended_.push_back(std::move(delta));
   return appended->last_offset + 1;
 }

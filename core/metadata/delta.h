@@ -81,7 +81,7 @@ class MetadataDelta {
   [[nodiscard]] std::span<const ConfigResource> configs() const { return changed_configs_; }  // ascending
   [[nodiscard]] bool features_changed() const { return features_changed_; }
   [[nodiscard]] bool producer_ids_changed() const { return producer_ids_changed_; }
-  [[nodiscard]] bool access_rules_changed() const { return access_rules_changed_; }
+  [[nodiscard]] bool acls_changed() const { return acls_changed_; }
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
 
  private:
@@ -139,7 +139,7 @@ class MetadataDelta {
   std::shared_ptr<MetadataImage::SetsList> recent_sets_;  // the next image's list, while it can still change
   bool features_changed_ = false;
   bool producer_ids_changed_ = false;
-  bool access_rules_changed_ = false;
+  bool acls_changed_ = false;
   bool credentials_changed_ = false;
 
   std::vector<TopicChange> topic_changes_;

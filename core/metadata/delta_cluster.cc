@@ -137,8 +137,8 @@ void MetadataDelta::finish_configs() {
     next_->configs_ = std::move(configs).finish();
   }
   if (!carried_.empty()) {
-    access_rules_changed_ =
-        std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kAccessRuleKeys); });
+    acls_changed_ =
+        std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
     credentials_changed_ =
         std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
     decltype(MetadataImage::carried_)::Editor carried(before_->carried_);
@@ -189,7 +189,7 @@ MetadataResult<> MetadataDelta::carry(const wire::OpenRecord& record, BytesView 
     result = decoded(into);
     if (result.ok()) key_of(into);
   };
-  const auto access_rule_key = [](const Uuid& id) { return std::string(kAccessRuleKeys) + id.text(); };
+  const auto access_rule_key = [](const Uuid& id) { return std::string(kAclKeys) + id.text(); };
   take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = access_rule_key(entry.id); });
   take(wire::RemoveAccessControlEntryRecord(), [&](const auto& entry) {
     key = access_rule_key(entry.id);

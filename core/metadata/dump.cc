@@ -92,7 +92,7 @@ std::string MetadataImage::dump() const {
     }
   });
   out += "producer ids from " + std::to_string(next_producer_id_.value()) + "\n";
-  for_each_carried([&](BytesView record) { add_carried(out, record); });
+  for_each_opaque_record([&](BytesView record) { add_carried(out, record); });
   if (in_transaction()) out += "transaction of " + std::to_string(transaction_->size()) + " records\n";
   return out;
 }

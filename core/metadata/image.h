@@ -136,7 +136,7 @@ inline constexpr std::string_view kMetadataVersion = "metadata.version";
 
 // The keys of carried records (see MetadataImage::Carried) that others look for.
 inline constexpr std::string_view kCredentialKeys = "scram ";
-inline constexpr std::string_view kAccessRuleKeys = "acl ";
+inline constexpr std::string_view kAclKeys = "acl ";
 std::string credential_key(int8_t mechanism, std::string_view user);
 
 class MetadataImage;
@@ -195,7 +195,7 @@ class MetadataImage {
   // Visits the records that are only carried (see Carried below), or those whose keys begin so. `visit` takes a
   // BytesView.
   template <class Visit>
-  void for_each_carried(Visit&& visit, std::string_view keys = {}) const {
+  void for_each_opaque_record(Visit&& visit, std::string_view keys = {}) const {
     carried_.for_each(
         [&](const CarriedPtr& carried) {
           if (!carried->key.starts_with(keys)) return false;

@@ -123,7 +123,7 @@ RecordList snapshot(const MetadataImage& image) {
     record.next_producer_id = image.next_producer_id().value();
     records.add(record);
   }
-  image.for_each_carried([&](BytesView record) { records.add_encoded(record); });
+  image.for_each_opaque_record([&](BytesView record) { records.add_encoded(record); });
   return records;
 }
 

@@ -42,7 +42,7 @@ class RulesTest : public testing::Test {
     MetadataDelta delta(image_);
     ASSERT_TRUE(delta.apply(image_->end(), LeaderEpoch(1), records[0]).ok());
     image_ = delta.finish().value();
-    EXPECT_TRUE(delta.access_rules_changed());
+    EXPECT_TRUE(delta.acls_changed());
   }
   void set(std::string_view name, std::string_view value) {
     ASSERT_TRUE(node_.set(name, value, SettingOrigin::start).ok());
