@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/rpc/link_guard.h"
+#include "cluster/rpc/peer_authenticator.h"
 #include "core/metadata/image.h"
 
 namespace ottla {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "cluster/rpc/link_guard.h"
+#include "cluster/rpc/peer_authenticator.h"
 #include "cluster/rpc/peer_stream.h"
 #include "core/base/time.h"
 #include "core/model/ids.h"

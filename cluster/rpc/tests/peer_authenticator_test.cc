@@ -1,4 +1,4 @@
-#include "cluster/rpc/link_guard.h"
+#include "cluster/rpc/peer_authenticator.h"
 
 #include <gmock/gmock.h>
 
