@@ -176,14 +176,14 @@ inline AlterPartition::Partition read_in_sync_set(peer::InSyncSet::Reader from) 
           .on_disk = from.getOnDisk()};
 }
 
-inline void write(const Remains& copy, peer::Remains::Builder to) {
+inline void write(const ReplicaLogInfo& copy, peer::ReplicaLogInfo::Builder to) {
   const auto& [topic, index, leader_epoch, last_epoch, log_end] = copy;
   write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setLeaderEpoch(leader_epoch.value());
   write(LogPosition{.epoch = last_epoch, .end = log_end}, to.initLog());
 }
-inline Remains read_remains(peer::Remains::Reader from) {
+inline ReplicaLogInfo read_remains(peer::ReplicaLogInfo::Reader from) {
   const LogPosition log = read_position(from.getLog());
   return {.topic = read_uuid(from.getTopic()),
           .index = PartitionIndex(from.getPartition()),

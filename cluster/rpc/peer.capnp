@@ -312,7 +312,7 @@ struct InSyncSet {
   onDisk @5 :Bool;  # all of them have what was acknowledged on their disks
 }
 
-struct Remains {
+struct ReplicaLogInfo {
   # A copy on the sender's disk of a partition that nobody may lead any more.
   topic @0 :Uuid;
   partition @1 :Int32;
@@ -349,7 +349,7 @@ struct ControllerRequest {
       metadataEnd @15 :Int64;
       wantsFence @16 :Bool;
       wantsShutdown @17 :Bool;
-      remains @24 :List(Remains);
+      remains @24 :List(ReplicaLogInfo);
     }
     allocateProducerIds :group {
       id @18 :Int32;

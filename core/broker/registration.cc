@@ -39,7 +39,7 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
                                  .metadata_end = image.end(),
                                  .wants_fence = false,
                                  .wants_shutdown = leaving_,
-                                 .remains = replicas == nullptr ? std::vector<Remains>() : replicas->remains()}});
+                                 .remains = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->remains()}});
     said_so_ = leaving_;
     reported_end_ = image.end();
   }

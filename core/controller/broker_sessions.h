@@ -37,8 +37,8 @@ class BrokerSessions {
   void heard(BrokerId broker, int64_t epoch, Offset metadata_end);
   void answered(BrokerId broker);
   // What it has of partitions that nobody may lead any more.
-  [[nodiscard]] RemainingCopies& remains() { return remains_; }
-  [[nodiscard]] const RemainingCopies& remains() const { return remains_; }
+  [[nodiscard]] UncleanRecovery& remains() { return remains_; }
+  [[nodiscard]] const UncleanRecovery& remains() const { return remains_; }
   // The broker's process is gone, so there is no need to wait until it has been silent for long.
   void process_ended(BrokerId broker);
   // Its leaderships went to others by records that end at `end`.
@@ -73,7 +73,7 @@ class BrokerSessions {
   Instant clock_;
   Instant next_end_ = Instant::never();  // no session ends earlier
   std::map<BrokerId, Session> sessions_;
-  RemainingCopies remains_;
+  UncleanRecovery remains_;
 };
 
 }  // namespace ottla

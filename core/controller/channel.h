@@ -55,7 +55,7 @@ struct BrokerHeartbeat {
   Offset metadata_end;  // the end of its image
   bool wants_fence = false;
   bool wants_shutdown = false;
-  std::vector<Remains> remains{};  // of partitions that nobody may lead any more
+  std::vector<ReplicaLogInfo> remains{};  // of partitions that nobody may lead any more
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;

@@ -19,7 +19,7 @@ void begin_move(Operation& operation, Placement& placement, const TopicImage& to
     // One that was still to come would count as if it had always been there, and hold producers back. But it stays if
     // it may have what the others have lost.
     const bool may_lead = contains(partition.in_sync(), id) || contains(partition.eligible(), id);
-    if (contains(partition.adding(), id) && !may_lead && !has_lost_all(partition)) {
+    if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
       take_away(decided.now(), id);
       continue;
     }

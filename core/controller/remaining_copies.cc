@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-bool RemainingCopies::Partition::is_over(const MetadataImage& image, const PartitionImage& partition,
+bool UncleanRecovery::Partition::is_over(const MetadataImage& image, const PartitionImage& partition,
                                          Instant now) const {
   if (now >= since + kWait) return true;
   return std::ranges::all_of(partition.replicas(), [&](BrokerId id) {
@@ -20,7 +20,7 @@ bool RemainingCopies::Partition::is_over(const MetadataImage& image, const Parti
   });
 }
 
-const RemainingCopies::Copy* RemainingCopies::Partition::most(const MetadataImage& image) const {
+const UncleanRecovery::Copy* UncleanRecovery::Partition::most(const MetadataImage& image) const {
   const Copy* most = nullptr;
   for (const auto& [id, copy] : copies) {
     const BrokerImage* broker = image.find_broker(id);
@@ -30,14 +30,14 @@ const RemainingCopies::Copy* RemainingCopies::Partition::most(const MetadataImag
   return most;
 }
 
-BrokerId RemainingCopies::most(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const {
+BrokerId UncleanRecovery::most(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const {
   const auto found = partitions_.find({topic, index});
   const Copy* most = found == partitions_.end() ? nullptr : found->second.most(image);
   return most == nullptr ? kNoBroker : most->broker;
 }
 
-void RemainingCopies::heard(BrokerId broker, int64_t broker_epoch, std::span<const Remains> remains, Instant now) {
-  for (const Remains& one : remains) {
+void UncleanRecovery::heard(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> remains, Instant now) {
+  for (const ReplicaLogInfo& one : remains) {
     const auto [at, is_new] = partitions_.try_emplace({one.topic, one.index});
     Partition& partition = at->second;
     if (!is_new && one.leader_epoch < partition.leader_epoch) continue;
@@ -46,21 +46,21 @@ void RemainingCopies::heard(BrokerId broker, int64_t broker_epoch, std::span<con
   }
 }
 
-const RemainingCopies::Partition* RemainingCopies::find(const TopicId& topic, PartitionIndex index,
+const UncleanRecovery::Partition* UncleanRecovery::find(const TopicId& topic, PartitionIndex index,
                                                         LeaderEpoch leader_epoch) const {
   const auto found = partitions_.find({topic, index});
   return found == partitions_.end() || found->second.leader_epoch != leader_epoch ? nullptr : &found->second;
 }
 
-void RemainingCopies::look_at(const MetadataImage& image) {
+void UncleanRecovery::look_at(const MetadataImage& image) {
   std::erase_if(partitions_, [&](const auto& each) {
     const TopicImage* topic = image.find_topic(each.first.first);
     const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(each.first.second);
-    return partition == nullptr || !has_lost_all(*partition) || partition->leader_epoch != each.second.leader_epoch;
+    return partition == nullptr || !needs_unclean_recovery(*partition) || partition->leader_epoch != each.second.leader_epoch;
   });
 }
 
-bool RemainingCopies::has_open() const {
+bool UncleanRecovery::has_open() const {
   return std::ranges::any_of(partitions_, [](const auto& each) { return !each.second.is_settled; });
 }
 

@@ -18,14 +18,14 @@
 
 namespace ottla {
 
-class RemainingCopies {
+class UncleanRecovery {
  public:
   static constexpr Duration kWait = Duration::from_s(30);
 
   struct Copy {
     BrokerId broker = kNoBroker;
     int64_t broker_epoch = -1;  // the registration in which it was told
-    Remains has;
+    ReplicaLogInfo has;
   };
   struct Partition {
     LeaderEpoch leader_epoch;
@@ -43,7 +43,7 @@ class RemainingCopies {
   // The broker of the copy that has the most, by what is known now. kNoBroker: nothing is.
   [[nodiscard]] BrokerId most(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const;
 
-  void heard(BrokerId broker, int64_t broker_epoch, std::span<const Remains> remains, Instant now);
+  void heard(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> remains, Instant now);
   // Null: nobody has told of the partition in this leader epoch.
   [[nodiscard]] const Partition* find(const TopicId& topic, PartitionIndex index, LeaderEpoch leader_epoch) const;
   // Forgets partitions that have changed since.

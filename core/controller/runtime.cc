@@ -176,11 +176,11 @@ void ControllerRuntime::tend_partitions() {
 
 // Called when there is nothing to do for partitions. So those without a leader whose time is over wait for a person.
 void ControllerRuntime::tell_what_waits() {
-  RemainingCopies& remains = sessions_.remains();
+  UncleanRecovery& remains = sessions_.remains();
   remains.look_at(*latest());
   for (auto& [key, left] : remains.all()) {
     const TopicImage& topic = *latest()->find_topic(key.first);
-    const RemainingCopies::Copy* most = left.most(*latest());
+    const UncleanRecovery::Copy* most = left.most(*latest());
     if (left.is_settled || most == nullptr) continue;
     if (!left.is_over(*latest(), *topic.find(key.second), sessions_.clock())) continue;
     left.is_settled = true;
@@ -249,7 +249,7 @@ void ControllerRuntime::tell_unclean_elections(const MetadataDelta& delta) {
       const auto* left =
           before == nullptr ? nullptr : sessions_.remains().find(topic.after->id, index, before->leader_epoch);
       const auto copy =
-          left == nullptr ? std::map<BrokerId, RemainingCopies::Copy>::const_iterator() : left->copies.find(now.leader);
+          left == nullptr ? std::map<BrokerId, UncleanRecovery::Copy>::const_iterator() : left->copies.find(now.leader);
       if (left == nullptr || copy == left->copies.end()) {
         options_.sink->warn("elected a leader that may lack acknowledged records, because too many copies were lost",
                             {{"partition", name}, {"leader", now.leader.value()}});

@@ -59,7 +59,7 @@ bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topi
 // Where everything was on disks, these are lost, and a person may get one back. So that person decides.
 void recover(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const RemainingCopies& remains = operation.sessions.remains();
+  const UncleanRecovery& remains = operation.sessions.remains();
   const auto* left = remains.find(topic.id, index, partition.leader_epoch);
   if (partition.on_disk || left == nullptr) return;
   if (!left->is_over(operation.image, partition, operation.sessions.clock())) return;
@@ -106,7 +106,7 @@ void tend(Operation& operation, bool balances) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];
       if (partition.leader == kNoBroker) {
-        if (!elect(operation, live, topic, index) && has_lost_all(partition)) recover(operation, live, topic, index);
+        if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition)) recover(operation, live, topic, index);
       } else if (replace_directories(operation, placement, live, topic, index)) {
         // What else there is to do for it has its turn next time.
       } else if (is_moving(partition)) {

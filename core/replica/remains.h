@@ -9,7 +9,7 @@
 namespace ottla {
 
 // A copy of such a partition.
-struct Remains {
+struct ReplicaLogInfo {
   TopicId topic;
   PartitionIndex index;
   LeaderEpoch leader_epoch;  // of the partition, as the broker knows it
@@ -18,12 +18,12 @@ struct Remains {
 };
 
 // Whether `a` has more than `b`: the longest log of the newest epoch has the most.
-inline bool has_more(const Remains& a, const Remains& b) {
+inline bool has_more(const ReplicaLogInfo& a, const ReplicaLogInfo& b) {
   return std::pair(a.last_epoch, a.log_end) > std::pair(b.last_epoch, b.log_end);
 }
 
 // Whether nobody may lead the partition any more. A single copy waits for its broker instead.
-inline bool has_lost_all(const PartitionImage& partition) {
+inline bool needs_unclean_recovery(const PartitionImage& partition) {
   return partition.leader == kNoBroker && partition.replicas().size() > 1 && partition.in_sync().empty() &&
          partition.eligible().empty();
 }

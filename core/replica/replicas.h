@@ -108,7 +108,7 @@ class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic:
   void answered(const AlterIsrRequest& request, AlterIsrResult answer);
 
   // What is here of partitions that nobody may lead any more. If there are many, each call tells some of them.
-  std::vector<Remains> remains();
+  std::vector<ReplicaLogInfo> remains();
 
   // Begins the jobs that sync, seal and checkpoint everything. Appends fail from here on.
   void stop();

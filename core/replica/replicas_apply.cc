@@ -105,7 +105,7 @@ bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     remove(topic, index);
     return true;
   }
-  has_lost_all(image) ? void(lost_.emplace(topic.id, index)) : void(lost_.erase({topic.id, index}));
+  needs_unclean_recovery(image) ? void(lost_.emplace(topic.id, index)) : void(lost_.erase({topic.id, index}));
   if (Replica** known = by_partition_.find({topic.id, index})) {
     (*known)->take_image(image, *settings_of(topic));
     return true;

@@ -32,8 +32,8 @@ void ReplicaManager::look_at_copies() {
   }
 }
 
-std::vector<Remains> ReplicaManager::remains() {
-  std::vector<Remains> told;
+std::vector<ReplicaLogInfo> ReplicaManager::remains() {
+  std::vector<ReplicaLogInfo> told;
   for (size_t left = std::min(lost_.size(), kRemainsToldMax); left > 0; --left) {
     auto at = lost_.upper_bound(told_lost_);
     if (at == lost_.end()) at = lost_.begin();

@@ -41,7 +41,7 @@ class AfterADisaster : public testing::Test {
       ASSERT_EQ(registered.error, ErrorCode::none) << registered.message;
       epochs[id] = std::get<BrokerRegistered>(registered.what).epoch;
     }
-    ASSERT_TRUE(has_lost_all(partition()));
+    ASSERT_TRUE(needs_unclean_recovery(partition()));
   }
   void leave_one_behind() {
     const BrokerId leader = partition().leader;
@@ -65,7 +65,7 @@ class AfterADisaster : public testing::Test {
     for (const Instant end = cluster.now + time; cluster.now < end;) {
       for (const auto& [id, epoch] : epochs) {
         BrokerHeartbeat beat{.id = BrokerId(id), .epoch = epoch, .metadata_end = cluster.image().end()};
-        if (const auto log = logs.find(id); log != logs.end() && has_lost_all(partition())) {
+        if (const auto log = logs.find(id); log != logs.end() && needs_unclean_recovery(partition())) {
           beat.remains.push_back({.topic = cluster.image().find_topic("t")->id,
                                   .index = PartitionIndex(0),
                                   .leader_epoch = partition().leader_epoch,

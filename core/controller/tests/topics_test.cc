@@ -391,7 +391,7 @@ TEST_F(Moves, are_not_taken_back_from_the_last_copy_that_is_left) {
     changed.directories = {Uuid{{9, static_cast<uint8_t>(id)}}};
     ASSERT_EQ(cluster.ask({changed}).error, ErrorCode::none);
   }
-  ASSERT_TRUE(has_lost_all(partition()));
+  ASSERT_TRUE(needs_unclean_recovery(partition()));
   EXPECT_EQ(move(std::nullopt), ErrorCode::none);
   EXPECT_TRUE(partition().has_replica(third));
 }

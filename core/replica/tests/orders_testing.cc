@@ -199,7 +199,7 @@ class World {
     if ((partition.in_sync | partition.eligible) != 0) return;
     const auto remains = [&](int b) {
       const int end = log_end(now_.brokers[b].log);
-      return Remains{.topic = {},
+      return ReplicaLogInfo{.topic = {},
                      .index = {},
                      .leader_epoch = {},
                      .last_epoch = LeaderEpoch(end > 0 ? now_.brokers[b].log[end - 1].epoch : 0),
