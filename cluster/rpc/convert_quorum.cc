@@ -4,13 +4,13 @@
 namespace ottla {
 namespace {
 
-void write(const FoundingQuestion& said, peer::QuorumMessage::Builder message) {
+void write(const BootstrapRequest& said, peer::QuorumMessage::Builder message) {
   const auto& [round, voters] = said;
   auto to = message.initFoundingQuestion();
   to.setRound(round);
   write_ids(voters, to.initVoters(count_of(voters)));
 }
-void write(const FoundingAnswer& said, peer::QuorumMessage::Builder message) {
+void write(const BootstrapResponse& said, peer::QuorumMessage::Builder message) {
   const auto& [round, node, is_empty, agrees] = said;
   auto to = message.initFoundingAnswer();
   to.setRound(round);
@@ -18,12 +18,12 @@ void write(const FoundingAnswer& said, peer::QuorumMessage::Builder message) {
   to.setIsEmpty(is_empty);
   to.setAgrees(agrees);
 }
-void write(const TakeOver& said, peer::QuorumMessage::Builder message) {
+void write(const TimeoutNow& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch] = said;
   message.initTakeOver().setEpoch(epoch.value());
 }
 void write(const VoteRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [question, on_trial] = said;
+  const auto& [question, pre_vote] = said;
   const auto& [cluster, asked, candidate, epoch, log] = question;
   auto to = message.initVoteRequest();
   write(cluster, to.initCluster());
@@ -31,26 +31,26 @@ void write(const VoteRequest& said, peer::QuorumMessage::Builder message) {
   write(candidate, to.initCandidate());
   to.setEpoch(epoch.value());
   write(log, to.initLog());
-  to.setOnTrial(on_trial);
+  to.setOnTrial(pre_vote);
 }
 void write(const VoteResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, on_trial, granted, latest] = said;
+  const auto& [epoch, pre_vote, granted, latest] = said;
   auto to = message.initVoteResponse();
   to.setEpoch(epoch.value());
-  to.setOnTrial(on_trial);
+  to.setOnTrial(pre_vote);
   to.setGranted(granted);
   to.setLatest(latest.value());
 }
-void write(const LeaderQuestion&, peer::QuorumMessage::Builder message) { message.setLeaderQuestion(); }
-void write(const KnownLeader& said, peer::QuorumMessage::Builder message) {
+void write(const FindLeaderRequest&, peer::QuorumMessage::Builder message) { message.setLeaderQuestion(); }
+void write(const LeaderHint& said, peer::QuorumMessage::Builder message) {
   const auto& [leader] = said;
   message.initKnownLeader().setLeader(leader.value());
 }
-void write(const LeaderAnnouncement& said, peer::QuorumMessage::Builder message) {
+void write(const BeginQuorumEpoch& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch] = said;
   message.initLeaderAnnouncement().setEpoch(epoch.value());
 }
-void write(const EpochOutdated& said, peer::QuorumMessage::Builder message) {
+void write(const EpochFenced& said, peer::QuorumMessage::Builder message) {
   const auto& [latest] = said;
   message.initEpochOutdated().setLatest(latest.value());
 }
@@ -79,7 +79,7 @@ void write(const SnapshotRequest& said, peer::QuorumMessage::Builder message) {
   write(snapshot, to.initSnapshot());
   to.setPosition(position);
 }
-void write(const SnapshotPiece& said, peer::QuorumMessage::Builder message) {
+void write(const SnapshotChunk& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch, snapshot, position, size, bytes] = said;
   auto to = message.initSnapshotPiece();
   to.setEpoch(epoch.value());
@@ -118,17 +118,17 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
   switch (message.which()) {
     case peer::QuorumMessage::FOUNDING_QUESTION: {
       const auto from = message.getFoundingQuestion();
-      return FoundingQuestion{.round = from.getRound(),
+      return BootstrapRequest{.round = from.getRound(),
                               .voters = read_list(from.getVoters(), limits::kSettingListMax, read_id)};
     }
     case peer::QuorumMessage::FOUNDING_ANSWER: {
       const auto from = message.getFoundingAnswer();
-      return FoundingAnswer{.round = from.getRound(),
+      return BootstrapResponse{.round = from.getRound(),
                             .node = read_voter(from.getNode()),
                             .is_empty = from.getIsEmpty(),
                             .agrees = from.getAgrees()};
     }
-    case peer::QuorumMessage::TAKE_OVER: return TakeOver{.epoch = LeaderEpoch(message.getTakeOver().getEpoch())};
+    case peer::QuorumMessage::TAKE_OVER: return TimeoutNow{.epoch = LeaderEpoch(message.getTakeOver().getEpoch())};
     case peer::QuorumMessage::VOTE_REQUEST: {
       const auto from = message.getVoteRequest();
       return VoteRequest{.question = {.cluster = read_uuid(from.getCluster()),
@@ -136,22 +136,22 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
                                       .candidate = read_voter(from.getCandidate()),
                                       .epoch = LeaderEpoch(from.getEpoch()),
                                       .log = read_position(from.getLog())},
-                         .on_trial = from.getOnTrial()};
+                         .pre_vote = from.getOnTrial()};
     }
     case peer::QuorumMessage::VOTE_RESPONSE: {
       const auto from = message.getVoteResponse();
       return VoteResponse{.epoch = LeaderEpoch(from.getEpoch()),
-                          .on_trial = from.getOnTrial(),
+                          .pre_vote = from.getOnTrial(),
                           .granted = from.getGranted(),
                           .latest = LeaderEpoch(from.getLatest())};
     }
-    case peer::QuorumMessage::LEADER_QUESTION: return LeaderQuestion{};
+    case peer::QuorumMessage::LEADER_QUESTION: return FindLeaderRequest{};
     case peer::QuorumMessage::KNOWN_LEADER:
-      return KnownLeader{.leader = BrokerId(message.getKnownLeader().getLeader())};
+      return LeaderHint{.leader = BrokerId(message.getKnownLeader().getLeader())};
     case peer::QuorumMessage::LEADER_ANNOUNCEMENT:
-      return LeaderAnnouncement{.epoch = LeaderEpoch(message.getLeaderAnnouncement().getEpoch())};
+      return BeginQuorumEpoch{.epoch = LeaderEpoch(message.getLeaderAnnouncement().getEpoch())};
     case peer::QuorumMessage::EPOCH_OUTDATED:
-      return EpochOutdated{.latest = LeaderEpoch(message.getEpochOutdated().getLatest())};
+      return EpochFenced{.latest = LeaderEpoch(message.getEpochOutdated().getLatest())};
     case peer::QuorumMessage::STREAM_REQUEST: {
       const auto from = message.getStreamRequest();
       return StreamRequest{.epoch = LeaderEpoch(from.getEpoch()),
@@ -177,7 +177,7 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
     }
     case peer::QuorumMessage::SNAPSHOT_PIECE: {
       const auto from = message.getSnapshotPiece();
-      return SnapshotPiece{.epoch = LeaderEpoch(from.getEpoch()),
+      return SnapshotChunk{.epoch = LeaderEpoch(from.getEpoch()),
                            .snapshot = read_snapshot(from.getSnapshot()),
                            .position = from.getPosition(),
                            .size = from.getSize(),

@@ -314,7 +314,7 @@ void Broker::Parts::go_on_stopping() {
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
-    const bool has_heirs = stops_alone && quorum->voters().count() > 1 && !quorum->is_stranded();
+    const bool has_heirs = stops_alone && quorum->voters().count() > 1 && !quorum->has_lost_majority();
     const bool leads = has_heirs && quorum->leader() == self;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;
@@ -333,7 +333,7 @@ bool Broker::Parts::is_last() const {
 }
 
 // Without a majority nobody can take over what this node leads: the whole cluster stops.
-bool Broker::Parts::may_go() const { return registration->may_go() || quorum->is_stranded(); }
+bool Broker::Parts::may_go() const { return registration->may_go() || quorum->has_lost_majority(); }
 
 bool Broker::Parts::drained() const { return connections.in_flight() == 0 && connections.all_sent(); }
 

@@ -21,14 +21,14 @@ struct QuorumNode {
 enum class VoterChange : uint8_t {
   written,          // the change counts when voters_committed()
   no_change,        // it is a voter already, or none
-  waits_for_third,  // it is noted, for good when voters_committed(). Two voters would be worse than one, so it votes
+  awaits_third_voter,  // it is noted, for good when voters_committed(). Two voters would be worse than one, so it votes
                     // when a third node can
   // Try again. Another change is under way, or a majority of the next voters is behind. Or the leader itself is to go:
   // it has begun to hand over, and the next one can remove it.
   not_now,
   not_there,        // the node does not follow this leader
   other_directory,  // the node votes with another directory, which has to go first
-  never_votes,      // the node's own settings forbid it
+  not_eligible,      // the node's own settings forbid it
   too_many,
   last_voter,
   not_leader,

@@ -58,7 +58,7 @@ void Quorum::elect() {
   if (now_ < election_at_ || cutting_ || ready_log() == nullptr) return;
   leader_ = kNoBroker;
   if (!may_campaign(standing(), voters())) return look_for_leader();
-  role_ = Role::on_trial;
+  role_ = Role::pre_vote;
   ask_for_votes(true, std::max(voted_epoch_, latest_) + 1);
 }
 
@@ -71,18 +71,18 @@ void Quorum::look_for_leader() {
 
 void Quorum::ask_who_leads() {
   for (const Voter& voter : voters()) {
-    if (voter.id != options_.self) send(voter.id, LeaderQuestion());
+    if (voter.id != options_.self) send(voter.id, FindLeaderRequest());
   }
   for (const BrokerId peer : options_.peers) {
-    if (peer != options_.self && voters().find(peer) == nullptr) send(peer, LeaderQuestion());
+    if (peer != options_.self && voters().find(peer) == nullptr) send(peer, FindLeaderRequest());
   }
 }
 
-void Quorum::hear(BrokerId from, const LeaderQuestion&) {
+void Quorum::hear(BrokerId from, const FindLeaderRequest&) {
   if (role_ == Role::leader) {
-    if (epoch_begun_ > Offset(0)) send(from, LeaderAnnouncement{.epoch = epoch_});
+    if (epoch_begun_ > Offset(0)) send(from, BeginQuorumEpoch{.epoch = epoch_});
   } else if (hears_leader() && leader_ != from) {
-    send(from, KnownLeader{.leader = leader_});
+    send(from, LeaderHint{.leader = leader_});
   } else {
     ask_again(from);
   }
@@ -93,27 +93,27 @@ void Quorum::ask_again(BrokerId node) {
   if (log_end() == Offset(0)) return ask_whether_empty(node);
   const Voter* voter = voters().find(node);
   if (voter == nullptr || role_ == Role::follower) return;
-  const bool on_trial = role_ == Role::on_trial;
-  ask_for_vote(*voter, on_trial, on_trial ? std::max(voted_epoch_, latest_) + 1 : epoch_);
+  const bool pre_vote = role_ == Role::pre_vote;
+  ask_for_vote(*voter, pre_vote, pre_vote ? std::max(voted_epoch_, latest_) + 1 : epoch_);
 }
 
-void Quorum::hear(BrokerId, const KnownLeader& hint) {
-  if (leader_ == kNoBroker && role_ != Role::leader) send(hint.leader, LeaderQuestion());
+void Quorum::hear(BrokerId, const LeaderHint& hint) {
+  if (leader_ == kNoBroker && role_ != Role::leader) send(hint.leader, FindLeaderRequest());
 }
 
-void Quorum::ask_for_votes(bool on_trial, LeaderEpoch epoch) {
+void Quorum::ask_for_votes(bool pre_vote, LeaderEpoch epoch) {
   election_at_ = now_ + kAnswerWait * (1 << std::min(elections_, kDoublingsMax)) + turn_to_ask();
   ++elections_;
   granted_ = {self()};
   for (const Voter& voter : voters()) {
-    if (voter.id != options_.self) ask_for_vote(voter, on_trial, epoch);
+    if (voter.id != options_.self) ask_for_vote(voter, pre_vote, epoch);
   }
 }
 
-void Quorum::ask_for_vote(const Voter& voter, bool on_trial, LeaderEpoch epoch) {
+void Quorum::ask_for_vote(const Voter& voter, bool pre_vote, LeaderEpoch epoch) {
   send(voter.id,
        VoteRequest{.question = {.cluster = {}, .asked = voter, .candidate = self(), .epoch = epoch, .log = position()},
-                   .on_trial = on_trial});
+                   .pre_vote = pre_vote});
 }
 
 // Begins a new epoch with a vote for itself. If that vote could not be saved, nothing was written in the epoch, and the
@@ -160,7 +160,7 @@ void Quorum::ballot_is_saved() {
       if (voters().count() <= 1) return lead();  // alone, or the founder
       return ask_for_votes(false, epoch_);
     case Saving::vote:
-      return send(saving_.peer, VoteResponse{.epoch = epoch_, .on_trial = false, .granted = true, .latest = epoch_});
+      return send(saving_.peer, VoteResponse{.epoch = epoch_, .pre_vote = false, .granted = true, .latest = epoch_});
     case Saving::follow: return follow(saving_.peer, epoch_);
   }
 }
@@ -181,17 +181,17 @@ void Quorum::step_down() {
 }
 
 void Quorum::hear(BrokerId from, const VoteRequest& asked) {
-  const VoteQuestion& question = asked.question;
+  const Candidacy& question = asked.question;
   const auto answer = [&](bool granted) {
     send(from, VoteResponse{.epoch = question.epoch,
-                            .on_trial = asked.on_trial,
+                            .pre_vote = asked.pre_vote,
                             .granted = granted,
                             .latest = std::max(voted_epoch_, latest_)});
   };
   if (leader_ == from) leader_ = kNoBroker;  // who asks for votes does not lead any more
   // The node may have been removed from the voters, and not know that yet. Then no leader calls it.
-  if (asked.on_trial && hears_leader()) hear(from, LeaderQuestion());
-  if (asked.on_trial) return answer(!hears_leader() && would_vote(standing(), question));
+  if (asked.pre_vote && hears_leader()) hear(from, FindLeaderRequest());
+  if (asked.pre_vote) return answer(!hears_leader() && would_vote(standing(), question));
   if (!may_vote(standing(), question)) return answer(false);
   if (vote_is_saved_ && question.epoch == voted_epoch_ && voted_ == question.candidate) return answer(true);
   step_down();
@@ -202,21 +202,21 @@ void Quorum::hear(BrokerId from, const VoteRequest& asked) {
 void Quorum::hear(BrokerId from, const VoteResponse& vote) {
   latest_ = std::max(latest_, vote.latest);
   const Voter* voter = voters().find(from);
-  const bool is_answer = vote.on_trial ? role_ == Role::on_trial : role_ == Role::candidate && vote.epoch == epoch_;
+  const bool is_answer = vote.pre_vote ? role_ == Role::pre_vote : role_ == Role::candidate && vote.epoch == epoch_;
   if (!vote.granted || voter == nullptr || !is_answer) return;
   granted_.put(*voter);
   if (!has_majority(voters(), granted_)) return;
-  role_ == Role::on_trial ? campaign() : lead();
+  role_ == Role::pre_vote ? campaign() : lead();
 }
 
-void Quorum::hear(BrokerId, const EpochOutdated& outdated) {
+void Quorum::hear(BrokerId, const EpochFenced& outdated) {
   latest_ = std::max(latest_, outdated.latest);
   if (latest_ <= epoch_ || role_ == Role::follower) return;
   step_down();
   election_at_ = now_ + turn_to_ask();
 }
 
-bool Quorum::is_stranded() const {
+bool Quorum::has_lost_majority() const {
   VoterSet there = voters();
   for (const BrokerId id : gone_) there.remove(id);
   return !there.empty() && !has_majority(voters(), there);

@@ -41,11 +41,11 @@ void Quorum::ask_for_stream() {
 // True if the leader of this epoch was replaced. It is told so.
 bool Quorum::is_outdated(BrokerId from, LeaderEpoch epoch) {
   if (may_follow(standing(), {}, epoch)) return false;
-  send(from, EpochOutdated{.latest = voted_epoch_});
+  send(from, EpochFenced{.latest = voted_epoch_});
   return true;
 }
 
-void Quorum::hear(BrokerId from, const LeaderAnnouncement& announced) {
+void Quorum::hear(BrokerId from, const BeginQuorumEpoch& announced) {
   if (is_outdated(from, announced.epoch)) return;
   const bool asks = leader_ == from && announced.epoch == epoch_ && stream_ == 0 && now_ < ask_at_;
   if (asks) {

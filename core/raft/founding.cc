@@ -28,7 +28,7 @@ void Quorum::ask_whether_empty(BrokerId node) {
   if (!options_.voters.has_value() || founding_.joins || !founding_.is_lowest || node == options_.self) return;
   const auto& voters = *options_.voters;
   if (std::find(voters.begin(), voters.end(), node) == voters.end()) return;
-  send(node, FoundingQuestion{.round = founding_round_, .voters = voters});
+  send(node, BootstrapRequest{.round = founding_round_, .voters = voters});
 }
 
 void Quorum::ask_who_is_empty() {
@@ -44,14 +44,14 @@ void Quorum::ask_who_is_empty() {
   sink_.info("waits for the other voters to found a cluster", {{"voters", missing}});
 }
 
-void Quorum::hear(BrokerId from, const FoundingQuestion& question) {
-  send(from, FoundingAnswer{.round = question.round,
+void Quorum::hear(BrokerId from, const BootstrapRequest& question) {
+  send(from, BootstrapResponse{.round = question.round,
                             .node = self(),
                             .is_empty = log_end() == Offset(0),
                             .agrees = options_.voters == question.voters});
 }
 
-void Quorum::hear(BrokerId from, const FoundingAnswer& answer) {
+void Quorum::hear(BrokerId from, const BootstrapResponse& answer) {
   if (log_end() > Offset(0) || answer.node.id != from) return;
   if (!answer.agrees) {
     sink_.error("cannot found a cluster: another node's settings name other voters", {{"node", from.value()}});

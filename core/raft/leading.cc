@@ -121,7 +121,7 @@ void Quorum::push_to_all() {
     if (follower.stream != 0) {
       push(follower, is_due);
     } else if (is_due) {
-      send(follower.node.id, LeaderAnnouncement{.epoch = epoch_});
+      send(follower.node.id, BeginQuorumEpoch{.epoch = epoch_});
     }
   }
 }

@@ -10,20 +10,20 @@ std::string text(const LogPosition& log) {
   return "my log ends at " + number(log.end) + ", in epoch " + number(log.epoch);
 }
 
-std::string text(const FoundingQuestion&) { return "are you empty?"; }
-std::string text(const FoundingAnswer& m) { return m.is_empty ? "I am empty" : "I am not empty"; }
-std::string text(const TakeOver& m) { return "take over from epoch " + number(m.epoch); }
+std::string text(const BootstrapRequest&) { return "are you empty?"; }
+std::string text(const BootstrapResponse& m) { return m.is_empty ? "I am empty" : "I am not empty"; }
+std::string text(const TimeoutNow& m) { return "take over from epoch " + number(m.epoch); }
 std::string text(const VoteRequest& m) {
-  return (m.on_trial ? "would you vote for me in epoch " : "do you vote for me in epoch ") + number(m.question.epoch) +
+  return (m.pre_vote ? "would you vote for me in epoch " : "do you vote for me in epoch ") + number(m.question.epoch) +
          "? " + text(m.question.log);
 }
 std::string text(const VoteResponse& m) {
-  return m.granted ? (m.on_trial ? "I would" : "I do") : (m.on_trial ? "I would not" : "I do not");
+  return m.granted ? (m.pre_vote ? "I would" : "I do") : (m.pre_vote ? "I would not" : "I do not");
 }
-std::string text(const LeaderQuestion&) { return "who leads?"; }
-std::string text(const KnownLeader& m) { return number(m.leader) + " leads"; }
-std::string text(const LeaderAnnouncement& m) { return "I lead epoch " + number(m.epoch); }
-std::string text(const EpochOutdated& m) { return "there is epoch " + number(m.latest); }
+std::string text(const FindLeaderRequest&) { return "who leads?"; }
+std::string text(const LeaderHint& m) { return number(m.leader) + " leads"; }
+std::string text(const BeginQuorumEpoch& m) { return "I lead epoch " + number(m.epoch); }
+std::string text(const EpochFenced& m) { return "there is epoch " + number(m.latest); }
 std::string text(const StreamRequest& m) { return text(m.log); }
 std::string text(const StreamResponse& m) {
   if (m.continues) return "go on";
@@ -31,7 +31,7 @@ std::string text(const StreamResponse& m) {
   return "epoch " + number(m.here.epoch) + " ends at " + number(m.here.end_offset) + " here";
 }
 std::string text(const SnapshotRequest& m) { return "I have " + std::to_string(m.position) + " bytes of it"; }
-std::string text(const SnapshotPiece& m) {
+std::string text(const SnapshotChunk& m) {
   return "the snapshot from byte " + std::to_string(m.position) + " to " +
          std::to_string(m.position + static_cast<int64_t>(m.bytes.size())) + " of " + std::to_string(m.size);
 }

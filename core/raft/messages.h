@@ -1,15 +1,15 @@
 // What the nodes of the metadata quorum say to each other. The host carries it: in order between two nodes, or not at
 // all. Any message may get lost, because whoever gets no answer asks again.
 //
-//   FoundingQuestion, FoundingAnswer the founder asks whether all are empty
+//   BootstrapRequest, BootstrapResponse the founder asks whether all are empty
 //   VoteRequest, VoteResponse        a node asks for votes, first on trial
-//   LeaderQuestion, KnownLeader       a node that nobody calls looks for the leader
-//   LeaderAnnouncement               a leader asks a node to follow it
+//   FindLeaderRequest, LeaderHint       a node that nobody calls looks for the leader
+//   BeginQuorumEpoch               a leader asks a node to follow it
 //   StreamRequest, StreamResponse    a follower tells where its log ends, until it is the beginning of the leader's
-//   SnapshotRequest, SnapshotPiece   it gets a snapshot first, if the leader has dropped what it lacks
+//   SnapshotRequest, SnapshotChunk   it gets a snapshot first, if the leader has dropped what it lacks
 //   Push, Progress                   from then on the leader sends batches, and the follower says what it has
-//   TakeOver                         a leader that resigns asks a follower to be elected
-//   EpochOutdated                    the answer to a leader that does not know yet that it was replaced
+//   TimeoutNow                         a leader that resigns asks a follower to be elected
+//   EpochFenced                    the answer to a leader that does not know yet that it was replaced
 //
 // A leader gives each stream a number. What belongs to an older stream or epoch is dropped.
 #pragma once
@@ -25,12 +25,12 @@
 
 namespace ottla {
 
-struct FoundingQuestion {
+struct BootstrapRequest {
   uint64_t round = 0;
   std::vector<BrokerId> voters;  // as the settings name them
 };
 
-struct FoundingAnswer {
+struct BootstrapResponse {
   uint64_t round = 0;  // of the question
   Voter node;
   bool is_empty = false;
@@ -38,28 +38,28 @@ struct FoundingAnswer {
 };
 
 struct VoteRequest {
-  VoteQuestion question;
-  bool on_trial = false;  // would the node vote so? Nobody votes yet
+  Candidacy question;
+  bool pre_vote = false;  // would the node vote so? Nobody votes yet
 };
 
 struct VoteResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;  // of the question
-  bool on_trial = false;
+  bool pre_vote = false;
   bool granted = false;
   LeaderEpoch latest = kNoLeaderEpoch;  // that the voter knows
 };
 
-struct LeaderQuestion {};
+struct FindLeaderRequest {};
 
-struct KnownLeader {
+struct LeaderHint {
   BrokerId leader = kNoBroker;
 };
 
-struct LeaderAnnouncement {
+struct BeginQuorumEpoch {
   LeaderEpoch epoch = kNoLeaderEpoch;
 };
 
-struct EpochOutdated {
+struct EpochFenced {
   LeaderEpoch latest = kNoLeaderEpoch;
 };
 
@@ -85,7 +85,7 @@ struct SnapshotRequest {
   int64_t position = 0;  // in its file
 };
 
-struct SnapshotPiece {
+struct SnapshotChunk {
   LeaderEpoch epoch = kNoLeaderEpoch;
   SnapshotId snapshot;
   int64_t position = 0;
@@ -110,13 +110,13 @@ struct Progress {
   uint64_t answered = 0;  // the newest question that the follower has heard in this epoch
 };
 
-struct TakeOver {
+struct TimeoutNow {
   LeaderEpoch epoch = kNoLeaderEpoch;
 };
 
-using QuorumMessage = std::variant<FoundingQuestion, FoundingAnswer, TakeOver, VoteRequest, VoteResponse,
-                                   LeaderQuestion, KnownLeader, LeaderAnnouncement, EpochOutdated, StreamRequest,
-                                   StreamResponse, SnapshotRequest, SnapshotPiece, Push, Progress>;
+using QuorumMessage = std::variant<BootstrapRequest, BootstrapResponse, TimeoutNow, VoteRequest, VoteResponse,
+                                   FindLeaderRequest, LeaderHint, BeginQuorumEpoch, EpochFenced, StreamRequest,
+                                   StreamResponse, SnapshotRequest, SnapshotChunk, Push, Progress>;
 
 struct QuorumEnvelope {
   BrokerId to = kNoBroker;

@@ -90,7 +90,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // The node's process has ended: its connections did, and it takes no new ones.
   void peer_ended(BrokerId peer);
   // So many voters have ended that no majority is left, as far as this node knows.
-  [[nodiscard]] bool is_stranded() const;
+  [[nodiscard]] bool has_lost_majority() const;
   // What has to be sent, in order. To be called after turn().
   std::vector<QuorumEnvelope> take_messages() { return std::exchange(outgoing_, {}); }
 
@@ -138,7 +138,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // What the start waits for; it is over with `running`.
   enum class Step : uint8_t { log, files, voters, running, failed };
   // A node on trial asks whether it would get votes.
-  enum class Role : uint8_t { follower, on_trial, candidate, leader };
+  enum class Role : uint8_t { follower, pre_vote, candidate, leader };
   // Why a vote, or a new epoch, is being saved.
   enum class Saving : uint8_t { campaign, vote, follow };
 
@@ -190,13 +190,13 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   static Founding make_founding(const Options& options);
   void ask_whether_empty(BrokerId voter);
   void ask_who_is_empty();
-  void hear(BrokerId from, const FoundingQuestion& question);
-  void hear(BrokerId from, const FoundingAnswer& answer);
+  void hear(BrokerId from, const BootstrapRequest& question);
+  void hear(BrokerId from, const BootstrapResponse& answer);
 
   // election.cc
   void elect();
-  void ask_for_votes(bool on_trial, LeaderEpoch epoch);
-  void ask_for_vote(const Voter& voter, bool on_trial, LeaderEpoch epoch);
+  void ask_for_votes(bool pre_vote, LeaderEpoch epoch);
+  void ask_for_vote(const Voter& voter, bool pre_vote, LeaderEpoch epoch);
   void campaign();
   void save_ballot(Saving why, LeaderEpoch epoch, const Voter& voted, BrokerId peer);
   void ballot_saved(const VoteSave& job);
@@ -206,12 +206,12 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Duration turn_to_ask() const;
   void hear(BrokerId from, const VoteRequest& asked);
   void hear(BrokerId from, const VoteResponse& vote);
-  void hear(BrokerId from, const EpochOutdated& outdated);
+  void hear(BrokerId from, const EpochFenced& outdated);
   void look_for_leader();
   void ask_who_leads();
   void ask_again(BrokerId node);
-  void hear(BrokerId from, const LeaderQuestion&);
-  void hear(BrokerId from, const KnownLeader& hint);
+  void hear(BrokerId from, const FindLeaderRequest&);
+  void hear(BrokerId from, const LeaderHint& hint);
 
   // leading.cc
   void lead();
@@ -236,7 +236,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void change_voters();
   bool write_members(QuorumMembers next);
   void hand_over();
-  void hear(BrokerId from, const TakeOver& asked);
+  void hear(BrokerId from, const TimeoutNow& asked);
 
   // following.cc
   void follow(BrokerId leader, LeaderEpoch epoch);
@@ -246,7 +246,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void heard_from_leader();
   void tell_progress();
   bool is_outdated(BrokerId from, LeaderEpoch epoch);
-  void hear(BrokerId from, const LeaderAnnouncement& announced);
+  void hear(BrokerId from, const BeginQuorumEpoch& announced);
   void hear(BrokerId from, const StreamResponse& response);
   void hear(BrokerId from, const Push& pushed);
 
@@ -254,7 +254,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void hear(BrokerId from, const SnapshotRequest& request);
   bool snapshot_piece_read(JobId id, const Job& result);
   void get_snapshot(const SnapshotId& snapshot);
-  void hear(BrokerId from, const SnapshotPiece& piece);
+  void hear(BrokerId from, const SnapshotChunk& piece);
   void snapshot_stored(SnapshotStore& job);
 
   static TopicPartition make_metadata_partition();

@@ -55,13 +55,13 @@ bool may_campaign(const Standing& me, const VoterSet& voters) {
 
 // The candidate's log says who votes. The voter's own log may be older, and is not asked. It may even be empty: until
 // the first batch has gone round only the founder has it, and a founder that restarts then needs the others' votes.
-bool would_vote(const Standing& me, const VoteQuestion& question) {
+bool would_vote(const Standing& me, const Candidacy& question) {
   if (!is_voter(VoterSet{question.asked}, me.self)) return false;
   if (me.log.end == Offset(0)) return !is_planted(RaftBug::needs_own_log);
   return question.cluster == me.cluster && question.log >= me.log;
 }
 
-bool may_vote(const Standing& me, const VoteQuestion& question) {
+bool may_vote(const Standing& me, const Candidacy& question) {
   if (!would_vote(me, question)) return false;
   const bool is_free = me.voted.id == kNoBroker || me.voted == question.candidate || is_planted(RaftBug::votes_twice);
   return question.epoch > me.epoch || (question.epoch == me.epoch && is_free);

@@ -52,7 +52,7 @@ struct Standing {
 };
 
 // A candidate asks one of the voters that its own log names.
-struct VoteQuestion {
+struct Candidacy {
   Uuid cluster;
   Voter asked;
   Voter candidate;
@@ -66,9 +66,9 @@ bool has_majority(const VoterSet& voters, std::span<const Voter> those);
 // A node may stand for election when its own log names it as a voter.
 bool may_campaign(const Standing& me, const VoterSet& voters);
 // The answer before an election: whether the node would vote for the candidate in a new epoch.
-bool would_vote(const Standing& me, const VoteQuestion& question);
+bool would_vote(const Standing& me, const Candidacy& question);
 // The answer in an election. The vote must be on the disk before it is told.
-bool may_vote(const Standing& me, const VoteQuestion& question);
+bool may_vote(const Standing& me, const Candidacy& question);
 
 // --- Following
 

@@ -206,12 +206,12 @@ Job::Step SnapshotSave::step() {
   return unlinked_ == superfluous_.size() ? Step::done : Step::more;
 }
 
-Job::Step SnapshotPieceRead::step() {
+Job::Step SnapshotChunkRead::step() {
   if (const auto done = read(); !done.ok()) error_ = done.error();
   return Step::done;
 }
 
-IoResult<> SnapshotPieceRead::read() {
+IoResult<> SnapshotChunkRead::read() {
   constexpr int64_t kPieceSizeMax = 256 * static_cast<int64_t>(limits::kKiB);
   OTTLA_TRY(const FilePtr file, disk_.open(folder_ + "/" + snapshot_file_name(id_), Access::read));
   OTTLA_TRY(size_, file->size());

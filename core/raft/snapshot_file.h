@@ -91,11 +91,11 @@ class VoteSave final : public Job {
 };
 
 // Reads a piece of a snapshot's file, for a node that gets it from this one.
-class SnapshotPieceRead final : public Job {
+class SnapshotChunkRead final : public Job {
  public:
   static constexpr std::string_view kName = "read piece of a snapshot";
 
-  SnapshotPieceRead(Disk& disk, std::string folder, const SnapshotId& id, int64_t position)
+  SnapshotChunkRead(Disk& disk, std::string folder, const SnapshotId& id, int64_t position)
       : disk_(disk), folder_(std::move(folder)), id_(id), position_(position) {}
 
   Step step() override;

@@ -23,7 +23,7 @@ void Quorum::hear(BrokerId from, const SnapshotRequest& request) {
   for (Follower& follower : followers_) {
     if (follower.node.id == from) note_heard(follower);
   }
-  const JobId job = jobs_.start(std::make_unique<SnapshotPieceRead>(directory_.disk, metadata_partition().text(),
+  const JobId job = jobs_.start(std::make_unique<SnapshotChunkRead>(directory_.disk, metadata_partition().text(),
                                                                     request.snapshot, request.position));
   reading_.push_back({.job = job, .to = from});
 }
@@ -34,9 +34,9 @@ bool Quorum::snapshot_piece_read(JobId id, const Job& result) {
   if (reading == reading_.end()) return false;
   const BrokerId to = reading->to;
   reading_.erase(reading);
-  const auto& read = finished<SnapshotPieceRead>(result);
+  const auto& read = finished<SnapshotChunkRead>(result);
   if (role_ != Role::leader || read.error().has_value()) return true;
-  send(to, SnapshotPiece{.epoch = epoch_,
+  send(to, SnapshotChunk{.epoch = epoch_,
                          .snapshot = read.id(),
                          .position = read.position(),
                          .size = read.size(),
@@ -56,7 +56,7 @@ void Quorum::get_snapshot(const SnapshotId& snapshot) {
   send(leader_, SnapshotRequest{.epoch = epoch_, .snapshot = snapshot, .position = position});
 }
 
-void Quorum::hear(BrokerId from, const SnapshotPiece& piece) {
+void Quorum::hear(BrokerId from, const SnapshotChunk& piece) {
   if (from != leader_ || piece.epoch != epoch_ || !getting_.has_value() || piece.snapshot != getting_->id) return;
   const auto position = static_cast<int64_t>(getting_->bytes.size());
   const bool is_sound = piece.size <= static_cast<int64_t>(limits::kSnapshotSizeMax) && !piece.bytes.empty() &&

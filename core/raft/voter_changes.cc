@@ -139,7 +139,7 @@ VoterChange Quorum::add_voter(const Voter& node) {
   const auto follower =
       std::find_if(followers_.begin(), followers_.end(), [&](const Follower& one) { return one.node == node; });
   if (follower == followers_.end() || !is_there(*follower)) return VoterChange::not_there;
-  if (!follower->may_vote) return VoterChange::never_votes;
+  if (!follower->may_vote) return VoterChange::not_eligible;
   if (voters().is_full()) return VoterChange::too_many;
   QuorumMembers next = history_.latest().members;
   if (!is_alone()) {
@@ -147,10 +147,10 @@ VoterChange Quorum::add_voter(const Voter& node) {
   } else if (next.removed.has(node)) {
     next.removed.remove(node.id);
   } else {
-    return VoterChange::waits_for_third;
+    return VoterChange::awaits_third_voter;
   }
   if (!may_change_to(next.voters) || !write_members(next)) return VoterChange::not_now;
-  return is_alone() ? VoterChange::waits_for_third : VoterChange::written;
+  return is_alone() ? VoterChange::awaits_third_voter : VoterChange::written;
 }
 
 // The log notes who was removed, so that no leader makes it a voter again by itself. The node need not hear of it.
@@ -192,11 +192,11 @@ void Quorum::hand_over() {
   for (const Follower& follower : followers_) {
     if (!is_there(follower) || follower.synced_end != log_end() || !voters().has(follower.node)) continue;
     hand_over_at_ = now_ + kAskAgain;
-    return send(follower.node.id, TakeOver{.epoch = epoch_});
+    return send(follower.node.id, TimeoutNow{.epoch = epoch_});
   }
 }
 
-void Quorum::hear(BrokerId from, const TakeOver& asked) {
+void Quorum::hear(BrokerId from, const TimeoutNow& asked) {
   if (from != leader_ || asked.epoch != epoch_ || role_ != Role::follower || cutting_) return;
   if (!may_campaign(standing(), voters())) return;
   leader_ = kNoBroker;  // nobody leads the next epoch yet

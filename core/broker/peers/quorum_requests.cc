@@ -53,12 +53,12 @@ ErrorCode code_of(VoterChange change) {
   switch (change) {
     case VoterChange::written: return ErrorCode::none;
     case VoterChange::other_directory: return ErrorCode::duplicate_voter;
-    case VoterChange::never_votes:
+    case VoterChange::not_eligible:
     case VoterChange::last_voter: return ErrorCode::invalid_request;
     case VoterChange::too_many: return ErrorCode::policy_violation;
     case VoterChange::not_leader: return ErrorCode::not_controller;
     case VoterChange::no_change: break;  // it depends on what was asked
-    case VoterChange::waits_for_third:
+    case VoterChange::awaits_third_voter:
     case VoterChange::not_now:
     case VoterChange::not_there: return ErrorCode::request_timed_out;
   }
@@ -217,7 +217,7 @@ std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
     const std::string why = reason(change, done);
     change.response = change.adds ? told<wire::AddRaftVoterResponse>(error, why, change.version)
                                   : told<wire::RemoveRaftVoterResponse>(error, why, change.version);
-    const bool is_written = done == VoterChange::written || done == VoterChange::waits_for_third;
+    const bool is_written = done == VoterChange::written || done == VoterChange::awaits_third_voter;
     if (!is_written || !change.until_committed) return std::move(change.response);
     change.epoch = quorum.leading();
   }
@@ -245,7 +245,7 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
     case VoterChange::no_change:
       return change.adds ? capital(name) + " votes already."
                          : capital(name) + " does not vote. Voters are " + voters() + ".";
-    case VoterChange::waits_for_third:
+    case VoterChange::awaits_third_voter:
       return id +
              " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "
              "of them does.";
@@ -261,7 +261,7 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
     case VoterChange::other_directory:
       return id + " votes with another directory. Remove that voter first: " +
              name_of(*options_.quorum->voters().find(change.voter.id)) + ".";
-    case VoterChange::never_votes: return id + " never votes, because its process.roles say so.";
+    case VoterChange::not_eligible: return id + " never votes, because its process.roles say so.";
     case VoterChange::too_many:
       return "There are " + std::to_string(limits::kQuorumVotersMax) + " voters, and there cannot be more.";
     case VoterChange::last_voter: return id + " is the only voter. Add others before you remove it.";

@@ -51,8 +51,8 @@ TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voter_count(cluster), 1U) << "who was removed by hand does not come back by itself";
 
-  EXPECT_EQ(add(cluster, 1), VoterChange::waits_for_third);
-  EXPECT_EQ(add(cluster, 1), VoterChange::waits_for_third);
+  EXPECT_EQ(add(cluster, 1), VoterChange::awaits_third_voter);
+  EXPECT_EQ(add(cluster, 1), VoterChange::awaits_third_voter);
   EXPECT_TRUE(leader(cluster).voters_committed());
   ASSERT_TRUE(cluster.append("so that a snapshot has it"));
   cluster.run(Duration::from_ms(100));
@@ -63,7 +63,7 @@ TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
   ASSERT_TRUE(cluster.run_until_led());
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voter_count(cluster), 1U);
-  EXPECT_EQ(add(cluster, 2), VoterChange::waits_for_third);
+  EXPECT_EQ(add(cluster, 2), VoterChange::awaits_third_voter);
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voter_count(cluster), 3U);
   EXPECT_EQ(cluster.check_complete(), "");

@@ -90,12 +90,12 @@ TEST(Quorum, knows_when_no_majority_is_left) {
   ASSERT_TRUE(cluster.run_until_led());
   cluster.run(Duration::from_ms(100));
   cluster.kill(0);
-  EXPECT_FALSE(cluster[1].quorum->is_stranded());
+  EXPECT_FALSE(cluster[1].quorum->has_lost_majority());
   cluster.kill(1);
-  EXPECT_TRUE(cluster[2].quorum->is_stranded());
+  EXPECT_TRUE(cluster[2].quorum->has_lost_majority());
   cluster.start(0);
   cluster.run(Duration::from_s(1));
-  EXPECT_FALSE(cluster[2].quorum->is_stranded());
+  EXPECT_FALSE(cluster[2].quorum->has_lost_majority());
 }
 
 // The leader drops what two snapshots cover. A node that was away, and one that comes for the first time, get one.
@@ -146,7 +146,7 @@ TEST(Quorum, of_one_becomes_one_of_three_at_once) {
   ASSERT_TRUE(cluster.append("alone"));
   cluster.run(Duration::from_s(5));
   EXPECT_EQ(voters_of(cluster).count(), 1U);
-  EXPECT_EQ(cluster[0].quorum->add_voter(cluster[1].voter), VoterChange::waits_for_third);
+  EXPECT_EQ(cluster[0].quorum->add_voter(cluster[1].voter), VoterChange::awaits_third_voter);
   cluster.kill(1);  // it does no harm
   ASSERT_TRUE(cluster.append("still alone"));
   cluster.run(Duration::from_s(1));

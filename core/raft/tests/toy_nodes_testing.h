@@ -160,10 +160,10 @@ inline Standing standing(const Node& me) {
 }
 
 // As the candidate asks the node with this id: it names the directory that its own log knows.
-inline std::optional<VoteQuestion> question(const Node& candidate, int id) {
+inline std::optional<Candidacy> question(const Node& candidate, int id) {
   const Voter* asked_one = voters(latest_voters(candidate.log)).find(BrokerId(id));
   if (asked_one == nullptr) return std::nullopt;
-  return VoteQuestion{.cluster = cluster_id(candidate.log),
+  return Candidacy{.cluster = cluster_id(candidate.log),
                       .asked = *asked_one,
                       .candidate = voter(candidate),
                       .epoch = LeaderEpoch(candidate.epoch),
