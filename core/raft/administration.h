@@ -25,8 +25,8 @@ enum class VoterChange : uint8_t {
                     // when a third node can
   // Try again. Another change is under way, or a majority of the next voters is behind. Or the leader itself is to go:
   // it has begun to hand over, and the next one can remove it.
-  not_now,
-  not_there,        // the node does not follow this leader
+  retry_later,
+  unreachable,        // the node does not follow this leader
   other_directory,  // the node votes with another directory, which has to go first
   not_eligible,      // the node's own settings forbid it
   too_many,

@@ -138,7 +138,7 @@ VoterChange Quorum::add_voter(const Voter& node) {
   if (voters().find(node.id) != nullptr) return VoterChange::other_directory;
   const auto follower =
       std::find_if(followers_.begin(), followers_.end(), [&](const Follower& one) { return one.node == node; });
-  if (follower == followers_.end() || !is_there(*follower)) return VoterChange::not_there;
+  if (follower == followers_.end() || !is_there(*follower)) return VoterChange::unreachable;
   if (!follower->may_vote) return VoterChange::not_eligible;
   if (voters().is_full()) return VoterChange::too_many;
   QuorumMembers next = history_.latest().members;
@@ -149,7 +149,7 @@ VoterChange Quorum::add_voter(const Voter& node) {
   } else {
     return VoterChange::awaits_third_voter;
   }
-  if (!may_change_to(next.voters) || !write_members(next)) return VoterChange::not_now;
+  if (!may_change_to(next.voters) || !write_members(next)) return VoterChange::retry_later;
   return is_alone() ? VoterChange::awaits_third_voter : VoterChange::written;
 }
 
@@ -160,7 +160,7 @@ VoterChange Quorum::remove_voter(const Voter& voter) {
   if (is_alone()) return VoterChange::last_voter;
   if (voter == self()) {
     resign();
-    return VoterChange::not_now;
+    return VoterChange::retry_later;
   }
   QuorumMembers next = history_.latest().members;
   next.voters.remove(voter.id);
@@ -175,7 +175,7 @@ VoterChange Quorum::remove_voter(const Voter& voter) {
     next.removed.remove((gone == next.removed.end() ? next.removed.begin() : gone)->id);
   }
   next.removed.put(voter);
-  return may_change_to(next.voters) && write_members(next) ? VoterChange::written : VoterChange::not_now;
+  return may_change_to(next.voters) && write_members(next) ? VoterChange::written : VoterChange::retry_later;
 }
 
 // --- Handing over

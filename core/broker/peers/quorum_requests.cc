@@ -59,8 +59,8 @@ ErrorCode code_of(VoterChange change) {
     case VoterChange::not_leader: return ErrorCode::not_controller;
     case VoterChange::no_change: break;  // it depends on what was asked
     case VoterChange::awaits_third_voter:
-    case VoterChange::not_now:
-    case VoterChange::not_there: return ErrorCode::request_timed_out;
+    case VoterChange::retry_later:
+    case VoterChange::unreachable: return ErrorCode::request_timed_out;
   }
   return ErrorCode::none;
 }
@@ -210,7 +210,7 @@ std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
     if (done == VoterChange::not_leader) {
       return refusal(ErrorCode::not_controller, "This node does not lead the metadata quorum any more.");
     }
-    const bool may_succeed = done == VoterChange::not_now || done == VoterChange::not_there;
+    const bool may_succeed = done == VoterChange::retry_later || done == VoterChange::unreachable;
     if (may_succeed && now_ < change.patient_until) return std::nullopt;
     ErrorCode error = code_of(done);
     if (done == VoterChange::no_change) error = change.adds ? ErrorCode::duplicate_voter : ErrorCode::voter_not_found;
@@ -249,9 +249,9 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
       return id +
              " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "
              "of them does.";
-    case VoterChange::not_now:
+    case VoterChange::retry_later:
       return "Another change of voters is under way, or most of the next voters lack the end of the log. Try again.";
-    case VoterChange::not_there:
+    case VoterChange::unreachable:
       for (const QuorumNode& node : options_.quorum->nodes()) {
         if (node.node.id == change.voter.id) {
           return id + " has another directory: " + node.node.directory.text() + ".";

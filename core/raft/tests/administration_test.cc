@@ -20,10 +20,10 @@ class Administration : public testing::Test {
   }
   // Asks until the moment is right, as the broker does.
   static VoterChange insist(QuorumCluster& cluster, const auto& ask) {
-    VoterChange answer = VoterChange::not_now;
-    for (int i = 0; i < 3000 && answer == VoterChange::not_now; ++i) {
+    VoterChange answer = VoterChange::retry_later;
+    for (int i = 0; i < 3000 && answer == VoterChange::retry_later; ++i) {
       if (cluster.leader().has_value()) answer = ask(leader(cluster));
-      if (answer == VoterChange::not_leader) answer = VoterChange::not_now;
+      if (answer == VoterChange::not_leader) answer = VoterChange::retry_later;
       cluster.run(Duration::from_ms(1));
     }
     cluster.run(Duration::from_ms(100));
@@ -114,7 +114,7 @@ TEST_F(Administration, says_why_a_node_cannot_vote) {
   cluster.run(Duration::from_ms(100));
   Voter unknown = cluster[3].voter;
   unknown.directory.bytes[5] = 1;
-  EXPECT_EQ(leader(cluster).add_voter(unknown), VoterChange::not_there);
+  EXPECT_EQ(leader(cluster).add_voter(unknown), VoterChange::unreachable);
   Voter other_disk = cluster[1].voter;
   other_disk.directory.bytes[5] = 1;
   EXPECT_EQ(leader(cluster).add_voter(other_disk), VoterChange::other_directory);

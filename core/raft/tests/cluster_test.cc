@@ -205,7 +205,7 @@ TEST(Quorum, leaves_out_who_was_removed_until_somebody_adds_it) {
   const size_t leader = *cluster.leader();
   const size_t other = (leader + 1) % 3;
   EXPECT_EQ(cluster[leader].quorum->remove_voter(cluster[other].voter), VoterChange::written);
-  EXPECT_EQ(cluster[leader].quorum->add_voter(cluster[other].voter), VoterChange::not_now);
+  EXPECT_EQ(cluster[leader].quorum->add_voter(cluster[other].voter), VoterChange::retry_later);
   cluster[leader].is_awake = true;
   cluster.run(Duration::from_s(3));
   cluster.crash(other);
