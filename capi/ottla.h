@@ -81,7 +81,7 @@
 #include <ottla/error_codes.h>
 
 #define OTTLA_API       __attribute__((visibility("default")))
-#define OTTLA_MUST_LOOK __attribute__((warn_unused_result))
+#define OTTLA_NODISCARD __attribute__((warn_unused_result))
 
 #ifdef __cplusplus
 #define OTTLA_NOEXCEPT noexcept
@@ -191,7 +191,7 @@ OTTLA_API int32_t ottla_code_at(size_t index) OTTLA_NOEXCEPT;
 OTTLA_API const char* ottla_code_name(int32_t code) OTTLA_NOEXCEPT;
 
 /* The meaning in one sentence. (since 0.1) */
-OTTLA_API const char* ottla_code_meaning(int32_t code) OTTLA_NOEXCEPT;
+OTTLA_API const char* ottla_code_description(int32_t code) OTTLA_NOEXCEPT;
 
 /* See ottla_error_is_retriable. (since 0.1) */
 OTTLA_API bool ottla_code_is_retriable(int32_t code) OTTLA_NOEXCEPT;
@@ -213,12 +213,12 @@ OTTLA_API ottla_options* ottla_options_create(void) OTTLA_NOEXCEPT;
 
 /* Sets a setting by Kafka's name. A later value replaces an earlier one. Name and value are checked when the options
  * are used: the error then names the setting, its value and what would be right. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_options_set(ottla_options* options, const char* name,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set(ottla_options* options, const char* name,
                                                          const char* value) OTTLA_NOEXCEPT;
 
 /* Sets how many nodes a cluster has: from 1, the default, to 9. The number is checked when the options are used.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_options_set_node_count(ottla_options* options,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_node_count(ottla_options* options,
                                                                     int32_t count) OTTLA_NOEXCEPT;
 
 #define OTTLA_LOG_DEBUG 0
@@ -239,7 +239,7 @@ typedef void (*ottla_log_callback)(void* context, int32_t level, const char* lin
  * the lowest level that a cluster logs. Once its close has returned, the cluster does not call the callback again. A
  * client warns of what no call would tell; it calls until the client and all that was opened on it are destroyed.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_options_set_log(ottla_options* options, ottla_log_callback callback,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_log(ottla_options* options, ottla_log_callback callback,
                                                              void* context) OTTLA_NOEXCEPT;
 
 /* Frees the options. Handles that were opened with them stay open. (since 0.1) */
@@ -265,60 +265,60 @@ typedef struct ottla_cluster ottla_cluster;
  * DISK_FAILED; with ADDRESS_IN_USE; with INVALID_ARGUMENT if TMPDIR contains a comma; with OUT_OF_RESOURCES, which is
  * retriable, if the system has no thread or descriptor left. A failed open leaves no thread, port or temporary
  * directory behind. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_open(const ottla_options* options,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_open(const ottla_options* options,
                                                           ottla_cluster** cluster) OTTLA_NOEXCEPT;
 
 /* The value for the clients' setting bootstrap.servers: "127.0.0.1:40123" or "[::1]:40123". The addresses of several
  * nodes are separated by commas. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster,
                                                                        const char** servers) OTTLA_NOEXCEPT;
 
 /* The directory that holds the data of all nodes; the first one if there are several directories. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,
                                                                     const char** directory) OTTLA_NOEXCEPT;
 
 /* Ends one node as kill -9 ends a process. `number` counts from 1, and is the node's id in a cluster of several. Fails with
  * INVALID_STATE if the node does not run. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Starts a node that was killed, with its data and at its port. Returns when it serves clients, or at once while most nodes
  * are missing or a link is cut. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Stops one node for a while, as the signal SIGSTOP stops a process: it keeps its ports and its connections, and does
  * nothing. It can be killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or
  * is paused already. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Lets a paused node go on. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-#define OTTLA_NODE_RUNS   1
+#define OTTLA_NODE_RUNNING   1
 #define OTTLA_NODE_PAUSED 2
 #define OTTLA_NODE_KILLED 3
 
 /* What was done to one node: one of OTTLA_NODE_... (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number,
                                                                 int32_t* state) OTTLA_NOEXCEPT;
 
 /* Cuts the link between two nodes: nothing that one says reaches the other. Clients reach both all the same. Fails with
  * INVALID_STATE if the link is cut already. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_cut_link(ottla_cluster* cluster, int32_t one,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_cut_link(ottla_cluster* cluster, int32_t one,
                                                               int32_t other) OTTLA_NOEXCEPT;
 
 /* Heals a link that was cut. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one,
                                                                int32_t other) OTTLA_NOEXCEPT;
 
 /* Waits until all copies of all partitions are in sync. The error TIMED_OUT names a partition that lacks a copy, and says
  * why. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) OTTLA_NOEXCEPT;
 
 /* Stops the cluster. One that keeps its data first answers the requests it has begun, and syncs its files; one in a
  * temporary directory removes them. When the call returns, all connections are closed and the ports are free. Closing a
  * closed cluster succeeds. The call fails if the cluster had stopped earlier because of an error, or if a file could
  * not be written or removed; the cluster is closed all the same. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_cluster_close(ottla_cluster* cluster) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_close(ottla_cluster* cluster) OTTLA_NOEXCEPT;
 
 /* Closes the cluster if it is open, and frees it. (since 0.1) */
 OTTLA_API void ottla_cluster_destroy(ottla_cluster* cluster) OTTLA_NOEXCEPT;
@@ -329,17 +329,17 @@ OTTLA_API void ottla_cluster_destroy(ottla_cluster* cluster) OTTLA_NOEXCEPT;
 typedef struct ottla_queue ottla_queue;
 
 /* Makes a queue for at most `limit` operations that are under way or whose results were not taken yet. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) OTTLA_NOEXCEPT;
 
 /* The descriptor that is readable as long as results are in the queue. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_queue_descriptor(ottla_queue* queue, int32_t* descriptor) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* descriptor) OTTLA_NOEXCEPT;
 
 /* Results that were taken from a queue, as columns. */
 typedef struct ottla_events ottla_events;
 
 /* Takes all results that are in the queue, and waits up to `wait_ms` for the first one. `events` is NULL if none came.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_queue_take(ottla_queue* queue, int64_t wait_ms,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms,
                                                         ottla_events** events) OTTLA_NOEXCEPT;
 
 /* Frees the queue. Operations that are under way go on, and their results are dropped. (since 0.1) */
@@ -360,7 +360,7 @@ OTTLA_API const int32_t* ottla_events_partitions(const ottla_events* events) OTT
 /* For records: the offset where the record is stored; -1 if it is not stored or nobody knows its offset. (since 0.1) */
 OTTLA_API const int64_t* ottla_events_offsets(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* The text of one event: an answer as JSON (ottla_client_call), or more about an error. "" if there is none.
+/* The text of one event: an answer as JSON (ottla_client_request), or more about an error. "" if there is none.
  * (since 0.1) */
 OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
 
@@ -374,16 +374,16 @@ typedef struct ottla_client ottla_client;
 
 /* Makes a client, which connects in the background. The options must have the setting bootstrap.servers, and may have
  * any other of Kafka's settings of producers and consumers. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_client_open(const ottla_options* options,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_open(const ottla_options* options,
                                                          ottla_client** client) OTTLA_NOEXCEPT;
 
 /* Waits until the client is connected to a broker at an address that the cluster itself has told. An error names the
  * step that failed, for instance when the brokers call themselves by a name that is unknown here. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) OTTLA_NOEXCEPT;
 
 /* The same for event loops, which must not wait: adds one event with the tag to the queue as soon as the client is
  * connected. Its code is OTTLA_ERROR_CLOSED if the client was destroyed. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_client_announce(ottla_client* client, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue,
                                                              uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Sends any request of Kafka's protocol, so everything that an administrator does. `api` is its name ("CreateTopics"),
@@ -391,7 +391,7 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_client_announce(ottla_client* clien
  * who gets it: "" any broker, "broker 2", "partition 0 of orders" its leader, "group billing" or "transaction t-1" its
  * coordinator. The answer is the event's text, as JSON. The event's code says only whether an answer came; what the
  * broker has refused is in the answer. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_client_call(ottla_client* client, const char* api, const char* body,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_request(ottla_client* client, const char* api, const char* body,
                                                          const char* to, int64_t timeout_ms, ottla_queue* queue,
                                                          uint64_t tag) OTTLA_NOEXCEPT;
 
@@ -407,7 +407,7 @@ typedef struct ottla_producer ottla_producer;
 typedef struct ottla_consumer ottla_consumer;
 
 /* Makes a producer. The results of its records come to the queue. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue,
                                                            ottla_producer** producer) OTTLA_NOEXCEPT;
 
 /* Writes a record, which is copied. Its result is an event with the tag. A `partition` of -1 leaves the choice to the
@@ -415,27 +415,27 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_open(ottla_client* client,
  *
  * Fails with QUEUE_FULL if there is no room for the record, or its topic is not known yet, after `wait_ms`; the setting
  * buffer.memory has the room. Then nothing was written and no event follows: take events, and try again. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send(ottla_producer* producer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send(ottla_producer* producer, const char* topic,
                                                            int32_t partition, int64_t timestamp, const void* key,
                                                            size_t key_size, const void* value, size_t value_size,
                                                            int64_t wait_ms, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* The same for a record with headers: `header_count` names, with values that may be NULL, and the values' sizes.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_with_headers(
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_with_headers(
     ottla_producer* producer, const char* topic, int32_t partition, int64_t timestamp, const void* key, size_t key_size,
     const void* value, size_t value_size, size_t header_count, const char* const* header_names,
     const void* const* header_values, const size_t* header_sizes, int64_t wait_ms, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Adds one event with the tag to the queue as soon as there is a reason to send again what failed with QUEUE_FULL. So
  * an event loop can wait for room. The event's code is OTTLA_ERROR_CLOSED if the producer was destroyed. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_announce(ottla_producer* producer, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue,
                                                                uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Writes `count` records with one call, which takes a third of the time. Their tags are `first_tag`, `first_tag` + 1 and
  * so on, and their timestamps are now. `keys` and `key_sizes` may be NULL. `sent_count` becomes the number of records
  * that were taken: all, or those before the one that the error is about. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topic,
                                                                 int32_t partition, size_t count,
                                                                 const void* const* keys, const size_t* key_sizes,
                                                                 const void* const* values, const size_t* value_sizes,
@@ -448,14 +448,14 @@ typedef struct ottla_table ottla_table;
 /* Opens a table that comes through Arrow's C interface, and takes over the stream. `key` names the column that has the keys,
  * which must be text, and `timestamp` the one with the records' times; both may be NULL. In the JSON moments become ISO
  * 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
 
 /* Writes the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags are
  * those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp
  * before 1970 is an INVALID_ARGUMENT, after the rows before it were written. Timestamps are rounded down to
  * milliseconds. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
                                                                  ottla_table* table, int64_t wait_ms,
                                                                  uint64_t first_tag, size_t* sent_count) OTTLA_NOEXCEPT;
 
@@ -464,31 +464,31 @@ OTTLA_API void ottla_table_destroy(ottla_table* table) OTTLA_NOEXCEPT;
 
 /* Sends all records without waiting for more (linger.ms). Returns at once: the events tell when they are stored.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
 
 /* Makes a producer of transactions. An event with the tag tells when older producers of the same id are fenced, and what
  * they left open is aborted. The setting transaction.timeout.ms says how long a transaction may take. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue,
                                                                          const char* transactional_id, uint64_t tag,
                                                                          ottla_producer** producer) OTTLA_NOEXCEPT;
 
 /* Begins a transaction. All records that are sent until its end are in it. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_begin(ottla_producer* producer) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
 /* Has the transaction commit that the consumer's group is done with all records of the partition below offset `next`. So an
- * abort brings them again. Do not call ottla_consumer_done for them; after the commit call ottla_consumer_committed.
+ * abort brings them again. Do not call ottla_consumer_store_offset for them; after the commit call ottla_consumer_mark_committed.
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_add_offset(ottla_producer* producer, ottla_consumer* consumer,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer,
                                                                  const char* topic, int32_t partition,
                                                                  int64_t next) OTTLA_NOEXCEPT;
 
 /* Commits the transaction, once all its records are stored. An event with the tag tells how it went. After an error the
  * transaction is still open, and must be aborted. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_commit(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Aborts the transaction, so that nobody who reads committed records sees any of it. An event with the tag tells when that
  * is done. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_producer_abort(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Frees the producer. Records that have no result yet get an event with OTTLA_ERROR_CLOSED, and may be stored all the
  * same. So flush and take all events first. (since 0.1) */
@@ -503,29 +503,29 @@ typedef struct ottla_batch ottla_batch;
 typedef struct ottla_reader ottla_reader;
 
 /* Makes a reader. One that `follows` also reads partitions that have no end, on connections of its own. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_open(ottla_client* client, bool follows,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_open(ottla_client* client, bool follows,
                                                          ottla_reader** reader) OTTLA_NOEXCEPT;
 
 /* Adds a range: the records from offset `start` on, up to `end` or, with -1, for ever. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t partition,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t partition,
                                                         int64_t start, int64_t end) OTTLA_NOEXCEPT;
 
 /* Takes the next records, and waits for them up to `wait_ms`. `batch` is NULL if none came in time, or when all ranges
  * are read: then `is_done` is true. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_take(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch,
                                                          bool* is_done) OTTLA_NOEXCEPT;
 
-/* Adds one event with the tag to the queue as soon as there is a reason to call ottla_reader_take again. So an event loop
+/* Adds one event with the tag to the queue as soon as there is a reason to call ottla_reader_poll again. So an event loop
  * can wait for records: it takes with `wait_ms` of 0, and asks for an announcement when it got none and is not done.
  * The event's code is OTTLA_ERROR_CLOSED if the reader was destroyed. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_announce(ottla_reader* reader, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue,
                                                              uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Turns the reader into a stream of tables, which other libraries read without copying. The columns are partition, offset,
  * timestamp, key, value and headers. Keys and values are bytes, or text (UTF-8) if you say so; a record that is no text
  * then ends the stream with an error. The stream owns the reader from now on: release it instead of destroying the
  * reader. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
                                                            struct ArrowArrayStream* stream) OTTLA_NOEXCEPT;
 
 /* Frees the reader. (since 0.1) */
@@ -534,7 +534,7 @@ OTTLA_API void ottla_reader_destroy(ottla_reader* reader) OTTLA_NOEXCEPT;
 /* Joins the group. One that `follows` goes on for ever; otherwise it is done when it has read what was there when it got
  * its partitions. A group that has committed nothing begins at the start of the topics (auto.offset.reset).
  * (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count,
                                                            const char* const* topics, bool follows,
                                                            ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
@@ -543,109 +543,109 @@ OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_open(ottla_client* client,
  * with. Whoever neither takes records nor deals with any for max.poll.interval.ms holds up the group: the member then
  * leaves it, says so in the client's log, and joins again at the next call. A batch has at most max.poll.records
  * records, if that is set. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_take(ottla_consumer* consumer, int64_t wait_ms,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms,
                                                            ottla_batch** batch, bool* is_done) OTTLA_NOEXCEPT;
 
 /* Whether the group still gives this member the records that it took last. If not, because it was silent or too slow,
  * another member gets them too, and the rest of the batch is better left alone. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_keeps(ottla_consumer* consumer, bool* keeps) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* keeps) OTTLA_NOEXCEPT;
 
 /* Says that all records of the partition below offset `next` are dealt with. Only that is committed: every
  * auto.commit.interval.ms, before the partition goes to another member, and by the close. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_done(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic,
                                                            int32_t partition, int64_t next) OTTLA_NOEXCEPT;
 
 /* Says that one record is dealt with, whatever becomes of those before it. So several threads can share the work: what is
  * committed never passes the first record that is not dealt with. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_finish(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic,
                                                              int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
-/* Says that a transaction has committed `next` (ottla_producer_add_offset), so that the consumer need not. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_committed(ottla_consumer* consumer, const char* topic,
+/* Says that a transaction has committed `next` (ottla_producer_send_offset_to_transaction), so that the consumer need not. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic,
                                                                 int32_t partition, int64_t next) OTTLA_NOEXCEPT;
 
 /* Commits now, and waits up to `wait_ms` for the answer. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) OTTLA_NOEXCEPT;
 
 /* Commits and leaves the group. Closing twice is allowed. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_close(ottla_consumer* consumer) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* For event loops, which must not wait. Adds one event with the tag to the queue as soon as there is a reason to call
- * ottla_consumer_take again, as ottla_reader_announce does for a reader. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_announce(ottla_consumer* consumer, ottla_queue* queue,
+ * ottla_consumer_poll again, as ottla_reader_notify_readable does for a reader. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue,
                                                                uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits without waiting. An event with the tag tells how it went. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_begin_commit(ottla_consumer* consumer, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue,
                                                                    uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits and leaves the group without waiting. An event with the tag tells how the commit went, once the member has
  * left. The consumer counts as closed at once. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_begin_close(ottla_consumer* consumer, ottla_queue* queue,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue,
                                                                   uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Makes a consumer for callers that steer it. It reads nothing until it subscribes (ottla_consumer_subscribe) or is
  * told which partitions to read (ottla_consumer_assign). `group` may be NULL: then nothing can be committed, and it
  * cannot subscribe. With `commits` it commits what is dealt with by itself, as one of ottla_consumer_open does;
  * otherwise only ottla_consumer_commit and ottla_consumer_commit_offset do. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool commits,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool commits,
                                                              ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
 /* Reads these topics, as a member of the group. The next call replaces them. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_count,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_count,
                                                                 const char* const* topics) OTTLA_NOEXCEPT;
 
 /* Reads all topics whose whole names match a regular expression (RE2's syntax), as a member of the group. It looks for
  * new ones every metadata.max.age.ms. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_subscribe_matching(ottla_consumer* consumer,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer,
                                                                          const char* expression) OTTLA_NOEXCEPT;
 
 /* Reads these partitions, `count` topics and as many partition numbers, and shares them with nobody. The next call
  * replaces them; those that remain go on where they are. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count,
                                                              const char* const* topics,
                                                              const int32_t* partitions) OTTLA_NOEXCEPT;
 
 #define OTTLA_PARTITION_ASSIGNED 1 /* the group gives it to this consumer */
-#define OTTLA_PARTITION_REVOKED  2 /* the group wants it back; it can be committed until the next ottla_consumer_take */
+#define OTTLA_PARTITION_REVOKED  2 /* the group wants it back; it can be committed until the next ottla_consumer_poll */
 #define OTTLA_PARTITION_LOST     3 /* others have got it already */
 
 /* Takes what the group has changed since the last call: events with one of the numbers above as their tag, the topic as
- * their text, and the partition. `changes` is NULL if there is nothing. While changes wait here, ottla_consumer_take
- * returns at once and without records. The first ottla_consumer_take after them says that the caller has dealt with
+ * their text, and the partition. `changes` is NULL if there is nothing. While changes wait here, ottla_consumer_poll
+ * returns at once and without records. The first ottla_consumer_poll after them says that the caller has dealt with
  * them. Only consumers of ottla_consumer_create that subscribe have changes. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_take_changes(ottla_consumer* consumer,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer,
                                                                    ottla_events** changes) OTTLA_NOEXCEPT;
 
 /* The functions for single partitions fail with INVALID_STATE if the consumer does not have the partition. */
 
 /* Has the next record of the partition come from this offset on. Say before it what is dealt with. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic,
                                                            int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
-#define OTTLA_TIME_END   (-1) /* behind the last committed record */
-#define OTTLA_TIME_START (-2) /* the first record that is still there */
+#define OTTLA_TIMESTAMP_LATEST   (-1) /* behind the last committed record */
+#define OTTLA_TIMESTAMP_EARLIEST (-2) /* the first record that is still there */
 
 /* The same for the first record that was written at this time or later, or for one of the numbers above. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_seek_to_time(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const char* topic,
                                                                    int32_t partition, int64_t timestamp) OTTLA_NOEXCEPT;
 
 /* No records of the partition are taken until it is resumed. The consumer keeps it. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic,
                                                             int32_t partition) OTTLA_NOEXCEPT;
 
 /* Goes on with a paused partition, where it was. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic,
                                                              int32_t partition) OTTLA_NOEXCEPT;
 
 /* An event with the tag tells the offset from which the next record is taken, as soon as it is known. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic,
                                                                int32_t partition, ottla_queue* queue,
                                                                uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits that the group goes on at offset `next` of the partition, whatever is dealt with. An event with the tag tells
  * how it went. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic,
                                                                     int32_t partition, int64_t next, ottla_queue* queue,
                                                                     uint64_t tag) OTTLA_NOEXCEPT;
 
@@ -663,7 +663,7 @@ OTTLA_API int32_t ottla_batch_partition(const ottla_batch* batch) OTTLA_NOEXCEPT
 
 /* For a consumer's batch: counts from 1 how often the member was in its group then. Records of an earlier stay belong to other
  * members by now. 0 for other batches. (since 0.1) */
-OTTLA_API int64_t ottla_batch_stay(const ottla_batch* batch) OTTLA_NOEXCEPT;
+OTTLA_API int64_t ottla_batch_member_incarnation(const ottla_batch* batch) OTTLA_NOEXCEPT;
 
 /* The offsets. (since 0.1) */
 OTTLA_API const int64_t* ottla_batch_offsets(const ottla_batch* batch) OTTLA_NOEXCEPT;
@@ -698,11 +698,11 @@ OTTLA_API void ottla_batch_destroy(ottla_batch* batch) OTTLA_NOEXCEPT;
 /* A cluster whose time, network and disks are simulated: the same brokers, but a person says when time passes and what
  * breaks. It is a function of its options, its seed and the lines that it is given, to the last byte.
  *
- *   ottla_simulation_do(simulation, "topic orders replication_factor=3", &answer);
- *   ottla_simulation_do(simulation, "writer orders acks=all every_ms=1", &answer);   "writer-1"
- *   ottla_simulation_do(simulation, "run 60", &answer);
- *   ottla_simulation_do(simulation, "kill 1", &answer);
- *   ottla_simulation_do(simulation, "explain orders", &answer);                      "The high watermark stands at ..."
+ *   ottla_simulation_execute(simulation, "topic orders replication_factor=3", &answer);
+ *   ottla_simulation_execute(simulation, "writer orders acks=all every_ms=1", &answer);   "writer-1"
+ *   ottla_simulation_execute(simulation, "run 60", &answer);
+ *   ottla_simulation_execute(simulation, "kill 1", &answer);
+ *   ottla_simulation_execute(simulation, "explain orders", &answer);                      "The high watermark stands at ..."
  *   ottla_simulation_export(simulation, "history orders", &stream);
  *
  * core/sim/lab/README.md in the sources lists all lines. One that is not understood gets an error that says what is. */
@@ -710,20 +710,20 @@ typedef struct ottla_simulation ottla_simulation;
 
 /* Starts a simulation, whose clock stands at 0. Of the options, which may be NULL, the settings and the number of nodes
  * count. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                                              ottla_simulation** simulation) OTTLA_NOEXCEPT;
 
 /* Does what the line says, or answers it. `answer` is "" if there is nothing to say. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_simulation_do(ottla_simulation* simulation, const char* line,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line,
                                                            const char** answer) OTTLA_NOEXCEPT;
 
 /* Answers a line with a table. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
                                                                struct ArrowArrayStream* stream) OTTLA_NOEXCEPT;
 
 /* Makes another simulation that lives through the same steps and stops after `to_us` microseconds. A step that came at
  * exactly that time is not taken. (since 0.1) */
-OTTLA_API OTTLA_MUST_LOOK ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us,
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us,
                                                                ottla_simulation** earlier) OTTLA_NOEXCEPT;
 
 /* Frees the simulation. (since 0.1) */

@@ -216,12 +216,12 @@ class Queue {
   // All results that are there. None if the first does not come in time.
   [[nodiscard]] Events take(int64_t wait_ms) const {
     ottla_events* events = nullptr;
-    throw_if(ottla_queue_take(handle_.get(), wait_ms, &events));
+    throw_if(ottla_queue_poll(handle_.get(), wait_ms, &events));
     return Events(events);
   }
   [[nodiscard]] int32_t descriptor() const {
     int32_t descriptor = -1;
-    throw_if(ottla_queue_descriptor(handle_.get(), &descriptor));
+    throw_if(ottla_queue_fd(handle_.get(), &descriptor));
     return descriptor;
   }
   [[nodiscard]] ottla_queue* handle() const noexcept { return handle_.get(); }
@@ -241,11 +241,11 @@ class Client {
   Client(std::initializer_list<std::pair<std::string_view, std::string_view>> settings) : Client(Options(settings)) {}
 
   void connect(int64_t wait_ms) const { throw_if(ottla_client_connect(handle_.get(), wait_ms)); }
-  // Adds an event to the queue once it is connected (ottla_client_announce).
+  // Adds an event to the queue once it is connected (ottla_client_notify_connected).
   void announce(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_client_announce(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_client_notify_connected(handle_.get(), queue.handle(), tag));
   }
-  // Sends any request of Kafka's protocol and waits for the answer. Both are JSON (ottla_client_call).
+  // Sends any request of Kafka's protocol and waits for the answer. Both are JSON (ottla_client_request).
   [[nodiscard]] std::string call(const std::string& api, const std::string& body, const std::string& to = {},
                                  int64_t timeout_ms = 30'000) const {
     const Queue queue(1);
@@ -254,14 +254,14 @@ class Client {
   }
   void call(const std::string& api, const std::string& body, const std::string& to, int64_t timeout_ms,
             const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_client_call(handle_.get(), api.c_str(), body.c_str(), to.c_str(), timeout_ms, queue.handle(), tag));
+    throw_if(ottla_client_request(handle_.get(), api.c_str(), body.c_str(), to.c_str(), timeout_ms, queue.handle(), tag));
   }
   // The text of the only event, which answers a call.
   [[nodiscard]] static std::string answer_of(const Events& events) {
     if (events.code(0) == OTTLA_ERROR_NONE) return std::string(events.text(0));
     const std::string_view more = events.text(0);
     throw std::runtime_error(std::string(ottla_code_name(events.code(0))) + ": " +
-                             (more.empty() ? ottla_code_meaning(events.code(0)) : std::string(more)));
+                             (more.empty() ? ottla_code_description(events.code(0)) : std::string(more)));
   }
   [[nodiscard]] ottla_client* handle() const noexcept { return handle_.get(); }
   [[nodiscard]] const std::shared_ptr<Options::Log>& log() const noexcept { return log_; }
@@ -310,9 +310,9 @@ class Producer {
         ottla_producer_open_transactional(client.handle(), queue.handle(), transactional_id.c_str(), tag, &opened));
     handle_.reset(opened);
   }
-  void begin() const { throw_if(ottla_producer_begin(handle_.get())); }
-  void commit(uint64_t tag) const { throw_if(ottla_producer_commit(handle_.get(), tag)); }
-  void abort(uint64_t tag) const { throw_if(ottla_producer_abort(handle_.get(), tag)); }
+  void begin() const { throw_if(ottla_producer_begin_transaction(handle_.get())); }
+  void commit(uint64_t tag) const { throw_if(ottla_producer_commit_transaction(handle_.get(), tag)); }
+  void abort(uint64_t tag) const { throw_if(ottla_producer_abort_transaction(handle_.get(), tag)); }
   void send(const std::string& topic, const Record& record, uint64_t tag, int64_t wait_ms = -1) const {
     std::vector<const char*> names;
     std::vector<const void*> values;
@@ -346,9 +346,9 @@ class Producer {
     throw_if(ottla_producer_send_table(handle_.get(), topic.c_str(), table.handle(), wait_ms, first_tag, &sent));
     return sent;
   }
-  // Adds an event to the queue once it is worth sending again what found no room (ottla_producer_announce).
+  // Adds an event to the queue once it is worth sending again what found no room (ottla_producer_notify_writable).
   void announce(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_producer_announce(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_producer_notify_writable(handle_.get(), queue.handle(), tag));
   }
   void flush() const { throw_if(ottla_producer_flush(handle_.get())); }
   [[nodiscard]] ottla_producer* handle() const noexcept { return handle_.get(); }
@@ -371,7 +371,7 @@ class Batch {
   [[nodiscard]] size_t size() const noexcept { return ottla_batch_count(handle_.get()); }
   [[nodiscard]] std::string_view topic() const noexcept { return ottla_batch_topic(handle_.get()); }
   [[nodiscard]] int32_t partition() const noexcept { return ottla_batch_partition(handle_.get()); }
-  [[nodiscard]] int64_t stay() const noexcept { return ottla_batch_stay(handle_.get()); }
+  [[nodiscard]] int64_t stay() const noexcept { return ottla_batch_member_incarnation(handle_.get()); }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_batch_offsets(handle_.get())[index]; }
   [[nodiscard]] int64_t timestamp(size_t index) const noexcept { return ottla_batch_timestamps(handle_.get())[index]; }
   [[nodiscard]] std::optional<std::string_view> key(size_t index) const { return cell(ottla_batch_keys, index); }
@@ -416,13 +416,13 @@ class Reader {
   // The next records. Empty if none came in time, or when everything is read: then done() is true.
   [[nodiscard]] Batch take(int64_t wait_ms) {
     ottla_batch* batch = nullptr;
-    throw_if(ottla_reader_take(handle_.get(), wait_ms, &batch, &done_));
+    throw_if(ottla_reader_poll(handle_.get(), wait_ms, &batch, &done_));
     return Batch(batch);
   }
   [[nodiscard]] bool done() const noexcept { return done_; }
-  // Adds an event to the queue once there is a reason to take again (ottla_reader_announce).
+  // Adds an event to the queue once there is a reason to take again (ottla_reader_notify_readable).
   void announce(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_reader_announce(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_reader_notify_readable(handle_.get(), queue.handle(), tag));
   }
   // Gives this reader to a stream of Arrow's C interface (ottla_reader_export).
   void export_to(ArrowArrayStream* stream, bool text_keys, bool text_values) && {
@@ -463,46 +463,46 @@ class Consumer {
   // The next records. Empty if none came in time, or when everything is read: then done() is true.
   [[nodiscard]] Batch take(int64_t wait_ms) {
     ottla_batch* batch = nullptr;
-    throw_if(ottla_consumer_take(handle_.get(), wait_ms, &batch, &done_));
+    throw_if(ottla_consumer_poll(handle_.get(), wait_ms, &batch, &done_));
     return Batch(batch);
   }
   [[nodiscard]] bool done() const noexcept { return done_; }
-  // Whether the records that were taken last are still this member's (ottla_consumer_keeps).
+  // Whether the records that were taken last are still this member's (ottla_consumer_is_assignment_valid).
   [[nodiscard]] bool keeps() const {
     bool keeps = false;
-    throw_if(ottla_consumer_keeps(handle_.get(), &keeps));
+    throw_if(ottla_consumer_is_assignment_valid(handle_.get(), &keeps));
     return keeps;
   }
   // All records of the partition below offset `next` are dealt with.
   void done(const std::string& topic, int32_t partition, int64_t next) const {
-    throw_if(ottla_consumer_done(handle_.get(), topic.c_str(), partition, next));
+    throw_if(ottla_consumer_store_offset(handle_.get(), topic.c_str(), partition, next));
   }
   // This record is dealt with, and perhaps not those before it.
   void finish(const std::string& topic, int32_t partition, int64_t offset) const {
-    throw_if(ottla_consumer_finish(handle_.get(), topic.c_str(), partition, offset));
+    throw_if(ottla_consumer_ack(handle_.get(), topic.c_str(), partition, offset));
   }
   // A transaction has committed that (add_offset).
   void committed(const std::string& topic, int32_t partition, int64_t next) const {
-    throw_if(ottla_consumer_committed(handle_.get(), topic.c_str(), partition, next));
+    throw_if(ottla_consumer_mark_committed(handle_.get(), topic.c_str(), partition, next));
   }
   void commit(int64_t wait_ms) const { throw_if(ottla_consumer_commit(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_consumer_close(handle_.get())); }
   // The same without waiting: an event with the tag tells of the outcome.
   void announce(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_announce(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_consumer_notify_readable(handle_.get(), queue.handle(), tag));
   }
   void begin_commit(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_begin_commit(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_consumer_commit_async(handle_.get(), queue.handle(), tag));
   }
   void begin_close(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_begin_close(handle_.get(), queue.handle(), tag));
+    throw_if(ottla_consumer_close_async(handle_.get(), queue.handle(), tag));
   }
   void subscribe(const std::vector<std::string>& topics) const {
     const std::vector<const char*> names = names_of(topics);
     throw_if(ottla_consumer_subscribe(handle_.get(), names.size(), names.data()));
   }
   void subscribe_matching(const std::string& expression) const {
-    throw_if(ottla_consumer_subscribe_matching(handle_.get(), expression.c_str()));
+    throw_if(ottla_consumer_subscribe_pattern(handle_.get(), expression.c_str()));
   }
   void assign(const std::vector<std::pair<std::string, int32_t>>& partitions) const {
     std::vector<const char*> topics;
@@ -516,14 +516,14 @@ class Consumer {
   // What the group has changed: the tags are OTTLA_PARTITION_..., the texts are the topics.
   [[nodiscard]] Events take_changes() const {
     ottla_events* changes = nullptr;
-    throw_if(ottla_consumer_take_changes(handle_.get(), &changes));
+    throw_if(ottla_consumer_poll_rebalance(handle_.get(), &changes));
     return Events(changes);
   }
   void seek(const std::string& topic, int32_t partition, int64_t offset) const {
     throw_if(ottla_consumer_seek(handle_.get(), topic.c_str(), partition, offset));
   }
   void seek_to_time(const std::string& topic, int32_t partition, int64_t timestamp) const {
-    throw_if(ottla_consumer_seek_to_time(handle_.get(), topic.c_str(), partition, timestamp));
+    throw_if(ottla_consumer_seek_to_timestamp(handle_.get(), topic.c_str(), partition, timestamp));
   }
   void pause(const std::string& topic, int32_t partition) const {
     throw_if(ottla_consumer_pause(handle_.get(), topic.c_str(), partition));
@@ -555,10 +555,10 @@ class Consumer {
 };
 
 // Has the producer's transaction commit that the consumer is done with all records below `next`
-// (ottla_producer_add_offset).
+// (ottla_producer_send_offset_to_transaction).
 inline void add_offset(const Producer& producer, const Consumer& consumer, const std::string& topic, int32_t partition,
                        int64_t next) {
-  throw_if(ottla_producer_add_offset(producer.handle(), consumer.handle(), topic.c_str(), partition, next));
+  throw_if(ottla_producer_send_offset_to_transaction(producer.handle(), consumer.handle(), topic.c_str(), partition, next));
 }
 
 // A cluster whose time, network and disks are simulated (ottla_simulation).
@@ -572,7 +572,7 @@ class Simulation {
   // Does what the line says, or answers it.
   std::string call(const std::string& line) const {
     const char* answer = nullptr;
-    throw_if(ottla_simulation_do(handle_.get(), line.c_str(), &answer));
+    throw_if(ottla_simulation_execute(handle_.get(), line.c_str(), &answer));
     return answer;
   }
   // Answers with a table, which the caller releases.

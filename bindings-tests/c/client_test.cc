@@ -466,7 +466,7 @@ TEST_F(CClient, steers_a_consumer) {
   alone.assign({{"t", 1}});
   alone.position("t", 1, queue, 9);
   EXPECT_EQ(take(1).at(9).second, 5);
-  alone.seek_to_time("t", 1, OTTLA_TIME_START);
+  alone.seek_to_time("t", 1, OTTLA_TIMESTAMP_EARLIEST);
   alone.pause("t", 1);
   EXPECT_EQ(alone.take(100).size(), 0U);
   alone.resume("t", 1);

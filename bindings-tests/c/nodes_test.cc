@@ -30,9 +30,9 @@ void create_topic(const std::string& servers) {
   ASSERT_FALSE(ErrorPtr(ottla_client_open(options.get(), &client)));
   ASSERT_FALSE(ErrorPtr(ottla_queue_open(1, &queue)));
   const char* body = R"({"topics": [{"name": "t", "numPartitions": 1, "replicationFactor": 3}], "timeoutMs": 60000})";
-  ASSERT_FALSE(ErrorPtr(ottla_client_call(client, "CreateTopics", body, "", kPatienceMs, queue, 1)));
+  ASSERT_FALSE(ErrorPtr(ottla_client_request(client, "CreateTopics", body, "", kPatienceMs, queue, 1)));
   ottla_events* events = nullptr;
-  ASSERT_FALSE(ErrorPtr(ottla_queue_take(queue, kPatienceMs, &events)));
+  ASSERT_FALSE(ErrorPtr(ottla_queue_poll(queue, kPatienceMs, &events)));
   ASSERT_EQ(ottla_events_count(events), 1U);
   EXPECT_THAT(ottla_events_text(events, 0), HasSubstr(R"("errorCode":0)"));
   ottla_events_destroy(events);
@@ -41,7 +41,7 @@ void create_topic(const std::string& servers) {
 }
 
 TEST_F(CNodes, are_paused_killed_and_started_again) {
-  EXPECT_EQ(state(2), OTTLA_NODE_RUNS);
+  EXPECT_EQ(state(2), OTTLA_NODE_RUNNING);
   EXPECT_FALSE(ErrorPtr(ottla_cluster_pause_node(cluster.get(), 2)));
   EXPECT_EQ(state(2), OTTLA_NODE_PAUSED);
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_pause_node(cluster.get(), 2))), HasSubstr("node 2 is paused already"));
@@ -50,7 +50,7 @@ TEST_F(CNodes, are_paused_killed_and_started_again) {
   EXPECT_EQ(state(2), OTTLA_NODE_KILLED);
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_resume_node(cluster.get(), 2))), HasSubstr("node 2 does not run"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), 2)));
-  EXPECT_EQ(state(2), OTTLA_NODE_RUNS);
+  EXPECT_EQ(state(2), OTTLA_NODE_RUNNING);
 }
 
 TEST_F(CNodes, have_links_that_are_cut_and_heal) {

@@ -23,7 +23,7 @@ SIGNATURE(ottla_error_destroy, void, ottla_error*);
 SIGNATURE(ottla_code_count, size_t, void);
 SIGNATURE(ottla_code_at, int32_t, size_t);
 SIGNATURE(ottla_code_name, const char*, int32_t);
-SIGNATURE(ottla_code_meaning, const char*, int32_t);
+SIGNATURE(ottla_code_description, const char*, int32_t);
 SIGNATURE(ottla_code_is_retriable, bool, int32_t);
 SIGNATURE(ottla_code_is_fatal, bool, int32_t);
 SIGNATURE(ottla_code_is_abortable, bool, int32_t);
@@ -49,8 +49,8 @@ SIGNATURE(ottla_cluster_close, ottla_error*, ottla_cluster*);
 SIGNATURE(ottla_cluster_destroy, void, ottla_cluster*);
 
 SIGNATURE(ottla_queue_open, ottla_error*, size_t, ottla_queue**);
-SIGNATURE(ottla_queue_descriptor, ottla_error*, ottla_queue*, int32_t*);
-SIGNATURE(ottla_queue_take, ottla_error*, ottla_queue*, int64_t, ottla_events**);
+SIGNATURE(ottla_queue_fd, ottla_error*, ottla_queue*, int32_t*);
+SIGNATURE(ottla_queue_poll, ottla_error*, ottla_queue*, int64_t, ottla_events**);
 SIGNATURE(ottla_queue_destroy, void, ottla_queue*);
 
 SIGNATURE(ottla_events_count, size_t, const ottla_events*);
@@ -63,19 +63,19 @@ SIGNATURE(ottla_events_destroy, void, ottla_events*);
 
 SIGNATURE(ottla_client_open, ottla_error*, const ottla_options*, ottla_client**);
 SIGNATURE(ottla_client_connect, ottla_error*, ottla_client*, int64_t);
-SIGNATURE(ottla_client_call, ottla_error*, ottla_client*, const char*, const char*, const char*, int64_t, ottla_queue*,
+SIGNATURE(ottla_client_request, ottla_error*, ottla_client*, const char*, const char*, const char*, int64_t, ottla_queue*,
           uint64_t);
 SIGNATURE(ottla_client_destroy, void, ottla_client*);
 
 SIGNATURE(ottla_producer_open, ottla_error*, ottla_client*, ottla_queue*, ottla_producer**);
 SIGNATURE(ottla_producer_open_transactional, ottla_error*, ottla_client*, ottla_queue*, const char*, uint64_t,
           ottla_producer**);
-SIGNATURE(ottla_producer_begin, ottla_error*, ottla_producer*);
-SIGNATURE(ottla_client_announce, ottla_error*, ottla_client*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_producer_announce, ottla_error*, ottla_producer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_producer_add_offset, ottla_error*, ottla_producer*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_producer_commit, ottla_error*, ottla_producer*, uint64_t);
-SIGNATURE(ottla_producer_abort, ottla_error*, ottla_producer*, uint64_t);
+SIGNATURE(ottla_producer_begin_transaction, ottla_error*, ottla_producer*);
+SIGNATURE(ottla_client_notify_connected, ottla_error*, ottla_client*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_producer_notify_writable, ottla_error*, ottla_producer*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_producer_send_offset_to_transaction, ottla_error*, ottla_producer*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_producer_commit_transaction, ottla_error*, ottla_producer*, uint64_t);
+SIGNATURE(ottla_producer_abort_transaction, ottla_error*, ottla_producer*, uint64_t);
 SIGNATURE(ottla_producer_send, ottla_error*, ottla_producer*, const char*, int32_t, int64_t, const void*, size_t,
           const void*, size_t, int64_t, uint64_t);
 SIGNATURE(ottla_producer_send_many, ottla_error*, ottla_producer*, const char*, int32_t, size_t, const void* const*,
@@ -91,37 +91,37 @@ SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
 
 SIGNATURE(ottla_simulation_open, ottla_error*, const ottla_options*, uint64_t, ottla_simulation**);
-SIGNATURE(ottla_simulation_do, ottla_error*, ottla_simulation*, const char*, const char**);
+SIGNATURE(ottla_simulation_execute, ottla_error*, ottla_simulation*, const char*, const char**);
 SIGNATURE(ottla_simulation_export, ottla_error*, ottla_simulation*, const char*, struct ArrowArrayStream*);
 SIGNATURE(ottla_simulation_rewind, ottla_error*, ottla_simulation*, int64_t, ottla_simulation**);
 SIGNATURE(ottla_simulation_destroy, void, ottla_simulation*);
 
 SIGNATURE(ottla_reader_open, ottla_error*, ottla_client*, bool, ottla_reader**);
 SIGNATURE(ottla_reader_add, ottla_error*, ottla_reader*, const char*, int32_t, int64_t, int64_t);
-SIGNATURE(ottla_reader_announce, ottla_error*, ottla_reader*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_reader_take, ottla_error*, ottla_reader*, int64_t, ottla_batch**, bool*);
+SIGNATURE(ottla_reader_notify_readable, ottla_error*, ottla_reader*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_reader_poll, ottla_error*, ottla_reader*, int64_t, ottla_batch**, bool*);
 SIGNATURE(ottla_reader_export, ottla_error*, ottla_reader*, bool, bool, struct ArrowArrayStream*);
 SIGNATURE(ottla_reader_destroy, void, ottla_reader*);
 
 SIGNATURE(ottla_consumer_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
           ottla_consumer**);
-SIGNATURE(ottla_consumer_take, ottla_error*, ottla_consumer*, int64_t, ottla_batch**, bool*);
-SIGNATURE(ottla_consumer_keeps, ottla_error*, ottla_consumer*, bool*);
-SIGNATURE(ottla_consumer_done, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_consumer_committed, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_consumer_finish, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_consumer_poll, ottla_error*, ottla_consumer*, int64_t, ottla_batch**, bool*);
+SIGNATURE(ottla_consumer_is_assignment_valid, ottla_error*, ottla_consumer*, bool*);
+SIGNATURE(ottla_consumer_store_offset, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_consumer_mark_committed, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_consumer_ack, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
 SIGNATURE(ottla_consumer_commit, ottla_error*, ottla_consumer*, int64_t);
-SIGNATURE(ottla_consumer_announce, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_consumer_begin_commit, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_consumer_begin_close, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_notify_readable, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_commit_async, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_close_async, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_close, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_create, ottla_error*, ottla_client*, const char*, bool, ottla_consumer**);
 SIGNATURE(ottla_consumer_subscribe, ottla_error*, ottla_consumer*, size_t, const char* const*);
-SIGNATURE(ottla_consumer_subscribe_matching, ottla_error*, ottla_consumer*, const char*);
+SIGNATURE(ottla_consumer_subscribe_pattern, ottla_error*, ottla_consumer*, const char*);
 SIGNATURE(ottla_consumer_assign, ottla_error*, ottla_consumer*, size_t, const char* const*, const int32_t*);
-SIGNATURE(ottla_consumer_take_changes, ottla_error*, ottla_consumer*, ottla_events**);
+SIGNATURE(ottla_consumer_poll_rebalance, ottla_error*, ottla_consumer*, ottla_events**);
 SIGNATURE(ottla_consumer_seek, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_consumer_seek_to_time, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_consumer_seek_to_timestamp, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
 SIGNATURE(ottla_consumer_pause, ottla_error*, ottla_consumer*, const char*, int32_t);
 SIGNATURE(ottla_consumer_resume, ottla_error*, ottla_consumer*, const char*, int32_t);
 SIGNATURE(ottla_consumer_position, ottla_error*, ottla_consumer*, const char*, int32_t, ottla_queue*, uint64_t);
@@ -132,7 +132,7 @@ SIGNATURE(ottla_consumer_destroy, void, ottla_consumer*);
 SIGNATURE(ottla_batch_count, size_t, const ottla_batch*);
 SIGNATURE(ottla_batch_topic, const char*, const ottla_batch*);
 SIGNATURE(ottla_batch_partition, int32_t, const ottla_batch*);
-SIGNATURE(ottla_batch_stay, int64_t, const ottla_batch*);
+SIGNATURE(ottla_batch_member_incarnation, int64_t, const ottla_batch*);
 SIGNATURE(ottla_batch_offsets, const int64_t*, const ottla_batch*);
 SIGNATURE(ottla_batch_timestamps, const int64_t*, const ottla_batch*);
 SIGNATURE(ottla_batch_keys, void, const ottla_batch*, const int64_t**, const uint8_t**, const uint8_t**);
@@ -144,7 +144,7 @@ SIGNATURE(ottla_batch_destroy, void, ottla_batch*);
 
 _Static_assert(OTTLA_LOG_DEBUG == 0 && OTTLA_LOG_INFO == 1 && OTTLA_LOG_WARN == 2 && OTTLA_LOG_ERROR == 3,
                "a level of the log has another number");
-_Static_assert(OTTLA_NODE_RUNS == 1 && OTTLA_NODE_PAUSED == 2 && OTTLA_NODE_KILLED == 3,
+_Static_assert(OTTLA_NODE_RUNNING == 1 && OTTLA_NODE_PAUSED == 2 && OTTLA_NODE_KILLED == 3,
                "a state of a node has another number");
 
 /* Kafka's codes keep Kafka's numbers for ever. These are our own. */

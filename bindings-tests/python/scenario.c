@@ -31,7 +31,7 @@ static bool succeeds(ottla_error* error) {
   int32_t code = ottla_error_code(error);
   if (error == NULL) {
     ottla_events_destroy(event);
-    must(ottla_queue_take(queue, WAIT_MS, &event));
+    must(ottla_queue_poll(queue, WAIT_MS, &event));
     if (ottla_events_count(event) != 1) fail("a call must have one event");
     code = ottla_events_codes(event)[0];
   }
@@ -44,7 +44,7 @@ static void create(int partitions) {
   char body[400];
   (void)snprintf(body, sizeof body, "{\"topics\":[{\"name\":\"%s\",\"numPartitions\":%d,\"replicationFactor\":-1}]}",
                  name, partitions);
-  if (!succeeds(ottla_client_call(client, "CreateTopics", body, "", WAIT_MS, queue, 0))) return;
+  if (!succeeds(ottla_client_request(client, "CreateTopics", body, "", WAIT_MS, queue, 0))) return;
   const char* code = strstr(ottla_events_text(event, 0), "\"errorCode\":");
   printf(" %s", ottla_code_name(atoi(strchr(code, ':') + 1)));
 }
@@ -80,7 +80,7 @@ static void read_range(int start, int end) {
   must(ottla_reader_add(reader, name, 0, start, end));
   for (bool is_done = false; !is_done;) {
     ottla_batch* batch = NULL;
-    must(ottla_reader_take(reader, -1, &batch, &is_done));
+    must(ottla_reader_poll(reader, -1, &batch, &is_done));
     for (size_t i = 0; i < ottla_batch_count(batch); ++i) show(batch, i);
     ottla_batch_destroy(batch);
   }
@@ -92,10 +92,10 @@ static void consume(int count) {
   must(ottla_consumer_open(client, name, 1, &name, false, &consumer));
   for (bool is_done = false; !is_done && count > 0;) {
     ottla_batch* batch = NULL;
-    must(ottla_consumer_take(consumer, -1, &batch, &is_done));
+    must(ottla_consumer_poll(consumer, -1, &batch, &is_done));
     for (size_t i = 0; i < ottla_batch_count(batch) && count > 0; ++i, --count) {
       show(batch, i);
-      must(ottla_consumer_finish(consumer, name, ottla_batch_partition(batch), ottla_batch_offsets(batch)[i]));
+      must(ottla_consumer_ack(consumer, name, ottla_batch_partition(batch), ottla_batch_offsets(batch)[i]));
     }
     ottla_batch_destroy(batch);
   }
@@ -120,12 +120,12 @@ static void take(const char* step) {
     ottla_producer_destroy(transactional);
     succeeds(ottla_producer_open_transactional(client, queue, name, 0, &transactional));
   } else if (strcmp(step, "begin") == 0) {
-    must(ottla_producer_begin(transactional));
+    must(ottla_producer_begin_transaction(transactional));
     is_in_transaction = true;
   } else if (strcmp(step, "commit") == 0) {
-    is_in_transaction = !succeeds(ottla_producer_commit(transactional, 0));
+    is_in_transaction = !succeeds(ottla_producer_commit_transaction(transactional, 0));
   } else if (strcmp(step, "abort") == 0) {
-    is_in_transaction = !succeeds(ottla_producer_abort(transactional, 0));
+    is_in_transaction = !succeeds(ottla_producer_abort_transaction(transactional, 0));
   } else {
     fail("there is no such step");
   }
@@ -155,9 +155,9 @@ static void simulate(ottla_options* options) {
   const char* answer = NULL;
   must(ottla_options_set_node_count(options, 3));
   must(ottla_simulation_open(options, 7, &simulation));
-  for (size_t i = 0; i < sizeof lines / sizeof lines[0]; ++i) must(ottla_simulation_do(simulation, lines[i], &answer));
+  for (size_t i = 0; i < sizeof lines / sizeof lines[0]; ++i) must(ottla_simulation_execute(simulation, lines[i], &answer));
   must(ottla_simulation_rewind(simulation, 100000, &then));
-  must(ottla_simulation_do(then, "explain orders", &answer));
+  must(ottla_simulation_execute(then, "explain orders", &answer));
   printf("%s\n", answer);
   struct ArrowArrayStream stream;
   struct ArrowArray table;

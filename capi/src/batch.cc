@@ -22,7 +22,7 @@ const char* ottla_batch_topic(const ottla_batch* batch) noexcept {
 int32_t ottla_batch_partition(const ottla_batch* batch) noexcept {
   return batch == nullptr ? -1 : batch->columns.partition.partition.value();
 }
-int64_t ottla_batch_stay(const ottla_batch* batch) noexcept { return batch == nullptr ? 0 : batch->columns.stay; }
+int64_t ottla_batch_member_incarnation(const ottla_batch* batch) noexcept { return batch == nullptr ? 0 : batch->columns.stay; }
 const int64_t* ottla_batch_offsets(const ottla_batch* batch) noexcept {
   return batch == nullptr ? nullptr : batch->columns.offsets.data();
 }

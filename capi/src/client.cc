@@ -34,13 +34,13 @@ ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) noexcep
   return connected.ok() ? nullptr : fail(connected.error());
 }
 
-ottla_error* ottla_client_announce(ottla_client* client, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
   return ottla::capi::promise_event(queue, tag, __func__,
                                     [&](auto herald) { client->shared->announce(std::move(herald)); });
 }
 
-ottla_error* ottla_client_call(ottla_client* client, const char* api, const char* body, const char* to,
+ottla_error* ottla_client_request(ottla_client* client, const char* api, const char* body, const char* to,
                                int64_t timeout_ms, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;

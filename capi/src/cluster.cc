@@ -45,7 +45,7 @@ ottla_error* refuse_logging(const char* function, const char* what) {
 
 int32_t number_of(EmbeddedCluster::NodeState state) {
   switch (state) {
-    case EmbeddedCluster::NodeState::runs: return OTTLA_NODE_RUNS;
+    case EmbeddedCluster::NodeState::runs: return OTTLA_NODE_RUNNING;
     case EmbeddedCluster::NodeState::paused: return OTTLA_NODE_PAUSED;
     case EmbeddedCluster::NodeState::killed: return OTTLA_NODE_KILLED;
   }

@@ -54,7 +54,7 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   return nullptr;
 }
 
-ottla_error* ottla_consumer_take(ottla_consumer* consumer, int64_t wait_ms, ottla_batch** batch,
+ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms, ottla_batch** batch,
                                  bool* is_done) noexcept {
   if (batch == nullptr || is_done == nullptr) return missing(__func__, "the place for a result");
   *batch = nullptr;
@@ -70,7 +70,7 @@ ottla_error* ottla_consumer_take(ottla_consumer* consumer, int64_t wait_ms, ottl
   return nullptr;
 }
 
-ottla_error* ottla_consumer_keeps(ottla_consumer* consumer, bool* keeps) noexcept {
+ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* keeps) noexcept {
   if (keeps == nullptr) return missing(__func__, "the place for the answer");
   *keeps = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
@@ -79,7 +79,7 @@ ottla_error* ottla_consumer_keeps(ottla_consumer* consumer, bool* keeps) noexcep
   return nullptr;
 }
 
-ottla_error* ottla_consumer_done(ottla_consumer* consumer, const char* topic, int32_t partition,
+ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
                                  int64_t next) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
@@ -88,7 +88,7 @@ ottla_error* ottla_consumer_done(ottla_consumer* consumer, const char* topic, in
   return nullptr;
 }
 
-ottla_error* ottla_consumer_finish(ottla_consumer* consumer, const char* topic, int32_t partition,
+ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int32_t partition,
                                    int64_t offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
@@ -97,7 +97,7 @@ ottla_error* ottla_consumer_finish(ottla_consumer* consumer, const char* topic, 
   return nullptr;
 }
 
-ottla_error* ottla_consumer_committed(ottla_consumer* consumer, const char* topic, int32_t partition,
+ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic, int32_t partition,
                                       int64_t next) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
@@ -120,15 +120,15 @@ ottla_error* ottla_consumer_close(ottla_consumer* consumer) noexcept {
   return closed.ok() ? nullptr : fail(closed.error());
 }
 
-ottla_error* ottla_consumer_announce(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
   return begin(consumer, queue, tag, __func__, [&](auto herald) { consumer->reader.announce(std::move(herald)); });
 }
 
-ottla_error* ottla_consumer_begin_commit(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
   return begin(consumer, queue, tag, __func__, [&](auto herald) { consumer->reader.commit(std::move(herald)); });
 }
 
-ottla_error* ottla_consumer_begin_close(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
   return begin(consumer, queue, tag, __func__, [&](auto herald) {
     consumer->closed = true;
     consumer->reader.close(std::move(herald));

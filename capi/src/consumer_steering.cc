@@ -26,7 +26,7 @@ namespace {
 static_assert(static_cast<int>(GroupConsumer::Change::assigned) + 1 == OTTLA_PARTITION_ASSIGNED);
 static_assert(static_cast<int>(GroupConsumer::Change::revoked) + 1 == OTTLA_PARTITION_REVOKED);
 static_assert(static_cast<int>(GroupConsumer::Change::lost) + 1 == OTTLA_PARTITION_LOST);
-static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIME_END && ottla::kOffsetEarliest.ms() == OTTLA_TIME_START);
+static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST && ottla::kOffsetEarliest.ms() == OTTLA_TIMESTAMP_EARLIEST);
 
 // Calls act(reader), which returns a result without a value.
 template <class Act>
@@ -74,7 +74,7 @@ ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_cou
   return steer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::move(names)); });
 }
 
-ottla_error* ottla_consumer_subscribe_matching(ottla_consumer* consumer, const char* expression) noexcept {
+ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer, const char* expression) noexcept {
   if (expression == nullptr) return missing(__func__, "the expression");
   return steer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::string(expression)); });
 }
@@ -93,7 +93,7 @@ ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const
   return steer(consumer, __func__, [&](GroupReader& reader) { return reader.choose(std::move(chosen)); });
 }
 
-ottla_error* ottla_consumer_take_changes(ottla_consumer* consumer, ottla_events** changes) noexcept {
+ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_events** changes) noexcept {
   if (changes == nullptr) return missing(__func__, "the place for the changes");
   *changes = nullptr;
   if (ottla_error* error = check(consumer, __func__)) return error;
@@ -118,11 +118,11 @@ ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic, in
                [&](GroupReader& reader, const TopicPartition& one) { return reader.seek(one, Offset(offset)); });
 }
 
-ottla_error* ottla_consumer_seek_to_time(ottla_consumer* consumer, const char* topic, int32_t partition,
+ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const char* topic, int32_t partition,
                                          int64_t timestamp) noexcept {
-  if (timestamp < OTTLA_TIME_START) {
+  if (timestamp < OTTLA_TIMESTAMP_EARLIEST) {
     return fail(ErrorCode::invalid_argument,
-                std::string(__func__) + ": expects milliseconds since 1970, OTTLA_TIME_START or OTTLA_TIME_END");
+                std::string(__func__) + ": expects milliseconds since 1970, OTTLA_TIMESTAMP_EARLIEST or OTTLA_TIMESTAMP_LATEST");
   }
   return steer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
     return reader.seek(one, Timestamp::from_ms(timestamp));

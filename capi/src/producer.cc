@@ -72,13 +72,13 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
   return nullptr;
 }
 
-ottla_error* ottla_producer_begin(ottla_producer* producer) noexcept {
+ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   const auto begun = producer->writer.begin_transaction();
   return begun.ok() ? nullptr : fail(begun.error());
 }
 
-ottla_error* ottla_producer_add_offset(ottla_producer* producer, ottla_consumer* consumer, const char* topic,
+ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer, const char* topic,
                                        int32_t partition, int64_t next) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(consumer, __func__)) return error;
@@ -88,19 +88,19 @@ ottla_error* ottla_producer_add_offset(ottla_producer* producer, ottla_consumer*
   return added.ok() ? nullptr : fail(added.error());
 }
 
-ottla_error* ottla_producer_commit(ottla_producer* producer, uint64_t tag) noexcept {
+ottla_error* ottla_producer_commit_transaction(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   const auto asked = producer->writer.end_transaction(true, tag);
   return asked.ok() ? nullptr : fail(asked.error());
 }
 
-ottla_error* ottla_producer_abort(ottla_producer* producer, uint64_t tag) noexcept {
+ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   const auto asked = producer->writer.end_transaction(false, tag);
   return asked.ok() ? nullptr : fail(asked.error());
 }
 
-ottla_error* ottla_producer_announce(ottla_producer* producer, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   return ottla::capi::promise_event(queue, tag, __func__,
                                     [&](auto herald) { producer->writer.announce_room(std::move(herald)); });

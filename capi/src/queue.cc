@@ -16,7 +16,7 @@ ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
   return nullptr;
 }
 
-ottla_error* ottla_queue_descriptor(ottla_queue* queue, int32_t* descriptor) noexcept {
+ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* descriptor) noexcept {
   if (descriptor == nullptr) return missing(__func__, "the place for the descriptor");
   *descriptor = 0;
   if (ottla_error* error = check(queue, __func__)) return error;
@@ -26,7 +26,7 @@ ottla_error* ottla_queue_descriptor(ottla_queue* queue, int32_t* descriptor) noe
   return nullptr;
 }
 
-ottla_error* ottla_queue_take(ottla_queue* queue, int64_t wait_ms, ottla_events** events) noexcept {
+ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms, ottla_events** events) noexcept {
   if (events == nullptr) return missing(__func__, "the place for the events");
   *events = nullptr;
   if (ottla_error* error = check(queue, __func__)) return error;

@@ -49,7 +49,7 @@ ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t p
   return nullptr;
 }
 
-ottla_error* ottla_reader_take(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch, bool* is_done) noexcept {
+ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch, bool* is_done) noexcept {
   if (batch == nullptr || is_done == nullptr) return missing(__func__, "the place for a result");
   *batch = nullptr;
   *is_done = false;
@@ -63,7 +63,7 @@ ottla_error* ottla_reader_take(ottla_reader* reader, int64_t wait_ms, ottla_batc
   return nullptr;
 }
 
-ottla_error* ottla_reader_announce(ottla_reader* reader, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(reader, __func__)) return error;
   return promise_event(queue, tag, __func__, [&](const ottla::Herald& herald) {
     const std::lock_guard lock(reader->mutex);

@@ -115,7 +115,7 @@ ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
   return nullptr;
 }
 
-ottla_error* ottla_simulation_do(ottla_simulation* simulation, const char* line, const char** answer) noexcept {
+ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** answer) noexcept {
   if (answer == nullptr) return missing(__func__, "the place for the answer");
   *answer = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;

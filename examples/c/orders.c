@@ -35,12 +35,12 @@ static void send_orders(ottla_client* client, int64_t* first) {
   /* Each record has exactly one event. They come in any order, and several at a time. */
   for (size_t told = 0; told < order_count;) {
     ottla_events* events = NULL;
-    must(ottla_queue_take(queue, -1, &events));
+    must(ottla_queue_poll(queue, -1, &events));
     for (size_t i = 0; i < ottla_events_count(events); ++i, ++told) {
       const uint64_t tag = ottla_events_tags(events)[i];
       const int32_t code = ottla_events_codes(events)[i];
       if (code != OTTLA_ERROR_NONE) {
-        (void)fprintf(stderr, "%s is not stored: %s\n", orders[tag], ottla_code_meaning(code));
+        (void)fprintf(stderr, "%s is not stored: %s\n", orders[tag], ottla_code_description(code));
         exit(EXIT_FAILURE);
       }
       printf("%s is stored at offset %lld\n", orders[tag], (long long)ottla_events_offsets(events)[i]);
@@ -70,7 +70,7 @@ static void read_orders(ottla_client* client, int64_t first) {
   must(ottla_reader_add(reader, "orders", 0, first, first + order_count));
   for (bool is_done = false; !is_done;) {
     ottla_batch* batch = NULL;
-    must(ottla_reader_take(reader, -1, &batch, &is_done));
+    must(ottla_reader_poll(reader, -1, &batch, &is_done));
     print_values("read", batch);
     ottla_batch_destroy(batch);
   }
@@ -84,13 +84,13 @@ static void work_off_orders(ottla_client* client) {
   must(ottla_consumer_open(client, "billing", 1, topics, false, &consumer));
   for (bool is_done = false; !is_done;) {
     ottla_batch* batch = NULL;
-    must(ottla_consumer_take(consumer, -1, &batch, &is_done));
+    must(ottla_consumer_poll(consumer, -1, &batch, &is_done));
     const size_t count = ottla_batch_count(batch);
     if (count > 0) {
       print_values("billed", batch);
       /* Only what is said to be done is committed. After a crash the group gets the rest again. */
       const int64_t next = ottla_batch_offsets(batch)[count - 1] + 1;
-      must(ottla_consumer_done(consumer, ottla_batch_topic(batch), ottla_batch_partition(batch), next));
+      must(ottla_consumer_store_offset(consumer, ottla_batch_topic(batch), ottla_batch_partition(batch), next));
     }
     ottla_batch_destroy(batch);
   }

@@ -29,7 +29,7 @@ int64_t send_orders(const ottla::Client& client) {
     for (size_t i = 0; i < events.size(); ++i, ++told) {
       const std::string& order = kOrders[events.tag(i)];
       if (events.code(i) != OTTLA_ERROR_NONE) {
-        throw std::runtime_error(order + " is not stored: " + ottla_code_meaning(events.code(i)));
+        throw std::runtime_error(order + " is not stored: " + ottla_code_description(events.code(i)));
       }
       std::cout << order << " is stored at offset " << events.offset(i) << "\n";
       if (events.tag(i) == 0) first = events.offset(i);

@@ -32,7 +32,7 @@ py::list codes() {
   py::list rows;
   for (size_t i = 0; i < ottla_code_count(); ++i) {
     const int32_t code = ottla_code_at(i);
-    rows.append(py::make_tuple(code, ottla_code_name(code), ottla_code_meaning(code), ottla_code_is_retriable(code),
+    rows.append(py::make_tuple(code, ottla_code_name(code), ottla_code_description(code), ottla_code_is_retriable(code),
                                ottla_code_is_fatal(code), ottla_code_is_abortable(code)));
   }
   return rows;

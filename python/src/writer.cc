@@ -145,7 +145,7 @@ class Writer {
   void add_offset(const py::capsule& consumer, const std::string& topic, int32_t partition, int64_t next) const {
     auto* handle = static_cast<ottla_consumer*>(PyCapsule_GetPointer(consumer.ptr(), kConsumerHandle));
     if (handle == nullptr) throw py::error_already_set();
-    throw_if(ottla_producer_add_offset(producer_->handle(), handle, topic.c_str(), partition, next));
+    throw_if(ottla_producer_send_offset_to_transaction(producer_->handle(), handle, topic.c_str(), partition, next));
   }
   // Begins to end the transaction. outcome() tells how that went.
   void start_end(bool commits) {
