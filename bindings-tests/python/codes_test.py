@@ -1,4 +1,4 @@
-"""Tests that ottla/codes.py matches the library's table of codes. It is a file so that editors and type checkers can read it.
+"""Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers can read it.
 
 To write it anew:  OTTLA_UPDATE_PAGES=1 build/python-env/bin/python -m pytest bindings-tests/python/codes_test.py
 """
@@ -13,7 +13,7 @@ import pytest
 from ottla import _native
 from ottla.errors import error_of
 
-PAGE = pathlib.Path(__file__).parents[2] / "python" / "ottla" / "codes.py"
+PAGE = pathlib.Path(__file__).parents[2] / "python" / "ottla" / "_error_codes.py"
 
 
 def render():

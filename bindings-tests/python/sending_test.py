@@ -94,8 +94,8 @@ def program(script, servers, topic, tmp_path):
         text = PROGRAM
         for word, part in parts.items():
             text = text.replace(word, part)
-        (tmp_path / "program.py").write_text(text)
-        return script(f"import os, sys\nos.execv(sys.executable, [sys.executable, '-W', 'ignore::DeprecationWarning', {str(tmp_path / 'program.py')!r}])").end()
+        (tmp_path / "_cli.py").write_text(text)
+        return script(f"import os, sys\nos.execv(sys.executable, [sys.executable, '-W', 'ignore::DeprecationWarning', {str(tmp_path / '_cli.py')!r}])").end()
 
     return run
 

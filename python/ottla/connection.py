@@ -305,7 +305,7 @@ class Connection(Topics, Shown):
 
     # --- Requests
 
-    # The ways to wait (ottla/waiting.py).
+    # The ways to wait (ottla/_sync.py).
     async def _call(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
         return self._client.call(api, body, to, timeout_ms)  # type: ignore[no-any-return]
 

@@ -221,7 +221,7 @@ class Consumption(Member, Generic[K, V]):
     def _is_late(self) -> bool:
         return bool(self._in_hand) and self._told_of != self._since and time.monotonic() - self._since > self._late_s / 2
 
-    # The ways to wait, which `ottla.aio` replaces (ottla/waiting.py).
+    # The ways to wait, which `ottla.aio` replaces (ottla/_sync.py).
 
     async def _take(self, wait_ms: int) -> bool:
         """Fetches more records. Returns whether everything is read."""
@@ -241,7 +241,7 @@ class Consumption(Member, Generic[K, V]):
         await self._tell()
         self._native.close()
 
-    # --- In a transaction (ottla/transactions.py), which commits what is done
+    # --- In a transaction (ottla/_transactions.py), which commits what is done
 
     def _join(self) -> None:
         self._check()

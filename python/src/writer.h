@@ -1,4 +1,4 @@
-// Sends records for ottla/delivery.py, and hands out their results.
+// Sends records for ottla/_producer.py, and hands out their results.
 #pragma once
 
 #include <pybind11/pybind11.h>

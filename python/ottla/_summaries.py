@@ -1,4 +1,4 @@
-"""What clusters, topics and groups tell when they are shown (ottla/display.py)."""
+"""What clusters, topics and groups tell when they are shown (ottla/_display.py)."""
 
 from __future__ import annotations
 

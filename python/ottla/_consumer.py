@@ -264,7 +264,7 @@ class Consumer(Member, Generic[K, V]):
             self._closed = True
             await self._end()
 
-    # The ways to wait, which `ottla.aio` replaces (ottla/waiting.py).
+    # The ways to wait, which `ottla.aio` replaces (ottla/_sync.py).
 
     async def _take(self, wait_ms: int) -> list[tuple[int, Partition]]:
         return self._native.poll(Record, self._topics, wait_ms, self._waiting)

@@ -72,7 +72,7 @@ class LoopConnection(Connection):
         except Error as error:
             raise NotConnectedError(error.code, error.message, retriable=True) from None
 
-    # --- Requests and reading (see ottla/waiting.py)
+    # --- Requests and reading (see ottla/_sync.py)
 
     async def ask(self, start: Callable[..., None], *arguments: Any) -> tuple[int, str]:
         tag = next(self._tags)

@@ -67,7 +67,7 @@ class TransactionalProducer:
         self._outbox: Optional[Outbox] = self._make_outbox(connection)
         connection._producers.add(self)
 
-    # What waits. `ottla.aio` has other ways (ottla/waiting.py).
+    # What waits. `ottla.aio` has other ways (ottla/_sync.py).
 
     def _make_outbox(self, connection: Connection) -> Outbox:
         return TransactionOutbox(connection, self._name)
