@@ -51,7 +51,7 @@ struct LifeOutcome {
 bool replaces_disks_in_turn(uint64_t seed, const LifeOptions& options);
 
 // With writers, readers, and clients that create and delete topics.
-LifeOutcome live(uint64_t seed, const LifeOptions& options = {});
+LifeOutcome run_record_workload(uint64_t seed, const LifeOptions& options = {});
 // With members of groups.
 LifeOutcome live_in_groups(uint64_t seed, const LifeOptions& options = {});
 // With producers that write in transactions.

@@ -6,7 +6,7 @@ namespace ottla::sim {
 namespace {
 
 constexpr NamedLife kLives[] = {
-    {"records", live},
+    {"records", run_record_workload},
     {"groups", live_in_groups},
     {"transactions", live_in_transactions},
     {"cluster", live_in_cluster},

@@ -127,6 +127,6 @@ void RecordLife::rest() {
   }
 }
 
-LifeOutcome live(uint64_t seed, const LifeOptions& options) { return RecordLife(seed, options).run(); }
+LifeOutcome run_record_workload(uint64_t seed, const LifeOptions& options) { return RecordLife(seed, options).run(); }
 
 }  // namespace ottla::sim

@@ -47,7 +47,7 @@ uint64_t from_environment(const char* name, uint64_t otherwise) {
 
 // `make sim` sets other seeds by OTTLA_SEEDS and OTTLA_FIRST_SEED. OTTLA_TRACE=1 prints all that happens.
 // OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
-TEST(Life, breaks_no_promise_in_any_seed) {
+TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
   const uint64_t count = from_environment("OTTLA_SEEDS", kManySeeds);
   const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
@@ -73,13 +73,13 @@ TEST(Life, breaks_no_promise_in_any_seed) {
 }
 
 // All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
-TEST(Life, fills_an_empty_copy_after_a_deletion_was_lost) {
+TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
   const KindOfLife& kind = kind_of(kSeed);
   EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .copies = kind.copies}).broken, "");
 }
 
-TEST(Life, is_a_function_of_its_seed) {
+TEST(Simulation, is_a_function_of_its_seed) {
   for (const KindOfLife& kind : kinds_of_lives()) {
     SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
                  std::to_string(kind.copies) + " copies");
