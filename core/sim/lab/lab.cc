@@ -91,10 +91,10 @@ LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
     return Failure(LabError{ErrorCode::invalid_argument, "only time that has passed comes back: from 0 to " +
                                                              Step::text_of(now()) + " ms; to go on, run"});
   }
-  return relive(options_, to);
+  return replay(options_, to);
 }
 
-LabResult<std::unique_ptr<Lab>> Lab::relive(const LabOptions& options, Duration to,
+LabResult<std::unique_ptr<Lab>> Lab::replay(const LabOptions& options, Duration to,
                                             const std::function<void(const Lab&)>& opened) const {
   OTTLA_TRY(std::unique_ptr<Lab> then, open(options));
   if (opened) opened(*then);

@@ -104,7 +104,7 @@ class Lab {
   // --- lab_life.cc
   LabResult<std::string> live(Step& step);
   LabResult<Table> events(Step& step);
-  [[nodiscard]] LabResult<std::unique_ptr<Lab>> relive(const LabOptions& options, Duration to,
+  [[nodiscard]] LabResult<std::unique_ptr<Lab>> replay(const LabOptions& options, Duration to,
                                                        const std::function<void(const Lab&)>& opened = nullptr) const;
   // The topic that the step names, or all of them.
   std::vector<TopicPartition> partitions(Step& step);
@@ -125,13 +125,13 @@ class Lab {
     std::string line;
   };
 
-  struct Lived {
+  struct WorkloadRun {
     std::string name;
     int copies;
   };
 
   const LabOptions options_;
-  std::optional<Lived> lived_;  // a life of the simulator's tests, which took place in another world
+  std::optional<WorkloadRun> workload_run_;  // a life of the simulator's tests, which took place in another world
   LabWorld world_;
   std::vector<Taken> taken_;
   SimClient* admin_ = nullptr;

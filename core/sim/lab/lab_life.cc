@@ -5,19 +5,19 @@
 namespace ottla::sim {
 
 LabResult<std::string> Lab::live(Step& step) {
-  Lived life{.name = step.word("the name of a life"), .copies = 1};
+  WorkloadRun life{.name = step.word("the name of a life"), .copies = 1};
   const size_t count = world_.node_count();
   life.copies = static_cast<int>(step.whole("copies", usual_copies(count), 1, static_cast<int64_t>(count)));
-  const LiveFunction live = find_life(life.name);
+  const RunFunction live = find_workload(life.name);
   if (live == nullptr) {
     std::vector<std::string> names;
-    for (const NamedLife& one : named_lives()) names.emplace_back(one.name);
+    for (const Workload& one : all_workloads()) names.emplace_back(one.name);
     step.refuse("there is no life " + life.name + "; there is " + listed(names));
   }
   OTTLA_TRY_DONE(step.end());
-  const LifeOutcome outcome =
+  const RunOutcome outcome =
       live(options_.seed, {.machine_count = count, .copies = life.copies, .trace = options_.trace});
-  lived_ = std::move(life);
+  workload_run_ = std::move(life);
   if (outcome.broken.empty()) return "Every promise was kept: " + outcome.text() + ".";
   return "A promise was broken: " + outcome.broken + "\n" + outcome.story;
 }
@@ -32,17 +32,17 @@ LabResult<Table> Lab::events(Step& step) {
   bool is_over = false;
   options.trace = [&](const TraceLine& line) {
     if (is_over || (!all && is_message(line))) return;
-    const Duration at = lived_ ? line.at - Instant() : again == nullptr ? Duration() : again->now();
+    const Duration at = workload_run_ ? line.at - Instant() : again == nullptr ? Duration() : again->now();
     table.add(ms_of(at), line.who, line.what);
   };
-  if (lived_) {
-    (void)find_life(lived_->name)(
-        options.seed, {.machine_count = world_.node_count(), .copies = lived_->copies, .trace = options.trace});
+  if (workload_run_) {
+    (void)find_workload(workload_run_->name)(
+        options.seed, {.machine_count = world_.node_count(), .copies = workload_run_->copies, .trace = options.trace});
     return table;
   }
-  const auto then = relive(options, now(), [&](const Lab& opened) { again = &opened; });
+  const auto then = replay(options, now(), [&](const Lab& opened) { again = &opened; });
   OTTLA_ASSERT(then.ok());
-  for (const Taken& taken : taken_) {  // relive() stops before the steps of this very moment
+  for (const Taken& taken : taken_) {  // replay() stops before the steps of this very moment
     if (!taken.before_begin && taken.at == now()) (void)(*then)->act(taken.line);
   }
   is_over = true;  // the other lab tells how it ends

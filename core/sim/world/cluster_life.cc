@@ -5,45 +5,45 @@
 namespace ottla::sim {
 namespace {
 
-LifeOptions with_nodes(LifeOptions options, uint64_t seed) {
+RunOptions with_nodes(RunOptions options, uint64_t seed) {
   if (options.machine_count == 0) options.machine_count = Prng(seed ^ 0x5017).chance(1, 4) ? 5 : 3;
   return options;
 }
 
 }  // namespace
 
-ClusterLife::ClusterLife(uint64_t seed, const LifeOptions& options)
-    : Life(seed, with_nodes(options, seed), [seed] {
+ClusterWorkload::ClusterWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, with_nodes(options, seed), [seed] {
         Prng prng(seed ^ 0xc105);
         return world_options(prng);
       }()) {}
 
-void ClusterLife::begin() {
+void ClusterWorkload::begin() {
   for (uint32_t number = 0; number < 3; ++number) keepers_.emplace_back(world_, watch_.promises(), number);
   if (prng_.chance(1, 2)) voter_keeper_.emplace(world_, watch_.promises());
 }
 
-uint64_t ClusterLife::operations() const {
+uint64_t ClusterWorkload::operations() const {
   uint64_t sum = 0;
   for (const TopicKeeper& keeper : keepers_) sum += keeper.operation_count();
   return sum;
 }
 
-void ClusterLife::rest() {
+void ClusterWorkload::rest() {
   for (TopicKeeper& keeper : keepers_) keeper.rest();
   if (voter_keeper_.has_value()) voter_keeper_->rest();
   wait([&] { return std::ranges::all_of(keepers_, &TopicKeeper::idle); }, "not everything is answered");
 }
 
-void ClusterLife::check() {
+void ClusterWorkload::check() {
   if (voter_keeper_.has_value() && !wait([&] { return voter_keeper_->check(); }, "nobody says who votes")) return;
   watch_.promises().check_at_the_end(*world_.machine().broker().image());
 }
 
-void ClusterLife::tell(LifeOutcome& outcome) const {
+void ClusterWorkload::tell(RunOutcome& outcome) const {
   if (voter_keeper_.has_value()) outcome.done["voters changed by people"] = voter_keeper_->change_count();
 }
 
-LifeOutcome live_in_cluster(uint64_t seed, const LifeOptions& options) { return ClusterLife(seed, options).run(); }
+RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options) { return ClusterWorkload(seed, options).run(); }
 
 }  // namespace ottla::sim

@@ -11,16 +11,16 @@
 
 namespace ottla::sim {
 
-class ClusterLife : public Life {
+class ClusterWorkload : public SimulationRun {
  public:
-  ClusterLife(uint64_t seed, const LifeOptions& options);
+  ClusterWorkload(uint64_t seed, const RunOptions& options);
 
  private:
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
   void rest() override;
   void check() override;
-  void tell(LifeOutcome& outcome) const override;
+  void tell(RunOutcome& outcome) const override;
   [[nodiscard]] Duration calm_max() const override { return Duration::from_ms(1'500); }
   // Where people change the voters there may be two, and these bear no such loss.
   [[nodiscard]] bool spares_a_disk() const override { return !voter_keeper_.has_value(); }

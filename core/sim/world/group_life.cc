@@ -32,8 +32,8 @@ WorldOptions with_groups(WorldOptions options, Prng& prng) {
 
 }  // namespace
 
-GroupLife::GroupLife(uint64_t seed, const LifeOptions& options)
-    : Life(seed, options,
+GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, options,
            [seed] {
              Prng prng(seed ^ 0x6709);
              WorldOptions world = with_groups(world_options(prng), prng);
@@ -42,7 +42,7 @@ GroupLife::GroupLife(uint64_t seed, const LifeOptions& options)
            }()),
       groups_(promises_) {}
 
-void GroupLife::begin() {
+void GroupWorkload::begin() {
   const std::map<std::string, std::string> persisted = {{"ottla.durability", "persisted"}};
   make_topics({{.name = "many",
                 .partition_count = static_cast<int32_t>(prng_.between(2, 12)),
@@ -65,14 +65,14 @@ void GroupLife::begin() {
   if (is_cluster()) roaming_.emplace(world_, promises_, partitions_.front());
 }
 
-Duration GroupLife::session() const {
+Duration GroupWorkload::session() const {
   const std::string& session_ms = world_.options().machine.settings.at(kSession);
   int64_t ms = 0;
   std::from_chars(session_ms.data(), session_ms.data() + session_ms.size(), ms);
   return Duration::from_ms(ms);
 }
 
-void GroupLife::add_group(const std::string& name, size_t member_count) {
+void GroupWorkload::add_group(const std::string& name, size_t member_count) {
   names_.push_back(name);
   GroupMember::Options options{.group = name, .topics = {"many", "few"}, .rebalance = kRebalance};
   options.session = session();
@@ -93,7 +93,7 @@ void GroupLife::add_group(const std::string& name, size_t member_count) {
 }
 
 // A group whose members use the client of core/client. Each speaks the protocol that it likes.
-void GroupLife::add_own_group() {
+void GroupWorkload::add_own_group() {
   handled_.emplace(promises_, "own");
   GroupConsumerOptions options{.member = {.group = "own", .id = {}, .topics = {"many", "few"}}};
   options.member.session_timeout = session();
@@ -112,20 +112,20 @@ void GroupLife::add_own_group() {
   }
 }
 
-bool GroupLife::have_handled_all() {
+bool GroupWorkload::have_handled_all() {
   return std::ranges::all_of(partitions_, [&](const TopicPartition& partition) {
     return handled_->end(partition) >= promises_.known_end(partition);
   });
 }
 
-uint64_t GroupLife::operations() const {
+uint64_t GroupWorkload::operations() const {
   uint64_t sum = exact_ ? exact_->operation_count() : 0;
   for (const auto& member : members_) sum += member->operation_count();
   for (const auto& client : clients_) sum += client->operation_count();
   return sum;
 }
 
-void GroupLife::rest() {
+void GroupWorkload::rest() {
   for (WriterAgent& writer : writers_) writer.rest();
   for (const auto& member : members_) member->rest();
   for (const auto& client : clients_) client->rest();
@@ -136,7 +136,7 @@ void GroupLife::rest() {
 }
 
 // Waits until all members are there, and each partition has one reader.
-void GroupLife::settle() {
+void GroupWorkload::settle() {
   if (broken()) return;
   std::string what;
   const auto settled = [&] {
@@ -151,7 +151,7 @@ void GroupLife::settle() {
   if (!settled()) promises_.broke("a group does not settle: " + what);
 }
 
-std::string GroupLife::unsettled(const std::string& group) const {
+std::string GroupWorkload::unsettled(const std::string& group) const {
   PartitionSet shared;
   for (const auto& member : members_) {
     if (member->group() != group) continue;
@@ -164,7 +164,7 @@ std::string GroupLife::unsettled(const std::string& group) const {
   return {};
 }
 
-void GroupLife::check() {
+void GroupWorkload::check() {
   compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionsTopic);
   settle();
   // A group that only seemed to have settled changes again within this time.
@@ -173,7 +173,7 @@ void GroupLife::check() {
   wait([&] { return have_handled_all(); }, "the own client's group does not get all records");
 }
 
-void GroupLife::tell(LifeOutcome& outcome) const {
+void GroupWorkload::tell(RunOutcome& outcome) const {
   outcome.done["processes of members"] = members_.size();
   for (const auto& member : members_) {
     outcome.done["processes of members"] += member->process_count();
@@ -189,6 +189,6 @@ void GroupLife::tell(LifeOutcome& outcome) const {
   if (exact_) outcome.done["transactions of offsets"] = exact_->operation_count();
 }
 
-LifeOutcome live_in_groups(uint64_t seed, const LifeOptions& options) { return GroupLife(seed, options).run(); }
+RunOutcome run_group_workload(uint64_t seed, const RunOptions& options) { return GroupWorkload(seed, options).run(); }
 
 }  // namespace ottla::sim

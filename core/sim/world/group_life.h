@@ -14,9 +14,9 @@
 
 namespace ottla::sim {
 
-class GroupLife : public Life {
+class GroupWorkload : public SimulationRun {
  public:
-  GroupLife(uint64_t seed, const LifeOptions& options);
+  GroupWorkload(uint64_t seed, const RunOptions& options);
 
  private:
   static constexpr Duration kSettled = Duration::from_s(30);  // virtual; several sessions and many heartbeats
@@ -25,7 +25,7 @@ class GroupLife : public Life {
   [[nodiscard]] uint64_t operations() const override;
   void rest() override;
   void check() override;
-  void tell(LifeOutcome& outcome) const override;
+  void tell(RunOutcome& outcome) const override;
 
   [[nodiscard]] Duration session() const;
   void add_group(const std::string& name, size_t member_count);

@@ -7,7 +7,7 @@
 
 namespace ottla::sim {
 
-WorldOptions Life::world_options(Prng& prng) {
+WorldOptions SimulationRun::world_options(Prng& prng) {
   WorldOptions options;
   options.network.split_one_in = static_cast<uint32_t>(1 + prng.below(12));
   options.network.slow_one_in = prng.chance(1, 2) ? 100 : 0;
@@ -30,7 +30,7 @@ WorldOptions Life::world_options(Prng& prng) {
 
 // Tombstones are kept for longer than a coordinator takes to read its log. One that reads a value must still find the
 // tombstone behind it.
-void Life::compact_often(WorldOptions& world, Prng& prng) {
+void SimulationRun::compact_often(WorldOptions& world, Prng& prng) {
   auto& settings = world.machine.settings;
   settings["log.roll.ms"] = std::to_string(prng.between(50, 500));
   settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
@@ -43,7 +43,7 @@ namespace {
 
 // In every second life each batch of the metadata goes in a message of its own. In every third one a follower takes
 // only a few batches at a time.
-WorldOptions with(WorldOptions world, const LifeOptions& life, uint64_t seed) {
+WorldOptions with(WorldOptions world, const RunOptions& life, uint64_t seed) {
   world.trace = life.trace;
   for (const auto& [name, value] : life.settings) world.machine.settings[name] = value;
   if (life.machine_count <= 1) return world;
@@ -58,17 +58,17 @@ WorldOptions with(WorldOptions world, const LifeOptions& life, uint64_t seed) {
   return world;
 }
 
-bool has_bad_disk(uint64_t seed, const LifeOptions& options) {
+bool has_bad_disk(uint64_t seed, const RunOptions& options) {
   return options.copies > 1 && options.machine_count >= 3 && seed % 5 < 2;
 }
 
 }  // namespace
 
-bool replaces_disks_in_turn(uint64_t seed, const LifeOptions& options) {
+bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options) {
   return has_bad_disk(seed, options) && seed % 5 == 1;
 }
 
-Life::Life(uint64_t seed, const LifeOptions& options, WorldOptions world)
+SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOptions world)
     : options_(options),
       prng_(seed),
       world_(prng_.next(), with(std::move(world), options, seed)),
@@ -88,7 +88,7 @@ Life::Life(uint64_t seed, const LifeOptions& options, WorldOptions world)
   }
 }
 
-bool Life::wait(const std::function<bool()>& done, const char* what) {
+bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
   if (broken()) return false;
   const bool came = world_.run_until(
       [&] {
@@ -103,14 +103,14 @@ bool Life::wait(const std::function<bool()>& done, const char* what) {
   return !broken();
 }
 
-bool Life::all_run() {
+bool SimulationRun::all_run() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     if (!world_.machine(node).running()) return false;
   }
   return true;
 }
 
-std::vector<TopicPartition> Life::partitions_of(std::string_view topic) const {
+std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic) const {
   std::vector<TopicPartition> partitions;
   for (const TopicPartition& partition : partitions_) {
     if (partition.topic == topic) partitions.push_back(partition);
@@ -118,7 +118,7 @@ std::vector<TopicPartition> Life::partitions_of(std::string_view topic) const {
   return partitions;
 }
 
-void Life::make_topics(const std::vector<Standing>& topics) {
+void SimulationRun::make_topics(const std::vector<Standing>& topics) {
   SimClient& client = world_.add_client("founder");
   size_t made = 0;
   for (const Standing& standing : topics) {
@@ -137,7 +137,7 @@ void Life::make_topics(const std::vector<Standing>& topics) {
   wait([&] { return made == topics.size(); }, "the first topics are not created");
 }
 
-void Life::make_coordinators() {
+void SimulationRun::make_coordinators() {
   SimClient& client = world_.add_client("usher");
   for (const int8_t type : {int8_t{0}, int8_t{1}}) {
     const bool found = ask_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
@@ -157,7 +157,7 @@ void Life::make_coordinators() {
   });
 }
 
-uint64_t Life::compacted_count(std::string_view topic) {
+uint64_t SimulationRun::compacted_count(std::string_view topic) {
   uint64_t count = 0;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
@@ -174,7 +174,7 @@ uint64_t Life::compacted_count(std::string_view topic) {
   return count;
 }
 
-void Life::befall() {
+void SimulationRun::befall() {
   for (uint32_t fault = 1; fault <= options_.fault_count && !broken(); ++fault) {
     const uint64_t due = options_.acknowledged_min * fault / (options_.fault_count + 1);
     const size_t node = some_machine();
@@ -200,7 +200,7 @@ void Life::befall() {
 }
 
 // Ends all faults but the last one of run().
-void Life::calm() {
+void SimulationRun::calm() {
   accidents_.reset();
   nuisances_.reset();
   world_.links().mend();
@@ -215,7 +215,7 @@ void Life::calm() {
   }
 }
 
-LifeOutcome Life::run() {
+RunOutcome SimulationRun::run() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     if (!world_.machine(node).start()) promises_.broke("the broker does not start: " + world_.machine(node).trouble());
   }
@@ -242,7 +242,7 @@ LifeOutcome Life::run() {
 }
 
 // The last fault hits one machine, or all at once.
-void Life::end_well() {
+void SimulationRun::end_well() {
   const size_t victim = some_machine();
   const bool hits_all = is_cluster() && prng_.chance(1, 2);
   const uint64_t fault = prng_.below(4);
@@ -270,7 +270,7 @@ void Life::end_well() {
   check_answers();
 }
 
-void Life::finish() {
+void SimulationRun::finish() {
   outcome_.broken = promises_.broken();
   outcome_.operations = operations();
   outcome_.records = promises_.acknowledged_count();
@@ -299,23 +299,23 @@ void Life::finish() {
   outcome_.story += outcome_.text() + "\n";
 }
 
-void Life::check_answers() {
+void SimulationRun::check_answers() {
   for (SimClient& each : world_.clients()) {
     if (each.client().network().nonsense_count() > 0)
       promises_.broke("a client got an answer that it had not asked for");
   }
 }
 
-void LifeOutcome::add(const LifeOutcome& other) {
-  for (const auto count : {&LifeOutcome::operations, &LifeOutcome::records, &LifeOutcome::seen,
-                           &LifeOutcome::power_cuts, &LifeOutcome::kills, &LifeOutcome::stops, &LifeOutcome::drops,
-                           &LifeOutcome::disk_full, &LifeOutcome::failed_syncs, &LifeOutcome::turns})
+void RunOutcome::add(const RunOutcome& other) {
+  for (const auto count : {&RunOutcome::operations, &RunOutcome::records, &RunOutcome::seen,
+                           &RunOutcome::power_cuts, &RunOutcome::kills, &RunOutcome::stops, &RunOutcome::drops,
+                           &RunOutcome::disk_full, &RunOutcome::failed_syncs, &RunOutcome::turns})
     this->*count += other.*count;
   for (const auto& [what, count] : other.done) done[what] += count;
   time = time + other.time;
 }
 
-std::string LifeOutcome::text() const {
+std::string RunOutcome::text() const {
   const auto counted = [](uint64_t count, const std::string& what) {
     return std::to_string(count) + " " + what + ", ";
   };

@@ -15,7 +15,7 @@
 
 namespace ottla::sim {
 
-struct LifeOptions {
+struct RunOptions {
   size_t machine_count = 0;  // 0: one, and three or five in a life of a cluster
   int copies = 1;            // of each partition. With several, min.insync.replicas is 2
   uint64_t acknowledged_min = 500;
@@ -25,7 +25,7 @@ struct LifeOptions {
   std::map<std::string, std::string> settings{};  // of the nodes, in place of those that the seed has chosen
 };
 
-struct LifeOutcome {
+struct RunOutcome {
   std::string broken;       // the first broken promise, in words; empty if all were kept
   std::string story;        // if one was broken: the broker's last log lines and the disks' last operations
   uint64_t operations = 0;  // acknowledged
@@ -43,20 +43,20 @@ struct LifeOutcome {
   uint64_t trace_hash = 0;
 
   [[nodiscard]] uint64_t faults() const { return power_cuts + kills + stops; }
-  void add(const LifeOutcome& other);  // the counts
+  void add(const RunOutcome& other);  // the counts
   [[nodiscard]] std::string text() const;
 };
 
 // Whether the nodes lose their disks one after the other, each as soon as Metadata shows full ISRs again.
-bool replaces_disks_in_turn(uint64_t seed, const LifeOptions& options);
+bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options);
 
 // With writers, readers, and clients that create and delete topics.
-LifeOutcome run_record_workload(uint64_t seed, const LifeOptions& options = {});
+RunOutcome run_record_workload(uint64_t seed, const RunOptions& options = {});
 // With members of groups.
-LifeOutcome live_in_groups(uint64_t seed, const LifeOptions& options = {});
+RunOutcome run_group_workload(uint64_t seed, const RunOptions& options = {});
 // With producers that write in transactions.
-LifeOutcome live_in_transactions(uint64_t seed, const LifeOptions& options = {});
+RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options = {});
 // With several nodes that share their metadata.
-LifeOutcome live_in_cluster(uint64_t seed, const LifeOptions& options = {});
+RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options = {});
 
 }  // namespace ottla::sim

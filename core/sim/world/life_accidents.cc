@@ -4,7 +4,7 @@
 namespace ottla::sim {
 
 // Called after every turn of a node.
-void Life::look(size_t node) {
+void SimulationRun::look(size_t node) {
   const bool is_new_epoch = watch_.look(node);
   const BrokerId leader = watch_.take_tested_leader();
   SimMachine& machine = world_.machine(node);
@@ -15,21 +15,21 @@ void Life::look(size_t node) {
   if (replaces_disks_ && lost_disk() && node == last_wiped_) {
     world_.clock().after(Duration(), [this] { lose_next_disk(); });
   }
-  const auto later = [&](size_t victim, int64_t longest_us, void (Life::*end)(size_t)) {
+  const auto later = [&](size_t victim, int64_t longest_us, void (SimulationRun::*end)(size_t)) {
     world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, victim, end] {
       const bool can_end = world_.machine(victim).running() && !machines_[victim].is_doomed;
       if (accidents_.has_value() && can_end) (this->*end)(victim);
     });
   };
   // What a node has just promised in an election is what it may forget.
-  if (is_new_epoch && prng_.chance(1, 4)) later(node, 2'000, &Life::power_cut);
+  if (is_new_epoch && prng_.chance(1, 4)) later(node, 2'000, &SimulationRun::power_cut);
   // What a new leader has just got from producers, they send to the next one. And a copy that has just joined may be
   // the next leader.
   if (leader == kNoBroker || !prng_.chance(1, 40)) return;
-  later(static_cast<size_t>(leader.value()) - 1, prng_.chance(1, 2) ? 1'000 : 20'000, &Life::kill);
+  later(static_cast<size_t>(leader.value()) - 1, prng_.chance(1, 2) ? 1'000 : 20'000, &SimulationRun::kill);
 }
 
-void Life::accident() {
+void SimulationRun::accident() {
   const size_t count = world_.machine_count();
   const size_t node = prng_.below(count);
   const size_t other = (node + 1 + prng_.below(count - 1)) % count;
@@ -64,11 +64,11 @@ void Life::accident() {
   }
 }
 
-void Life::mend_later() {
+void SimulationRun::mend_later() {
   world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)), [this] { world_.links().mend(); });
 }
 
-void Life::cut_off(size_t node) {
+void SimulationRun::cut_off(size_t node) {
   ++outcome_.done["nodes cut off"];
   const BrokerId here = world_.machine(node).options().node;
   for (size_t other = 0; other < world_.machine_count(); ++other) {
@@ -79,14 +79,14 @@ void Life::cut_off(size_t node) {
 }
 
 // Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
-void Life::lose_first_disk(size_t node) {
+void SimulationRun::lose_first_disk(size_t node) {
   if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
   if (options_.copies == 1 && !watch_.disagreement().empty()) return;
   lose_disk(node);
 }
 
 // It waits only for what an operator sees: the node with the new disk answers, and its Metadata shows full ISRs.
-void Life::lose_next_disk() {
+void SimulationRun::lose_next_disk() {
   SimMachine& last = world_.machine(last_wiped_);
   if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
@@ -96,7 +96,7 @@ void Life::lose_next_disk() {
   lose_disk(node);
 }
 
-void Life::lose_disk(size_t node) {
+void SimulationRun::lose_disk(size_t node) {
   ++disks_lost_;
   last_wiped_ = node;
   machines_[node].has_new_disk = true;

@@ -5,7 +5,7 @@
 
 namespace ottla::sim {
 
-bool Life::syncs_failed(size_t node) {
+bool SimulationRun::syncs_failed(size_t node) {
   SimMachine& machine = world_.machine(node);
   uint64_t count = 0;
   for (size_t i = 0; i < machine.disk_count(); ++i) count += machine.disk(i).faults().hit_count();
@@ -13,19 +13,19 @@ bool Life::syncs_failed(size_t node) {
 }
 
 // Called when the machine restarts. Its cache is gone, and with it the pages that no disk has.
-void Life::note_failed_syncs(size_t node) {
+void SimulationRun::note_failed_syncs(size_t node) {
   SimMachine& machine = world_.machine(node);
   machines_[node].failed_syncs_noted = 0;
   for (size_t i = 0; i < machine.disk_count(); ++i)
     machines_[node].failed_syncs_noted += machine.disk(i).faults().hit_count();
 }
 
-Promises::Concerned Life::on(size_t node) const {
+Promises::Concerned SimulationRun::on(size_t node) const {
   return [this, node](const TopicPartition& partition) { return !is_cluster() || watch_.is_on(node, partition); };
 }
 
 // Small faults, which come all the time.
-void Life::nuisance() {
+void SimulationRun::nuisance() {
   const auto client = [this]() -> SimClient& {
     auto at = world_.clients().begin();
     std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(world_.clients().size())));
@@ -61,7 +61,7 @@ void Life::nuisance() {
 
 // A coordinator whose log's disk failed twice in a row stays out of service until the broker is started again, as an
 // operator would do.
-void Life::look_after_coordinators(size_t node) {
+void SimulationRun::look_after_coordinators(size_t node) {
   SimMachine& machine = world_.machine(node);
   if (!machine.ready() || machine.stopping()) return;
   const std::string trouble = machine.broker().coordinator_trouble();
@@ -74,7 +74,7 @@ void Life::look_after_coordinators(size_t node) {
 }
 
 // The broker says that it cannot go on. A disk that refuses to sync is a good reason, and a restart helps.
-void Life::give_up(size_t node) {
+void SimulationRun::give_up(size_t node) {
   if (!syncs_failed(node)) {
     return promises_.broke("the broker gave up, though no sync failed: " +
                            world_.machine(node).broker().failed()->text);
@@ -83,7 +83,7 @@ void Life::give_up(size_t node) {
 }
 
 // Connections end too. Answers that were on their way might promise what the disk does not have.
-void Life::power_cut(size_t node) {
+void SimulationRun::power_cut(size_t node) {
   ++outcome_.power_cuts;
   ++machines_[node].power_cuts;
   machines_[node].is_doomed = false;
@@ -102,7 +102,7 @@ void Life::power_cut(size_t node) {
   restart(node);
 }
 
-void Life::kill(size_t node) {
+void SimulationRun::kill(size_t node) {
   // After a failed sync the cache shows data that the disk may never get. The process knows and would write it again.
   // If it is killed, the next process trusts the cache, and no broker could do better; so the machine ends with it.
   if (syncs_failed(node)) return power_cut(node);
@@ -112,7 +112,7 @@ void Life::kill(size_t node) {
   restart(node);
 }
 
-void Life::restart(size_t node) {
+void SimulationRun::restart(size_t node) {
   const int64_t longest_us = prng_.chance(1, 3) ? is_cluster() ? 4'000'000 : 2'000'000 : 20'000;
   world_.clock().after(Duration::from_us(prng_.between(1, longest_us)), [this, node] {
     SimMachine& machine = world_.machine(node);
@@ -122,7 +122,7 @@ void Life::restart(size_t node) {
   });
 }
 
-void Life::suffer(Fault fault, size_t node) {
+void SimulationRun::suffer(Fault fault, size_t node) {
   SimMachine& machine = world_.machine(node);
   const uint64_t& cuts = machines_[node].power_cuts;
   const uint64_t cuts_before = cuts;

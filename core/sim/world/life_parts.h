@@ -15,12 +15,12 @@
 
 namespace ottla::sim {
 
-class Life {
+class SimulationRun {
  public:
-  virtual ~Life() = default;
-  Life(const Life&) = delete;
-  Life& operator=(const Life&) = delete;
-  LifeOutcome run();
+  virtual ~SimulationRun() = default;
+  SimulationRun(const SimulationRun&) = delete;
+  SimulationRun& operator=(const SimulationRun&) = delete;
+  RunOutcome run();
 
  protected:
   enum class Fault : uint8_t { power_cut, power_cut_in_a_change, kill, stop };
@@ -34,7 +34,7 @@ class Life {
     std::map<std::string, std::string> settings;
   };
 
-  Life(uint64_t seed, const LifeOptions& options, WorldOptions world);
+  SimulationRun(uint64_t seed, const RunOptions& options, WorldOptions world);
   // A network and disks whose speed depends on the seed.
   static WorldOptions world_options(Prng& prng);
   // Makes the broker roll segments and compact them all the time, those of the coordinators' topics included.
@@ -46,7 +46,7 @@ class Life {
   [[nodiscard]] virtual uint64_t operations() const = 0;  // acknowledged so far
   virtual void rest() = 0;                                // stops new work, and waits for all that was begun
   virtual void check() = 0;                               // after the last fault, when all brokers are ready
-  virtual void tell(LifeOutcome& outcome) const = 0;      // adds counts of its own
+  virtual void tell(RunOutcome& outcome) const = 0;      // adds counts of its own
   // The longest time between two accidents of several machines.
   [[nodiscard]] virtual Duration calm_max() const { return Duration::from_s(6); }
   // Whether a machine of several may lose its disk, because no record has its only copy there.
@@ -74,7 +74,7 @@ class Life {
   // life_faults.cc
   void suffer(Fault fault, size_t node);
 
-  LifeOptions options_;
+  RunOptions options_;
   Prng prng_;
   World world_;
   Promises promises_;
@@ -125,7 +125,7 @@ class Life {
   // One of the first accidents takes a disk. Only in some lives, because after it a majority is harder to find.
   const bool has_bad_disk_;
   const bool replaces_disks_;  // see replaces_disks_in_turn()
-  LifeOutcome outcome_;
+  RunOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<Habit> nuisances_;
   std::optional<Habit> accidents_;  // of several machines
@@ -135,7 +135,7 @@ class Life {
 };
 
 template <class Request, class Response>
-bool Life::ask_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
+bool SimulationRun::ask_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
                      const std::function<bool(const Response&)>& accepts, const char* what, wire::Version highest,
                      const ClientTarget& to) {
   bool accepted = false;

@@ -5,20 +5,20 @@
 namespace ottla::sim {
 namespace {
 
-constexpr NamedLife kLives[] = {
+constexpr Workload kWorkloads[] = {
     {"records", run_record_workload},
-    {"groups", live_in_groups},
-    {"transactions", live_in_transactions},
-    {"cluster", live_in_cluster},
+    {"groups", run_group_workload},
+    {"transactions", run_transaction_workload},
+    {"cluster", run_cluster_workload},
 };
 
 }  // namespace
 
-std::span<const NamedLife> named_lives() { return kLives; }
+std::span<const Workload> all_workloads() { return kWorkloads; }
 
-LiveFunction find_life(std::string_view name) {
-  const auto found = std::ranges::find(kLives, name, &NamedLife::name);
-  return found == std::end(kLives) ? nullptr : found->live;
+RunFunction find_workload(std::string_view name) {
+  const auto found = std::ranges::find(kWorkloads, name, &Workload::name);
+  return found == std::end(kWorkloads) ? nullptr : found->live;
 }
 
 }  // namespace ottla::sim

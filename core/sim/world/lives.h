@@ -8,15 +8,15 @@
 
 namespace ottla::sim {
 
-using LiveFunction = LifeOutcome (*)(uint64_t seed, const LifeOptions& options);
+using RunFunction = RunOutcome (*)(uint64_t seed, const RunOptions& options);
 
-struct NamedLife {
+struct Workload {
   std::string_view name;
-  LiveFunction live;
+  RunFunction live;
 };
-std::span<const NamedLife> named_lives();
+std::span<const Workload> all_workloads();
 // Null if there is none.
-LiveFunction find_life(std::string_view name);
+RunFunction find_workload(std::string_view name);
 
 // How many copies partitions have in a life on so many machines, unless somebody says something else.
 constexpr int usual_copies(size_t machine_count) { return machine_count > 1 ? 3 : 1; }

@@ -12,8 +12,8 @@ constexpr const char* kRetentionCheck = "log.retention.check.interval.ms";
 
 }  // namespace
 
-RecordLife::RecordLife(uint64_t seed, const LifeOptions& options)
-    : Life(seed, options, [seed] {
+RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, options, [seed] {
         Prng prng(seed ^ 0x11fe);
         WorldOptions world = world_options(prng);
         if (prng.chance(1, 3)) {
@@ -25,14 +25,14 @@ RecordLife::RecordLife(uint64_t seed, const LifeOptions& options)
   upkeep_ = world_.options().machine.settings.contains(kRetentionCheck);
 }
 
-uint64_t RecordLife::operations() const {
+uint64_t RecordWorkload::operations() const {
   uint64_t sum = 0;
   for (const WriterAgent& writer : writers_) sum += writer.operation_count();
   for (const TopicAgent& maker : makers_) sum += maker.operation_count();
   return sum;
 }
 
-void RecordLife::tell(LifeOutcome& outcome) const {
+void RecordWorkload::tell(RunOutcome& outcome) const {
   for (const TopicAgent& maker : makers_) outcome.done["topics created"] += maker.created_count();
   for (const EraserAgent& eraser : erasers_) outcome.done["deletions"] += eraser.deletion_count();
   if (mover_.has_value()) outcome.done["moves of copies"] += mover_->move_count();
@@ -40,7 +40,7 @@ void RecordLife::tell(LifeOutcome& outcome) const {
 
 // Every life has a topic of each durability. With upkeep there is also one that is compacted, and one whose records
 // expire. All records have timestamps within a second of the world's beginning, so closed segments expire soon.
-std::vector<RecordLife::Standing> RecordLife::standing_topics() {
+std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
   std::vector<Standing> topics = {
       {.name = kPersisted, .nature = {}, .settings = {{"ottla.durability", "persisted"}}},
       {.name = kReplicated, .nature = {.persisted = false}, .settings = {{"ottla.durability", "replicated"}}}};
@@ -59,7 +59,7 @@ std::vector<RecordLife::Standing> RecordLife::standing_topics() {
   return topics;
 }
 
-void RecordLife::begin() {
+void RecordWorkload::begin() {
   make_topics(standing_topics());
   if (broken()) return;
   const std::vector<TopicPartition> persisted = partitions_of(kPersisted);
@@ -107,7 +107,7 @@ void RecordLife::begin() {
   }
 }
 
-void RecordLife::rest() {
+void RecordWorkload::rest() {
   for (WriterAgent& writer : writers_) writer.rest();
   for (ReaderAgent& reader : readers_) reader.rest();
   for (TopicAgent& maker : makers_) maker.rest();
@@ -127,6 +127,6 @@ void RecordLife::rest() {
   }
 }
 
-LifeOutcome run_record_workload(uint64_t seed, const LifeOptions& options) { return RecordLife(seed, options).run(); }
+RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { return RecordWorkload(seed, options).run(); }
 
 }  // namespace ottla::sim

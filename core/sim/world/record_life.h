@@ -10,9 +10,9 @@
 
 namespace ottla::sim {
 
-class RecordLife : public Life {
+class RecordWorkload : public SimulationRun {
  public:
-  RecordLife(uint64_t seed, const LifeOptions& options);
+  RecordWorkload(uint64_t seed, const RunOptions& options);
 
  private:
   [[nodiscard]] std::vector<Standing> standing_topics();
@@ -21,7 +21,7 @@ class RecordLife : public Life {
   [[nodiscard]] uint64_t operations() const override;
   void rest() override;
   void check() override;
-  void tell(LifeOutcome& outcome) const override;
+  void tell(RunOutcome& outcome) const override;
 
   // record_life_check.cc
   void check_partition(SimClient& client, const TopicPartition& partition);

@@ -6,7 +6,7 @@
 
 namespace ottla::sim {
 
-void RecordLife::check() {
+void RecordWorkload::check() {
   SimClient& client = world_.add_client("examiner");
   check_answers();
   check_topics(client);
@@ -18,7 +18,7 @@ void RecordLife::check() {
   }
 }
 
-void RecordLife::check_partition(SimClient& client, const TopicPartition& partition) {
+void RecordWorkload::check_partition(SimClient& client, const TopicPartition& partition) {
   WholePartition whole;
   // Retention may delete the first records of an expiring log while they are read.
   for (int attempt = 0; attempt < 20; ++attempt) {
@@ -39,7 +39,7 @@ void RecordLife::check_partition(SimClient& client, const TopicPartition& partit
 
 // All copies are in sync, so each has everything below the high watermark. Compaction and retention work on each by
 // itself.
-void RecordLife::check_copies(const TopicPartition& partition, Offset start, Offset end) {
+void RecordWorkload::check_copies(const TopicPartition& partition, Offset start, Offset end) {
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredCopy> copies;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
@@ -52,7 +52,7 @@ void RecordLife::check_copies(const TopicPartition& partition, Offset start, Off
   }
 }
 
-void RecordLife::check_moves() {
+void RecordWorkload::check_moves() {
   for (const auto& [partition, replicas] : mover_->wanted()) {
     const PartitionImage* now = watch_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
@@ -61,7 +61,7 @@ void RecordLife::check_moves() {
 }
 
 // Checks that created topics exist, and deleted ones do not.
-void RecordLife::check_topics(SimClient& client) {
+void RecordWorkload::check_topics(SimClient& client) {
   ClientMetadata& metadata = client.client().metadata();
   const auto& there = makers_.front().there();
   const auto& gone = makers_.front().gone();

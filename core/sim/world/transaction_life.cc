@@ -21,8 +21,8 @@ constexpr const char* kAdministrator = "__admin_client";  // the client id that 
 
 }  // namespace
 
-TransactionLife::TransactionLife(uint64_t seed, const LifeOptions& options)
-    : Life(seed, options,
+TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, options,
            [seed] {
              Prng prng(seed ^ 0x7a15);
              WorldOptions world = world_options(prng);
@@ -34,14 +34,14 @@ TransactionLife::TransactionLife(uint64_t seed, const LifeOptions& options)
       administrator_(world_.add_client(kAdministrator)),
       transactions_(promises_) {}
 
-uint64_t TransactionLife::operations() const {
+uint64_t TransactionWorkload::operations() const {
   uint64_t sum = 0;
   for (const TransactionAgent& producer : producers_) sum += producer.operation_count();
   for (const TransactionClient& client : clients_) sum += client.operation_count();
   return sum;
 }
 
-void TransactionLife::tell(LifeOutcome& outcome) const {
+void TransactionWorkload::tell(RunOutcome& outcome) const {
   outcome.done["transactions committed"] = transactions_.committed_count();
   outcome.done["aborted"] = transactions_.aborted_count();
   for (const TransactionClient& client : clients_) {
@@ -55,7 +55,7 @@ void TransactionLife::tell(LifeOutcome& outcome) const {
   }
 }
 
-void TransactionLife::choose_version(int16_t version) {
+void TransactionWorkload::choose_version(int16_t version) {
   ask_until<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
       administrator_,
       [version](wire::UpdateFeaturesRequest& request, wire::Arena& arena) {
@@ -70,7 +70,7 @@ void TransactionLife::choose_version(int16_t version) {
 
 // Leaves the id's producer only some epochs, so that it soon gets a new producer id. With v2 that takes 32,766
 // transactions otherwise. The record is written as an administrator's tool would write it.
-void TransactionLife::use_up_epochs(const std::string& id) {
+void TransactionWorkload::use_up_epochs(const std::string& id) {
   Transaction last{.timeout = Duration::from_s(60)};
   last.epoch = ProducerEpoch(static_cast<int16_t>(INT16_MAX - 1 - prng_.between(1, 20)));
   ask_until<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
@@ -98,7 +98,7 @@ void TransactionLife::use_up_epochs(const std::string& id) {
       "__transaction_state takes no record", transaction_versions(false).produce, words.partition);
 }
 
-void TransactionLife::begin() {
+void TransactionWorkload::begin() {
   const Promises::Nature marked{.transactional = true};
   const std::map<std::string, std::string> settings{{"ottla.durability", "persisted"}};
   make_topics({{.name = kInput, .partition_count = kInputCount, .nature = {}, .settings = settings},
@@ -121,7 +121,7 @@ void TransactionLife::begin() {
 
 // The first producers process an input, and every second one has a short timeout. Where the cluster knows v2, some
 // producers still speak the older version.
-void TransactionLife::add_producers(bool v2) {
+void TransactionWorkload::add_producers(bool v2) {
   std::vector<TopicPartition> output = partitions_of(kOutput);
   output.push_back(partitions_of(kOther).front());
   for (uint32_t i = 0; i < kProducerCount; ++i) {
@@ -136,7 +136,7 @@ void TransactionLife::add_producers(bool v2) {
   clients_.emplace_back(world_, promises_, transactions_, kProducerCount + 1, std::move(output));
 }
 
-void TransactionLife::add_readers() {
+void TransactionWorkload::add_readers() {
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
   readers_.emplace_back(world_, promises_, partitions_, options).on_seen = [this](const TopicPartition& partition,
@@ -151,7 +151,7 @@ void TransactionLife::add_readers() {
   };
 }
 
-void TransactionLife::rest() {
+void TransactionWorkload::rest() {
   for (WriterAgent& writer : writers_) writer.rest();
   for (ReaderAgent& reader : readers_) reader.rest();
   for (TransactionAgent& producer : producers_) producer.rest();
@@ -166,7 +166,7 @@ void TransactionLife::rest() {
       "some transactions do not end");
 }
 
-void TransactionLife::check() {
+void TransactionWorkload::check() {
   compacted_ = compacted_count(kTransactionsTopic) + compacted_count(kOffsetsTopic);
   SimClient& client = world_.add_client("examiner");
   for (const TopicPartition& partition : partitions_) {
@@ -190,8 +190,8 @@ void TransactionLife::check() {
   transactions_.check_output();
 }
 
-LifeOutcome live_in_transactions(uint64_t seed, const LifeOptions& options) {
-  return TransactionLife(seed, options).run();
+RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options) {
+  return TransactionWorkload(seed, options).run();
 }
 
 }  // namespace ottla::sim

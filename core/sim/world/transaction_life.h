@@ -9,16 +9,16 @@
 
 namespace ottla::sim {
 
-class TransactionLife : public Life {
+class TransactionWorkload : public SimulationRun {
  public:
-  TransactionLife(uint64_t seed, const LifeOptions& options);
+  TransactionWorkload(uint64_t seed, const RunOptions& options);
 
  private:
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
   void rest() override;
   void check() override;
-  void tell(LifeOutcome& outcome) const override;
+  void tell(RunOutcome& outcome) const override;
 
   void choose_version(int16_t version);
   void use_up_epochs(const std::string& id);

@@ -52,15 +52,15 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t count = from_environment("OTTLA_SEEDS", kManySeeds);
   const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
   const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
-  LifeOutcome all;
+  RunOutcome all;
   const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
   uint64_t lived = 0;
   for (uint64_t seed = first; lived < count && !HasFailure(); ++seed) {
-    const KindOfLife& kind = kind_of(seed);
-    const LifeOptions options{.machine_count = kind.machine_count, .copies = kind.copies, .trace = trace};
+    const RunProfile& kind = profile_of(seed);
+    const RunOptions options{.machine_count = kind.machine_count, .copies = kind.copies, .trace = trace};
     if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
     ++lived;
-    const LifeOutcome one = kind.live(seed, options);
+    const RunOutcome one = kind.live(seed, options);
     SCOPED_TRACE("To live it again: " + kind.command(seed) + "\nor in Python: " + kind.python(seed));
     EXPECT_EQ(one.broken, "") << "The end of its story:\n" << one.story;
     EXPECT_GE(one.operations, 500U);
@@ -75,18 +75,18 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
 // All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
 TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
-  const KindOfLife& kind = kind_of(kSeed);
+  const RunProfile& kind = profile_of(kSeed);
   EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .copies = kind.copies}).broken, "");
 }
 
 TEST(Simulation, is_a_function_of_its_seed) {
-  for (const KindOfLife& kind : kinds_of_lives()) {
+  for (const RunProfile& kind : run_profiles()) {
     SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
                  std::to_string(kind.copies) + " copies");
-    const LifeOptions options{.machine_count = kind.machine_count, .copies = kind.copies};
+    const RunOptions options{.machine_count = kind.machine_count, .copies = kind.copies};
     for (uint64_t seed = 1; seed <= 3; ++seed) {
-      const LifeOutcome once = kind.live(seed, options);
-      const LifeOutcome again = kind.live(seed, options);
+      const RunOutcome once = kind.live(seed, options);
+      const RunOutcome again = kind.live(seed, options);
       EXPECT_EQ(once.trace_hash, again.trace_hash) << "seed " << seed << ": " << once.text() << "\n" << again.text();
     }
     EXPECT_NE(kind.live(1, options).trace_hash, kind.live(2, options).trace_hash);

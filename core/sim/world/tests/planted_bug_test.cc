@@ -17,15 +17,15 @@ struct Expected {
   std::string_view bug;
   uint64_t lives;         // several times as many as it took when the row was written
   std::string_view says;  // phrases separated by '|'; the broken promise must have one, or it has another cause
-  LiveFunction live = &ottla::sim::live;
+  RunFunction live = &ottla::sim::live;
   size_t machine_count = 0;  // 0: what is usual for this kind of life
   int copies = 1;
 };
 // Compaction drops tombstones so early that copies which were away often miss some.
-LifeOutcome live_with_short_tombstones(uint64_t seed, const LifeOptions& options) {
-  LifeOptions shorter = options;
+RunOutcome live_with_short_tombstones(uint64_t seed, const RunOptions& options) {
+  RunOptions shorter = options;
   shorter.settings["log.cleaner.delete.retention.ms"] = "50";
-  return live_in_groups(seed, shorter);
+  return run_group_workload(seed, shorter);
 }
 
 // An acknowledged record is gone, or another one is in its place.
@@ -48,55 +48,55 @@ constexpr Expected kExpected[] = {
     // commit.
     {"commit_answered_at_once", 50,
      "offset regressed|not what was committed|while a transaction may change it|come again that were committed",
-     live_in_groups},
-    {"zombie_commit_accepted", 20, "a zombie's commit was accepted", live_in_groups},
-    {"require_stable_ignored", 20, "while a transaction may change it", live_in_groups},
-    {"given_before_given_up", 50, "has two owners|records come again that were committed", live_in_groups},
-    {"aborted_not_listed", 10, "was read as committed|nobody had asked to commit", live_in_transactions},
+     run_group_workload},
+    {"zombie_commit_accepted", 20, "a zombie's commit was accepted", run_group_workload},
+    {"require_stable_ignored", 20, "while a transaction may change it", run_group_workload},
+    {"given_before_given_up", 50, "has two owners|records come again that were committed", run_group_workload},
+    {"aborted_not_listed", 10, "was read as committed|nobody had asked to commit", run_transaction_workload},
     // A power cut loses the decision but not all of its markers, so some partitions, or the group's offsets, disagree.
-    {"marker_before_decision", 300, "was read as committed|it had committed|can be read", live_in_transactions},
+    {"marker_before_decision", 300, "was read as committed|it had committed|can be read", run_transaction_workload},
     // The producer's new process also begins anew with its sequence numbers.
-    {"epoch_not_raised", 10, "came too late|OUT_OF_ORDER_SEQUENCE_NUMBER|was acknowledged where", live_in_transactions},
+    {"epoch_not_raised", 10, "came too late|OUT_OF_ORDER_SEQUENCE_NUMBER|was acknowledged where", run_transaction_workload},
     // A producer that may time out takes the fencing for a timeout, and its transaction for aborted.
     {"next_end_fenced", 20, "made no mistake, and its EndTxn|was aborted, but record|any more: PRODUCER_FENCED",
-     live_in_transactions},
-    {"new_id_unknown", 50, "made no mistake, and its", live_in_transactions},
-    {"late_batch_let_in", 10, "came too late with|had been replaced before it came", live_in_transactions},
-    {"offsets_torn_off", 10, "its offsets are not|it had committed", live_in_transactions},
+     run_transaction_workload},
+    {"new_id_unknown", 50, "made no mistake, and its", run_transaction_workload},
+    {"late_batch_let_in", 10, "came too late with|had been replaced before it came", run_transaction_workload},
+    {"offsets_torn_off", 10, "its offsets are not|it had committed", run_transaction_workload},
     {"marker_asked_twice", 20,
      "was read as committed|it had committed|can be read|was aborted, but record|made no mistake, and its",
-     live_in_transactions, 3},
+     run_transaction_workload, 3},
     // A partition without the marker takes the transaction for open, so a former process can add to it.
     {"refused_marker_counts", 20,
      "does not reach the end|was read as committed|can be read|was aborted, but record|came too late",
-     live_in_transactions, 3},
-    {"answered_before_known", 150, "is unknown to the node that has created it", live_in_cluster},
-    {"lost_question_repeated", 20, "was refused: TOPIC_ALREADY_EXISTS|was refused: UNKNOWN_TOPIC", live_in_cluster},
+     run_transaction_workload, 3},
+    {"answered_before_known", 150, "is unknown to the node that has created it", run_cluster_workload},
+    {"lost_question_repeated", 20, "was refused: TOPIC_ALREADY_EXISTS|was refused: UNKNOWN_TOPIC", run_cluster_workload},
     // Bugs of the client.
     // If the batch was not stored, its sequence is missing, and the broker refuses the next one.
     {"retry_renews_sequence", 20, "here and before at|is there a second time|comes behind|was refused"},
     {"fetched_counts_as_done", 50, "records are skipped that nobody has handled|does not get all records",
-     live_in_groups},
-    {"old_fetches_kept", 200, "records come again|records are skipped", live_in_groups},
+     run_group_workload},
+    {"old_fetches_kept", 200, "records come again|records are skipped", run_group_workload},
     {"earlier_count_as_done", 50, "records are skipped that nobody has handled|does not get all records",
-     live_in_groups},
+     run_group_workload},
     {"keys_follow_leaders", 200, "comes here, and went to partition", live, 3},
-    {"joins_with_partitions", 100, "records come again that were committed", live_in_groups},
+    {"joins_with_partitions", 100, "records come again that were committed", run_group_workload},
     // Members that had gone are there again, and an instance belongs to two.
     {"tombstones_missed", 200, "FENCED_INSTANCE_ID|has two owners|offset regressed", live_with_short_tombstones, 3, 3},
     // A leader that was replaced answers a write by what the next one has committed at its offset.
     {"outlives_its_leader", 200, kLostOrRefused, live, 3, 3},
     {"old_end_told", 200, "the end fell", live, 3, 3},
-    {"old_offsets_told", 200, "offset regressed|not what was committed", live_in_groups, 3, 3},
+    {"old_offsets_told", 200, "offset regressed|not what was committed", run_group_workload, 3, 3},
     {"old_image_published", 200, "has set aside its copy of|a copy does not catch up", live, 3, 3},
     {"preferred_leads_early", 200, "is lost|was acknowledged where|was read where|the end fell", live, 3, 3},
-    {"serves_before_voting", 200, "serves with a new disk before it votes again", live_in_cluster, 3, 3},
+    {"serves_before_voting", 200, "serves with a new disk before it votes again", run_cluster_workload, 3, 3},
     {"empty_epoch_kept", 200, "a copy does not catch up", live, 3, 3},
     {"turn_lost_with_link", 200, "a copy does not catch up", live, 3, 3},
-    {"vote_not_saved", 200, "two nodes lead epoch", live_in_cluster},
+    {"vote_not_saved", 200, "two nodes lead epoch", run_cluster_workload},
     // A leader without the records is elected. They are gone, and others are in their places.
     {"acknowledges_unsynced", 200, "has another image|and is lost|and still exists|was refused|gave up",
-     live_in_cluster},
+     run_cluster_workload},
 };
 
 bool says_one_of(std::string_view text, std::string_view choices) {
@@ -112,9 +112,9 @@ TEST(PlantedBug, is_noticed_for_the_right_reason) {
   const auto* row = std::ranges::find(kExpected, kPlantedBug, &Expected::bug);
   ASSERT_NE(row, std::end(kExpected)) << "kExpected has no row for " << kPlantedBug;
   const auto [bug, lives, says, live, machine_count, copies] = *row;
-  const LifeOptions options{.machine_count = machine_count, .copies = copies, .acknowledged_min = 300};
+  const RunOptions options{.machine_count = machine_count, .copies = copies, .acknowledged_min = 300};
   for (uint64_t seed = 1; seed <= lives; ++seed) {
-    const LifeOutcome life = live(seed, options);
+    const RunOutcome life = live(seed, options);
     if (life.broken.empty()) continue;
     ASSERT_FALSE(bug.empty()) << "seed " << seed << ": " << life.broken;
     std::printf("[ CAUGHT   ] %lu of %lu lives: %s\n", static_cast<unsigned long>(seed),

@@ -7,7 +7,7 @@ namespace {
 
 // One machine gets fewer seeds than several, and single copies fewer than three, because their lives have been lived
 // for longer.
-constexpr KindOfLife kKinds[] = {
+constexpr RunProfile kProfiles[] = {
     {"records", 1, 1, 8},      {"records", 3, 1, 4},       {"records", 3, 3, 12},     {"records", 5, 3, 8},
     {"groups", 1, 1, 8},       {"groups", 3, 1, 2},        {"groups", 3, 3, 12},      {"groups", 5, 3, 6},
     {"transactions", 1, 1, 6}, {"transactions", 3, 3, 10}, {"transactions", 5, 3, 6}, {"cluster", 3, 1, 6},
@@ -16,24 +16,24 @@ constexpr KindOfLife kKinds[] = {
 
 }  // namespace
 
-std::string KindOfLife::command(uint64_t seed) const {
+std::string RunProfile::command(uint64_t seed) const {
   return "ottla sim --life " + std::string(name) + " --nodes " + std::to_string(machine_count) +
          (copies == usual_copies(machine_count) ? "" : " --copies " + std::to_string(copies)) + " --seed " +
          std::to_string(seed);
 }
 
-std::string KindOfLife::python(uint64_t seed) const {
+std::string RunProfile::python(uint64_t seed) const {
   return "ottla.Simulation(life=\"" + std::string(name) + "\", nodes=" + std::to_string(machine_count) +
          (copies == usual_copies(machine_count) ? "" : ", copies=" + std::to_string(copies)) +
          ", seed=" + std::to_string(seed) + ")";
 }
 
-std::span<const KindOfLife> kinds_of_lives() { return kKinds; }
+std::span<const RunProfile> run_profiles() { return kProfiles; }
 
 // Neighbouring seeds are of different kinds, so that a few of them are a fair sample.
-const KindOfLife& kind_of(uint64_t seed) {
+const RunProfile& profile_of(uint64_t seed) {
   uint64_t place = seed * 37 % 100;
-  for (const KindOfLife& kind : kKinds) {
+  for (const RunProfile& kind : kProfiles) {
     if (place < kind.share) return kind;
     place -= kind.share;
   }
