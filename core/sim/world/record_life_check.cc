@@ -41,11 +41,11 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
 // itself.
 void RecordWorkload::check_copies(const TopicPartition& partition, Offset start, Offset end) {
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
-  std::vector<StoredCopy> copies;
+  std::vector<StoredCopy> replicas;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (watch_.is_on(node, partition)) copies.push_back(read_stored_copy(world_.machine(node), partition));
+    if (watch_.is_on(node, partition)) replicas.push_back(read_stored_copy(world_.machine(node), partition));
   }
-  const Offset different = first_difference(copies, start, end);
+  const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
     promises_.broke(partition.text() + " at " + std::to_string(different.value()) +
                     ": its copies have different batches");

@@ -44,23 +44,23 @@ void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
 }
 
 StoredCopy read_stored_copy(SimMachine& machine, const TopicPartition& partition) {
-  StoredCopy copy;
+  StoredCopy replica;
   for_each_stored_batch(machine, partition,
-                        [&](const BatchView& batch) { copy[batch.base_offset()] = crc32c(batch.bytes()); });
-  return copy;
+                        [&](const BatchView& batch) { replica[batch.base_offset()] = crc32c(batch.bytes()); });
+  return replica;
 }
 
-Offset first_difference(const std::vector<StoredCopy>& copies, Offset start, Offset end) {
-  for (const StoredCopy& copy : copies) {
-    if (!copy.empty()) start = std::max(start, copy.begin()->first);
+Offset first_difference(const std::vector<StoredCopy>& replicas, Offset start, Offset end) {
+  for (const StoredCopy& replica : replicas) {
+    if (!replica.empty()) start = std::max(start, replica.begin()->first);
   }
-  for (const StoredCopy& copy : copies) {
-    auto one = copies.front().lower_bound(start);
-    auto other = copy.lower_bound(start);
-    for (; one != copies.front().end() && one->first < end; ++one, ++other) {
-      if (other == copy.end() || *other != *one) return one->first;
+  for (const StoredCopy& replica : replicas) {
+    auto one = replicas.front().lower_bound(start);
+    auto other = replica.lower_bound(start);
+    for (; one != replicas.front().end() && one->first < end; ++one, ++other) {
+      if (other == replica.end() || *other != *one) return one->first;
     }
-    if (other != copy.end() && other->first < end) return other->first;
+    if (other != replica.end() && other->first < end) return other->first;
   }
   return Offset(-1);
 }

@@ -22,6 +22,6 @@ using StoredCopy = std::map<Offset, uint32_t>;
 StoredCopy read_stored_copy(SimMachine& machine, const TopicPartition& partition);
 // The first offset between `start` and `end` at which one of the copies has another batch than the first one; -1: none.
 // They may begin at different offsets, because each deletes its old segments by itself.
-Offset first_difference(const std::vector<StoredCopy>& copies, Offset start, Offset end);
+Offset first_difference(const std::vector<StoredCopy>& replicas, Offset start, Offset end);
 
 }  // namespace ottla::sim

@@ -7,9 +7,9 @@ namespace {
 
 // Copies are written as the offsets of their batches with a digit each, which stands for the content.
 StoredCopy copy_of(const std::map<int64_t, uint32_t>& batches) {
-  StoredCopy copy;
-  for (const auto& [offset, content] : batches) copy[Offset(offset)] = content;
-  return copy;
+  StoredCopy replica;
+  for (const auto& [offset, content] : batches) replica[Offset(offset)] = content;
+  return replica;
 }
 
 int64_t difference(const std::map<int64_t, uint32_t>& one, const std::map<int64_t, uint32_t>& other) {
