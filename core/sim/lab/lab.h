@@ -127,7 +127,7 @@ class Lab {
 
   struct WorkloadRun {
     std::string name;
-    int copies;
+    int replication_factor;
   };
 
   const LabOptions options_;

@@ -5,9 +5,9 @@
 namespace ottla::sim {
 
 LabResult<std::string> Lab::live(Step& step) {
-  WorkloadRun life{.name = step.word("the name of a life"), .copies = 1};
+  WorkloadRun life{.name = step.word("the name of a life"), .replication_factor = 1};
   const size_t count = world_.node_count();
-  life.copies = static_cast<int>(step.whole("copies", usual_copies(count), 1, static_cast<int64_t>(count)));
+  life.replication_factor = static_cast<int>(step.whole("copies", default_replication_factor(count), 1, static_cast<int64_t>(count)));
   const RunFunction live = find_workload(life.name);
   if (live == nullptr) {
     std::vector<std::string> names;
@@ -16,7 +16,7 @@ LabResult<std::string> Lab::live(Step& step) {
   }
   OTTLA_TRY_DONE(step.end());
   const RunOutcome outcome =
-      live(options_.seed, {.machine_count = count, .copies = life.copies, .trace = options_.trace});
+      live(options_.seed, {.machine_count = count, .replication_factor = life.replication_factor, .trace = options_.trace});
   workload_run_ = std::move(life);
   if (outcome.broken.empty()) return "Every promise was kept: " + outcome.text() + ".";
   return "A promise was broken: " + outcome.broken + "\n" + outcome.story;
@@ -37,7 +37,7 @@ LabResult<Table> Lab::events(Step& step) {
   };
   if (workload_run_) {
     (void)find_workload(workload_run_->name)(
-        options.seed, {.machine_count = world_.node_count(), .copies = workload_run_->copies, .trace = options.trace});
+        options.seed, {.machine_count = world_.node_count(), .replication_factor = workload_run_->replication_factor, .trace = options.trace});
     return table;
   }
   const auto then = replay(options, now(), [&](const Lab& opened) { again = &opened; });

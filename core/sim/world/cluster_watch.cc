@@ -87,13 +87,13 @@ std::string ClusterWatch::disagreement() {
   return {};
 }
 
-std::string ClusterWatch::missing_copy(const MetadataImage& image) {
+std::string ClusterWatch::unhealthy_partition(const MetadataImage& image) {
   std::string missing;
   image.for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const PartitionImage& one = topic.partitions[i];
-      const bool moves = !one.adding().empty() || !one.removing().empty();
-      if (one.leader != kNoBroker && one.in_sync().size() == one.replicas().size() && !moves) continue;
+      const bool reassigns = !one.adding().empty() || !one.removing().empty();
+      if (one.leader != kNoBroker && one.in_sync().size() == one.replicas().size() && !reassigns) continue;
       missing = text(topic.name, i, one);
       return false;
     }
@@ -124,7 +124,7 @@ void ClusterWatch::count_changes(const MetadataImage& image) {
         world_.trace().tell("the metadata", text(topic.name, i, now));
       }
       if (old.replicas().size() == 1) continue;
-      in_sync_changes_ += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
+      isr_changes_ += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
       leader_changes_ += old.leader == now.leader ? 0 : 1;
       if (old.leader != now.leader || old.in_sync().size() < now.in_sync().size()) tested_leader_ = now.leader;
     }
@@ -165,16 +165,16 @@ void ClusterWatch::find_those_back() {
 bool ClusterWatch::bears_losses(const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
   // While copies are being added, fewer of them are enough.
-  if (found == nullptr || found->replicas().size() - found->adding().size() < kMinInSync) return false;
+  if (found == nullptr || found->replicas().size() - found->adding().size() < kMinIsr) return false;
   const auto lost = lost_.find(partition);
-  return lost == lost_.end() || lost->second.size() < kMinInSync;
+  return lost == lost_.end() || lost->second.size() < kMinIsr;
 }
 
 std::map<std::string, uint64_t> ClusterWatch::counts() const {
   std::map<std::string, uint64_t> all = told_;
   all["elections"] = promises_.election_count();
   all["messages between nodes"] = world_.links().delivered_count();
-  all["changes of in-sync sets"] = in_sync_changes_;
+  all["changes of in-sync sets"] = isr_changes_;
   all["changes of leaders"] = leader_changes_;
   return all;
 }

@@ -30,15 +30,15 @@ class ClusterWatch {
   // last call.
   BrokerId take_tested_leader() { return std::exchange(tested_leader_, kNoBroker); }
   // What a partition still lacks: a leader, a copy that is in sync, or the end of a move. Empty if nothing.
-  [[nodiscard]] std::string missing_copy() const { return missing_copy(*newest_); }
-  [[nodiscard]] static std::string missing_copy(const MetadataImage& image);
+  [[nodiscard]] std::string unhealthy_partition() const { return unhealthy_partition(*newest_); }
+  [[nodiscard]] static std::string unhealthy_partition(const MetadataImage& image);
   // The partition, by the newest metadata that any node had; null if there is none.
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 
   // What a node loses with its memory. It counts as lost for a partition until it is back in the in-sync set.
-  static constexpr size_t kMinInSync = 2;  // of partitions with several copies
+  static constexpr size_t kMinIsr = 2;  // of partitions with several copies
   void lost_power(size_t node);
-  // Whether no acknowledged record may be lost, because fewer copies than kMinInSync are.
+  // Whether no acknowledged record may be lost, because fewer copies than kMinIsr are.
   [[nodiscard]] bool bears_losses(const TopicPartition& partition) const;
   // What has happened, and how often.
   [[nodiscard]] std::map<std::string, uint64_t> counts() const;
@@ -62,7 +62,7 @@ class ClusterWatch {
   std::map<std::string, uint64_t> told_;  // by log lines
   // The nodes that count as lost, with the registration that has ended.
   std::map<TopicPartition, std::map<BrokerId, int64_t>> lost_;
-  uint64_t in_sync_changes_ = 0;
+  uint64_t isr_changes_ = 0;
   uint64_t leader_changes_ = 0;
   BrokerId tested_leader_ = kNoBroker;
 };

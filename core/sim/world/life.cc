@@ -50,16 +50,16 @@ WorldOptions with(WorldOptions world, const RunOptions& life, uint64_t seed) {
   world.machine_count = life.machine_count;
   if (seed % 2 == 0) world.machine.metadata_push_max = 1;
   if (seed % 3 == 0) world.machine.replication_window_size = size_t{100} << (seed % 7);
-  const std::string copies = std::to_string(life.copies);
-  world.machine.settings["default.replication.factor"] = copies;
-  world.machine.settings["offsets.topic.replication.factor"] = copies;
-  world.machine.settings["transaction.state.log.replication.factor"] = copies;
-  if (life.copies > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterWatch::kMinInSync);
+  const std::string replication_factor = std::to_string(life.replication_factor);
+  world.machine.settings["default.replication.factor"] = replication_factor;
+  world.machine.settings["offsets.topic.replication.factor"] = replication_factor;
+  world.machine.settings["transaction.state.log.replication.factor"] = replication_factor;
+  if (life.replication_factor > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterWatch::kMinIsr);
   return world;
 }
 
 bool has_bad_disk(uint64_t seed, const RunOptions& options) {
-  return options.copies > 1 && options.machine_count >= 3 && seed % 5 < 2;
+  return options.replication_factor > 1 && options.machine_count >= 3 && seed % 5 < 2;
 }
 
 }  // namespace
@@ -220,7 +220,7 @@ RunOutcome SimulationRun::run() {
     if (!world_.machine(node).start()) promises_.broke("the broker does not start: " + world_.machine(node).trouble());
   }
   // A topic with several copies is refused until as many brokers are there.
-  if (options_.copies > 1) wait([&] { return watch_.disagreement().empty(); }, "not all brokers are ready");
+  if (options_.replication_factor > 1) wait([&] { return watch_.disagreement().empty(); }, "not all brokers are ready");
   if (!broken()) begin();
   if (!broken()) {
     // Several machines have accidents in addition.
@@ -259,8 +259,8 @@ void SimulationRun::end_well() {
   bool is_well =
       wait([&] { return (why = watch_.disagreement()).empty(); }, "not all brokers are ready after the last start");
   // The only copy of a partition may have been on a disk that is lost.
-  if (is_well && is_cluster() && (!lost_disk() || options_.copies > 1)) {
-    is_well = wait([&] { return (why = watch_.missing_copy()).empty(); }, "a copy does not catch up");
+  if (is_well && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
+    is_well = wait([&] { return (why = watch_.unhealthy_partition()).empty(); }, "a copy does not catch up");
   }
   if (is_well) {
     check();

@@ -17,7 +17,7 @@ namespace ottla::sim {
 
 struct RunOptions {
   size_t machine_count = 0;  // 0: one, and three or five in a life of a cluster
-  int copies = 1;            // of each partition. With several, min.insync.replicas is 2
+  int replication_factor = 1;            // of each partition. With several, min.insync.replicas is 2
   uint64_t acknowledged_min = 500;
   uint32_t fault_count = 3;   // power cuts, kills and stops; faults of networks and disks come in addition
   bool disk_trouble = true;   // full disks and failing syncs, in some lives

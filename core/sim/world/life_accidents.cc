@@ -81,7 +81,7 @@ void SimulationRun::cut_off(size_t node) {
 // Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
 void SimulationRun::lose_first_disk(size_t node) {
   if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
-  if (options_.copies == 1 && !watch_.disagreement().empty()) return;
+  if (options_.replication_factor == 1 && !watch_.disagreement().empty()) return;
   lose_disk(node);
 }
 
@@ -91,7 +91,7 @@ void SimulationRun::lose_next_disk() {
   if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
   if (machines_[node].is_doomed || !world_.machine(node).running()) return;
-  if (!ClusterWatch::missing_copy(*last.broker().image()).empty()) return;
+  if (!ClusterWatch::unhealthy_partition(*last.broker().image()).empty()) return;
   ++outcome_.done["disks replaced in turn"];
   lose_disk(node);
 }

@@ -19,6 +19,6 @@ std::span<const Workload> all_workloads();
 RunFunction find_workload(std::string_view name);
 
 // How many copies partitions have in a life on so many machines, unless somebody says something else.
-constexpr int usual_copies(size_t machine_count) { return machine_count > 1 ? 3 : 1; }
+constexpr int default_replication_factor(size_t machine_count) { return machine_count > 1 ? 3 : 1; }
 
 }  // namespace ottla::sim

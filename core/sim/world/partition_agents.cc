@@ -39,10 +39,10 @@ void EndAgent::answered(const TopicPartition& partition, const Told& now) {
   before = now;
 }
 
-MoverAgent::MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t copies)
+MoverAgent::MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t replication_factor)
     : promises_(promises),
       partitions_(std::move(partitions)),
-      copies_(copies),
+      replication_factor_(replication_factor),
       machine_count_(world.machine_count()),
       prng_(world.prng().fork()),
       client_(world.add_client("mover")),
@@ -60,7 +60,7 @@ void MoverAgent::act() {
   if (!prng_.chance(1, 5)) {
     std::vector<int32_t> all(machine_count_);
     std::iota(all.begin(), all.end(), 1);
-    while (replicas.size() < copies_) {
+    while (replicas.size() < replication_factor_) {
       const size_t at = prng_.below(all.size());
       replicas.push_back(all[at]);
       all.erase(all.begin() + static_cast<std::ptrdiff_t>(at));
@@ -93,7 +93,7 @@ void MoverAgent::act() {
 
 void MoverAgent::answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error) {
   if (error == ErrorCode::none) {
-    ++moves_;
+    ++reassignments_;
     if (!replicas.empty() && !uncertain_.contains(partition)) {
       for (const int32_t id : replicas) wanted_[partition].emplace_back(id);
     }

@@ -37,9 +37,9 @@ class EndAgent {
 // Gives partitions other replicas, as many as before, and takes some of these moves back.
 class MoverAgent {
  public:
-  MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t copies);
+  MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t replication_factor);
 
-  [[nodiscard]] uint64_t move_count() const { return moves_; }
+  [[nodiscard]] uint64_t reassignment_count() const { return reassignments_; }
   [[nodiscard]] bool idle() const { return !asking_; }
   void rest() { habit_.stop(); }
   // Where copies must be in the end, by the moves that were acknowledged last. A request that got no answer may be
@@ -52,12 +52,12 @@ class MoverAgent {
 
   Promises& promises_;
   std::vector<TopicPartition> partitions_;
-  size_t copies_;
+  size_t replication_factor_;
   size_t machine_count_;
   Prng prng_;
   SimClient& client_;
   bool asking_ = false;
-  uint64_t moves_ = 0;
+  uint64_t reassignments_ = 0;
   std::map<TopicPartition, std::vector<BrokerId>> wanted_;
   std::set<TopicPartition> uncertain_;
   Habit habit_;

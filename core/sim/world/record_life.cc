@@ -35,7 +35,7 @@ uint64_t RecordWorkload::operations() const {
 void RecordWorkload::tell(RunOutcome& outcome) const {
   for (const TopicAgent& maker : makers_) outcome.done["topics created"] += maker.created_count();
   for (const EraserAgent& eraser : erasers_) outcome.done["deletions"] += eraser.deletion_count();
-  if (mover_.has_value()) outcome.done["moves of copies"] += mover_->move_count();
+  if (reassigner_.has_value()) outcome.done["moves of copies"] += reassigner_->reassignment_count();
 }
 
 // Every life has a topic of each durability. With upkeep there is also one that is compacted, and one whose records
@@ -72,8 +72,8 @@ void RecordWorkload::begin() {
   ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
   simple.idempotent = false;
   simple.retries = false;
-  const bool moves = is_cluster() && prng_.chance(1, 2);
-  simple.acks = prng_.chance(1, 2) && options_.copies == 1 && !moves ? 1 : -1;  // a leader may lose what only it has
+  const bool reassigns = is_cluster() && prng_.chance(1, 2);
+  simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns ? 1 : -1;  // a leader may lose what only it has
   writers_.emplace_back(world_, promises_, number++, persisted, plain).let_client_choose();
   writers_.emplace_back(world_, promises_, number++, replicated, patient);
   writers_.emplace_back(world_, promises_, number++, partitions_, simple);
@@ -90,12 +90,12 @@ void RecordWorkload::begin() {
   readers_.emplace_back(world_, promises_, partitions_, options);
   makers_.emplace_back(world_, promises_, number++);
   end_asker_.emplace(world_, promises_, partitions_);
-  if (moves) {
-    std::vector<TopicPartition> movable = partitions_;
+  if (reassigns) {
+    std::vector<TopicPartition> reassignable = partitions_;
     // An only copy may go to a machine whose power has just ended. What that takes from a replicated one nobody can
     // tell.
-    if (options_.copies == 1) std::erase_if(movable, [](const auto& one) { return one.topic == kReplicated; });
-    mover_.emplace(world_, promises_, std::move(movable), static_cast<size_t>(options_.copies));
+    if (options_.replication_factor == 1) std::erase_if(reassignable, [](const auto& one) { return one.topic == kReplicated; });
+    reassigner_.emplace(world_, promises_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
   }
   if (upkeep_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);
@@ -112,13 +112,13 @@ void RecordWorkload::rest() {
   for (ReaderAgent& reader : readers_) reader.rest();
   for (TopicAgent& maker : makers_) maker.rest();
   for (EraserAgent& eraser : erasers_) eraser.rest();
-  if (mover_.has_value()) mover_->rest();
+  if (reassigner_.has_value()) reassigner_->rest();
   wait(
       [&] {
         const auto idle = [](const auto& agent) { return agent.idle(); };
         return std::all_of(writers_.begin(), writers_.end(), idle) &&
                std::all_of(makers_.begin(), makers_.end(), idle) &&
-               std::all_of(erasers_.begin(), erasers_.end(), idle) && (!mover_.has_value() || mover_->idle());
+               std::all_of(erasers_.begin(), erasers_.end(), idle) && (!reassigner_.has_value() || reassigner_->idle());
       },
       "not everything is answered");
   // In some lives upkeep comes to an end, and deletions become old enough to outlive a kill.

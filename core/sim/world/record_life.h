@@ -25,9 +25,9 @@ class RecordWorkload : public SimulationRun {
 
   // record_life_check.cc
   void check_partition(SimClient& client, const TopicPartition& partition);
-  void check_copies(const TopicPartition& partition, Offset start, Offset end);
+  void check_replicas(const TopicPartition& partition, Offset start, Offset end);
   void check_topics(SimClient& client);
-  void check_moves();
+  void check_reassignments();
 
   // Names of topics.
   static constexpr const char* kCompacted = "compacted";
@@ -38,7 +38,7 @@ class RecordWorkload : public SimulationRun {
   std::list<TopicAgent> makers_;
   std::list<EraserAgent> erasers_;
   std::optional<EndAgent> end_asker_;
-  std::optional<MoverAgent> mover_;
+  std::optional<MoverAgent> reassigner_;
   bool upkeep_ = false;  // with retention, compaction and deletions of records
 };
 

@@ -10,7 +10,7 @@ void RecordWorkload::check() {
   SimClient& client = world_.add_client("examiner");
   check_answers();
   check_topics(client);
-  if (mover_.has_value()) check_moves();
+  if (reassigner_.has_value()) check_reassignments();
   for (const TopicPartition& partition : promises_.partitions()) {
     const bool standing = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
     if (standing || makers_.front().there().contains(partition.topic)) check_partition(client, partition);
@@ -28,7 +28,7 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   check_answers();
   if (!whole.trouble.empty()) return promises_.broke(partition.text() + " cannot be read: " + whole.trouble);
   promises_.check_at_the_end(partition, whole.start, whole.end, whole.content);
-  check_copies(partition, whole.start, whole.end);
+  check_replicas(partition, whole.start, whole.end);
   for (const ReaderAgent& reader : readers_) {
     if (!reader.reads(partition)) continue;
     const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
@@ -39,11 +39,11 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
 
 // All copies are in sync, so each has everything below the high watermark. Compaction and retention work on each by
 // itself.
-void RecordWorkload::check_copies(const TopicPartition& partition, Offset start, Offset end) {
+void RecordWorkload::check_replicas(const TopicPartition& partition, Offset start, Offset end) {
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
-  std::vector<StoredCopy> replicas;
+  std::vector<StoredReplica> replicas;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (watch_.is_on(node, partition)) replicas.push_back(read_stored_copy(world_.machine(node), partition));
+    if (watch_.is_on(node, partition)) replicas.push_back(read_stored_replica(world_.machine(node), partition));
   }
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
@@ -52,8 +52,8 @@ void RecordWorkload::check_copies(const TopicPartition& partition, Offset start,
   }
 }
 
-void RecordWorkload::check_moves() {
-  for (const auto& [partition, replicas] : mover_->wanted()) {
+void RecordWorkload::check_reassignments() {
+  for (const auto& [partition, replicas] : reassigner_->wanted()) {
     const PartitionImage* now = watch_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
     return promises_.broke(partition.text() + " is not on the brokers that it was moved to");

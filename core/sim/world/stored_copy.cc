@@ -43,18 +43,18 @@ void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
   }
 }
 
-StoredCopy read_stored_copy(SimMachine& machine, const TopicPartition& partition) {
-  StoredCopy replica;
+StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition) {
+  StoredReplica replica;
   for_each_stored_batch(machine, partition,
                         [&](const BatchView& batch) { replica[batch.base_offset()] = crc32c(batch.bytes()); });
   return replica;
 }
 
-Offset first_difference(const std::vector<StoredCopy>& replicas, Offset start, Offset end) {
-  for (const StoredCopy& replica : replicas) {
+Offset first_difference(const std::vector<StoredReplica>& replicas, Offset start, Offset end) {
+  for (const StoredReplica& replica : replicas) {
     if (!replica.empty()) start = std::max(start, replica.begin()->first);
   }
-  for (const StoredCopy& replica : replicas) {
+  for (const StoredReplica& replica : replicas) {
     auto one = replicas.front().lower_bound(start);
     auto other = replica.lower_bound(start);
     for (; one != replicas.front().end() && one->first < end; ++one, ++other) {

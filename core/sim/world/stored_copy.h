@@ -18,10 +18,10 @@ void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
                            const std::function<void(const BatchView&)>& visit);
 
 // The checksums of the batches by their first offsets.
-using StoredCopy = std::map<Offset, uint32_t>;
-StoredCopy read_stored_copy(SimMachine& machine, const TopicPartition& partition);
+using StoredReplica = std::map<Offset, uint32_t>;
+StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition);
 // The first offset between `start` and `end` at which one of the copies has another batch than the first one; -1: none.
 // They may begin at different offsets, because each deletes its old segments by itself.
-Offset first_difference(const std::vector<StoredCopy>& replicas, Offset start, Offset end);
+Offset first_difference(const std::vector<StoredReplica>& replicas, Offset start, Offset end);
 
 }  // namespace ottla::sim

@@ -43,7 +43,7 @@ World::World(uint64_t seed, WorldOptions options)
   }
 }
 
-void World::make_cluster(bool serves_closest_copy) {
+void World::make_cluster(bool serves_closest_replica) {
   std::vector<BrokerId> voters;
   for (size_t i = 1; i <= options_.machine_count; ++i) voters.emplace_back(static_cast<int32_t>(i));
   for (const BrokerId node : voters) {
@@ -52,7 +52,7 @@ void World::make_cluster(bool serves_closest_copy) {
     machine.host += "-" + std::to_string(node.value());
     machine.voters = voters;
     machine.settings["broker.rack"] = "rack-" + std::to_string(node.value());
-    if (serves_closest_copy)
+    if (serves_closest_replica)
       machine.settings["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
     machine.clock_ahead = Duration::from_ms(prng_.between(0, 1'000'000));
     machines_.push_back(std::make_unique<SimMachine>(clock_, prng_.next(), std::move(machine), &links_));

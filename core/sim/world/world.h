@@ -118,7 +118,7 @@ class World {
   SimLinkPtr connect(const ClientEndpoint& to);
 
  private:
-  void make_cluster(bool serves_closest_copy);
+  void make_cluster(bool serves_closest_replica);
   void format(SimMachine& machine);
 
   WorldOptions options_;

@@ -15,7 +15,7 @@
 namespace ottla::sim {
 namespace {
 
-class ThreeCopies : public testing::Test {
+class ThreeReplicas : public testing::Test {
  protected:
   void begin(uint64_t seed, const std::string& durability = "persisted") {
     writer_.reset();
@@ -87,7 +87,7 @@ class ThreeCopies : public testing::Test {
     }
     return machine(static_cast<size_t>(image.leader.value()) - 1);
   }
-  size_t in_sync_count() { return partition().in_sync().size(); }
+  size_t isr_size() { return partition().in_sync().size(); }
   void check() {
     writer_->rest();
     ASSERT_TRUE(until([&] { return writer_->idle(); }, Duration::from_s(150)));
@@ -104,25 +104,25 @@ class ThreeCopies : public testing::Test {
   std::optional<WriterAgent> writer_;
 };
 
-TEST_F(ThreeCopies, are_all_in_sync) {
+TEST_F(ThreeReplicas, are_all_in_sync) {
   begin(1);
-  EXPECT_EQ(in_sync_count(), 3U);
+  EXPECT_EQ(isr_size(), 3U);
   check();
 }
 
-TEST_F(ThreeCopies, lose_nothing_with_their_leader) {
+TEST_F(ThreeReplicas, lose_nothing_with_their_leader) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     begin(seed);
     const size_t old = leader();
     seed % 2 == 0 ? machine(old).kill() : machine(old).cut_power();
     EXPECT_TRUE(writes_on(100)) << "seed " << seed;
     ASSERT_TRUE(machine(old).start());
-    EXPECT_TRUE(until([&] { return in_sync_count() == 3; })) << "seed " << seed;
+    EXPECT_TRUE(until([&] { return isr_size() == 3; })) << "seed " << seed;
     check();
   }
 }
 
-TEST_F(ThreeCopies, are_led_by_their_first_leader_again_when_it_has_caught_up) {
+TEST_F(ThreeReplicas, are_led_by_their_first_leader_again_when_it_has_caught_up) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     begin(seed);
     const size_t first = leader();
@@ -131,14 +131,14 @@ TEST_F(ThreeCopies, are_led_by_their_first_leader_again_when_it_has_caught_up) {
     ASSERT_NE(leader(), first);
     ASSERT_TRUE(machine(first).start());
     EXPECT_TRUE(until([&] { return leader() == first; })) << "seed " << seed;
-    EXPECT_EQ(in_sync_count(), 3U);
+    EXPECT_EQ(isr_size(), 3U);
     EXPECT_TRUE(writes_on(100));
     check();
   }
 }
 
 // The others notice at once that its process has ended.
-TEST_F(ThreeCopies, take_records_again_250_ms_after_their_leader_was_killed) {
+TEST_F(ThreeReplicas, take_records_again_250_ms_after_their_leader_was_killed) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     begin(seed);
     // Of those machines that a majority needs, none has a disk that is slow just now.
@@ -150,7 +150,7 @@ TEST_F(ThreeCopies, take_records_again_250_ms_after_their_leader_was_killed) {
 
 // Whichever node stands still: it may be leader or follower, and controller or not. An election and a session one after
 // the other would take 3 s. A client notices silence only by a time-out of its own, so this test looks at the leader.
-TEST_F(ThreeCopies, go_on_without_a_silent_node_within_2200_ms) {
+TEST_F(ThreeReplicas, go_on_without_a_silent_node_within_2200_ms) {
   size_t leading_controllers = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     begin(seed);
@@ -171,7 +171,7 @@ TEST_F(ThreeCopies, go_on_without_a_silent_node_within_2200_ms) {
   EXPECT_GT(leading_controllers, 0U);
 }
 
-TEST_F(ThreeCopies, refuse_records_while_too_few_are_in_sync) {
+TEST_F(ThreeReplicas, refuse_records_while_too_few_are_in_sync) {
   begin(3);
   const size_t old = leader();
   machine((old + 1) % 3).kill();
@@ -185,7 +185,7 @@ TEST_F(ThreeCopies, refuse_records_while_too_few_are_in_sync) {
 
 // What the reader gets is checked against what was written. It goes on with another copy when its own one dies. Only in
 // worlds of an even seed do brokers send readers to the closest copy.
-TEST_F(ThreeCopies, serve_readers_in_their_rack) {
+TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(2 * seed);
     const size_t near = (leader() + 1) % 3;
@@ -207,7 +207,7 @@ TEST_F(ThreeCopies, serve_readers_in_their_rack) {
 }
 
 // The metadata know of one node only that it was in sync to the last, and its disk is empty.
-TEST_F(ThreeCopies, of_a_persisted_topic_bear_that_all_lose_power_and_the_last_leader_its_disk) {
+TEST_F(ThreeReplicas, of_a_persisted_topic_bear_that_all_lose_power_and_the_last_leader_its_disk) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     // In every second life the topic is persisted only after a while.
     begin(seed, seed % 2 == 0 ? "persisted" : "replicated");
@@ -225,7 +225,7 @@ TEST_F(ThreeCopies, of_a_persisted_topic_bear_that_all_lose_power_and_the_last_l
 }
 
 // More is lost than a replicated topic bears. It goes on with what is left, and somebody says so.
-TEST_F(ThreeCopies, of_a_replicated_topic_go_on_with_what_is_left_when_all_have_lost_power) {
+TEST_F(ThreeReplicas, of_a_replicated_topic_go_on_with_what_is_left_when_all_have_lost_power) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(seed, "replicated");
     for (size_t node = 0; node < 3; ++node) machine(node).cut_power();
@@ -242,13 +242,13 @@ TEST_F(ThreeCopies, of_a_replicated_topic_go_on_with_what_is_left_when_all_have_
 
 // Whoever founds the cluster decides for all. Otherwise a leader that needs only itself would acknowledge records that
 // nobody else has.
-TEST_F(ThreeCopies, count_by_the_same_settings_whatever_the_files_of_their_nodes_say) {
+TEST_F(ThreeReplicas, count_by_the_same_settings_whatever_the_files_of_their_nodes_say) {
   begin(5);
   for (size_t node = 0; node < 3; ++node) {
     machine(node).write_setting("min.insync.replicas", "1");
     machine(node).kill();
     ASSERT_TRUE(machine(node).start());
-    ASSERT_TRUE(until([&] { return machine(node).ready() && in_sync_count() == 3; }));
+    ASSERT_TRUE(until([&] { return machine(node).ready() && isr_size() == 3; }));
     EXPECT_EQ(machine(node).log().count_of("a setting of this node has no effect, because the cluster has one value"),
               1U);
   }
@@ -265,7 +265,7 @@ TEST_F(ThreeCopies, count_by_the_same_settings_whatever_the_files_of_their_nodes
 // It is cut off and replaced, and more is written elsewhere. Then a client that has not heard of that asks it to
 // delete. Some clients hear of the new leader and succeed. Others hear only the old one, which must not say that there
 // are no such records.
-TEST_F(ThreeCopies, refuse_no_deletion_only_because_their_old_leader_knows_less) {
+TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_less) {
   std::set<ErrorCode> outcomes;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     begin(seed);
@@ -360,7 +360,7 @@ class Offsets {
 };
 
 // The others have replaced it, and newer offsets are committed there. A client that has not heard of that asks it.
-TEST_F(ThreeCopies, tell_no_old_offsets_when_their_coordinator_is_cut_off) {
+TEST_F(ThreeReplicas, tell_no_old_offsets_when_their_coordinator_is_cut_off) {
   begin(4);
   Offsets offsets(*world_, kPartition);
   SimClient& old_client = world_->add_client();
@@ -375,7 +375,7 @@ TEST_F(ThreeCopies, tell_no_old_offsets_when_their_coordinator_is_cut_off) {
 
 // The others have replaced it, and its producer has a new epoch there. When it hears that epoch, it must not say that
 // the producer has to give up.
-TEST_F(ThreeCopies, refuse_no_producer_for_good_when_their_coordinator_is_cut_off) {
+TEST_F(ThreeReplicas, refuse_no_producer_for_good_when_their_coordinator_is_cut_off) {
   begin(5);
   const CoordinatorKey key = CoordinatorKey::of_transactions("id");
   wire::InitProducerIdResponse producer;

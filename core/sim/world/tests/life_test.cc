@@ -57,7 +57,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   uint64_t lived = 0;
   for (uint64_t seed = first; lived < count && !HasFailure(); ++seed) {
     const RunProfile& kind = profile_of(seed);
-    const RunOptions options{.machine_count = kind.machine_count, .copies = kind.copies, .trace = trace};
+    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor, .trace = trace};
     if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
     ++lived;
     const RunOutcome one = kind.live(seed, options);
@@ -76,14 +76,14 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
 TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
   const RunProfile& kind = profile_of(kSeed);
-  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .copies = kind.copies}).broken, "");
+  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .replication_factor = kind.replication_factor}).broken, "");
 }
 
 TEST(Simulation, is_a_function_of_its_seed) {
   for (const RunProfile& kind : run_profiles()) {
     SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
-                 std::to_string(kind.copies) + " copies");
-    const RunOptions options{.machine_count = kind.machine_count, .copies = kind.copies};
+                 std::to_string(kind.replication_factor) + " copies");
+    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor};
     for (uint64_t seed = 1; seed <= 3; ++seed) {
       const RunOutcome once = kind.live(seed, options);
       const RunOutcome again = kind.live(seed, options);

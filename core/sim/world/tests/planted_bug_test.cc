@@ -19,7 +19,7 @@ struct Expected {
   std::string_view says;  // phrases separated by '|'; the broken promise must have one, or it has another cause
   RunFunction live = &ottla::sim::live;
   size_t machine_count = 0;  // 0: what is usual for this kind of life
-  int copies = 1;
+  int replication_factor = 1;
 };
 // Compaction drops tombstones so early that copies which were away often miss some.
 RunOutcome live_with_short_tombstones(uint64_t seed, const RunOptions& options) {
@@ -111,8 +111,8 @@ bool says_one_of(std::string_view text, std::string_view choices) {
 TEST(PlantedBug, is_noticed_for_the_right_reason) {
   const auto* row = std::ranges::find(kExpected, kPlantedBug, &Expected::bug);
   ASSERT_NE(row, std::end(kExpected)) << "kExpected has no row for " << kPlantedBug;
-  const auto [bug, lives, says, live, machine_count, copies] = *row;
-  const RunOptions options{.machine_count = machine_count, .copies = copies, .acknowledged_min = 300};
+  const auto [bug, lives, says, live, machine_count, replication_factor] = *row;
+  const RunOptions options{.machine_count = machine_count, .replication_factor = replication_factor, .acknowledged_min = 300};
   for (uint64_t seed = 1; seed <= lives; ++seed) {
     const RunOutcome life = live(seed, options);
     if (life.broken.empty()) continue;

@@ -18,13 +18,13 @@ constexpr RunProfile kProfiles[] = {
 
 std::string RunProfile::command(uint64_t seed) const {
   return "ottla sim --life " + std::string(name) + " --nodes " + std::to_string(machine_count) +
-         (copies == usual_copies(machine_count) ? "" : " --copies " + std::to_string(copies)) + " --seed " +
+         (replication_factor == default_replication_factor(machine_count) ? "" : " --copies " + std::to_string(replication_factor)) + " --seed " +
          std::to_string(seed);
 }
 
 std::string RunProfile::python(uint64_t seed) const {
   return "ottla.Simulation(life=\"" + std::string(name) + "\", nodes=" + std::to_string(machine_count) +
-         (copies == usual_copies(machine_count) ? "" : ", copies=" + std::to_string(copies)) +
+         (replication_factor == default_replication_factor(machine_count) ? "" : ", copies=" + std::to_string(replication_factor)) +
          ", seed=" + std::to_string(seed) + ")";
 }
 

@@ -13,7 +13,7 @@ namespace ottla::sim {
 struct RunProfile {
   const char* name;
   size_t machine_count;
-  int copies;      // of each partition
+  int replication_factor;      // of each partition
   uint32_t share;  // of a hundred seeds
 
   [[nodiscard]] RunOutcome live(uint64_t seed, const RunOptions& options) const {
