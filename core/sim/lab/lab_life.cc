@@ -18,8 +18,8 @@ LabResult<std::string> Lab::live(Step& step) {
   const RunOutcome outcome =
       live(options_.seed, {.machine_count = count, .replication_factor = life.replication_factor, .trace = options_.trace});
   workload_run_ = std::move(life);
-  if (outcome.broken.empty()) return "Every promise was kept: " + outcome.text() + ".";
-  return "A promise was broken: " + outcome.broken + "\n" + outcome.story;
+  if (outcome.violation.empty()) return "Every promise was kept: " + outcome.text() + ".";
+  return "A promise was broken: " + outcome.violation + "\n" + outcome.diagnostics;
 }
 
 // Everything is lived once more, because a lab keeps no such lines by itself.

@@ -192,7 +192,7 @@ LabResult<Table> Lab::twice(Step& step) {
   for (const TopicPartition& partition : where) {
     std::map<std::string, Offset> first;
     for (const StoredRecord& one : read_stored_log(world_.machine(keeper(partition)), partition)) {
-      if (one.kind != StoredRecord::Kind::record || one.fate == StoredRecord::Fate::aborted) continue;
+      if (one.kind != StoredRecord::Kind::record || one.status == StoredRecord::Status::aborted) continue;
       const auto [before, is_new] = first.emplace(one.value, one.offset);
       if (!is_new) table.add(one.value, partition.topic, partition.partition, one.offset, before->second);
     }

@@ -19,11 +19,11 @@ const char* text(StoredRecord::Kind kind) {
   OTTLA_UNREACHABLE("a kind without a text");
 }
 
-const char* text(StoredRecord::Fate fate) {
-  switch (fate) {
-    case StoredRecord::Fate::open: return "open";
-    case StoredRecord::Fate::committed: return "committed";
-    case StoredRecord::Fate::aborted: return "aborted";
+const char* text(StoredRecord::Status status) {
+  switch (status) {
+    case StoredRecord::Status::open: return "open";
+    case StoredRecord::Status::committed: return "committed";
+    case StoredRecord::Status::aborted: return "aborted";
   }
   OTTLA_UNREACHABLE("a fate without a text");
 }
@@ -45,13 +45,13 @@ std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartit
       if (!first.ok() || !type.ok() || (!commits && *type != ControlRecordType::abort)) return;
       record.offset = batch.base_offset();
       record.kind = commits ? StoredRecord::Kind::commit : StoredRecord::Kind::abort;
-      record.fate = commits ? StoredRecord::Fate::committed : StoredRecord::Fate::aborted;
-      for (const size_t index : std::exchange(open[record.producer], {})) records[index].fate = record.fate;
+      record.status = commits ? StoredRecord::Status::committed : StoredRecord::Status::aborted;
+      for (const size_t index : std::exchange(open[record.producer], {})) records[index].status = record.status;
       records.push_back(std::move(record));
       return;
     }
     const bool is_open = batch.attributes().transactional();
-    if (is_open) record.fate = StoredRecord::Fate::open;
+    if (is_open) record.status = StoredRecord::Status::open;
     for (auto more = each.next(view); more.ok() && *more; more = each.next(view)) {
       record.offset = view.offset();
       record.value = view.value().value_or(BytesView()).text();
@@ -75,7 +75,7 @@ Table table_of(const std::vector<StoredRecord>& records) {
     table.add(one.offset, text(one.kind),
               one.kind == StoredRecord::Kind::record ? std::optional(one.value) : std::nullopt,
               has_producer ? std::optional(one.producer.value()) : std::nullopt,
-              has_producer ? std::optional<int64_t>(one.epoch.value()) : std::nullopt, text(one.fate));
+              has_producer ? std::optional<int64_t>(one.epoch.value()) : std::nullopt, text(one.status));
   }
   return table;
 }

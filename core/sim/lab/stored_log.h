@@ -11,13 +11,13 @@ namespace ottla::sim {
 
 struct StoredRecord {
   enum class Kind : uint8_t { record, commit, abort };  // the last two are markers of transactions
-  enum class Fate : uint8_t { open, committed, aborted };
+  enum class Status : uint8_t { open, committed, aborted };
   Offset offset{};
   Kind kind = Kind::record;
   std::string value{};
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
-  Fate fate = Fate::committed;
+  Status status = Status::committed;
 };
 
 // It is read from the files, so the node need not run.

@@ -20,10 +20,10 @@ void Habit::plan() {
   });
 }
 
-WriterAgent::WriterAgent(World& world, Promises& promises, uint32_t number, std::vector<TopicPartition> partitions,
+WriterAgent::WriterAgent(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
                          const ProducerOptions& options, Duration pause_max)
     : clock_(world.clock()),
-      promises_(promises),
+      invariants_(invariants),
       number_(number),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
@@ -63,12 +63,12 @@ RecordNumber WriterAgent::append(const TopicPartition& partition, const ClientTo
   RecordNumber number = 0;
   TopicPartition chosen = partition;
   if (topic == nullptr) {
-    number = promises_.write(number_, partition, record);
+    number = invariants_.write(number_, partition, record);
   } else {
     const auto choose = [&](std::optional<BytesView> key) {
       return partitioner_->choose(topic->partitions, key, 100, prng_);
     };
-    number = promises_.write(number_, partition.topic, choose, record, chosen);
+    number = invariants_.write(number_, partition.topic, choose, record, chosen);
   }
   const ErrorCode error = producer_->append(chosen, record, number);
   OTTLA_ASSERT(error == ErrorCode::none);
@@ -78,7 +78,7 @@ RecordNumber WriterAgent::append(const TopicPartition& partition, const ClientTo
 void WriterAgent::look() {
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) {
-    promises_.delivered(delivery);
+    invariants_.delivered(delivery);
     auto at = groups_.upper_bound(delivery.token);
     OTTLA_ASSERT(at != groups_.begin());
     --at;
@@ -89,9 +89,9 @@ void WriterAgent::look() {
   }
 }
 
-ReaderAgent::ReaderAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions,
+ReaderAgent::ReaderAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
                          const FetcherOptions& options)
-    : promises_(promises),
+    : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("reader")),
@@ -115,13 +115,13 @@ void ReaderAgent::act() {
 void ReaderAgent::look() {
   Fetched fetched;
   while (fetcher_.take(fetched)) {
-    const Promises::Content content = promises_.saw(fetched);
+    const Invariants::Content content = invariants_.saw(fetched);
     if (on_seen) on_seen(fetched.partition, content);
   }
 }
 
-TopicAgent::TopicAgent(World& world, Promises& promises, uint32_t number)
-    : promises_(promises),
+TopicAgent::TopicAgent(World& world, Invariants& invariants, uint32_t number)
+    : invariants_(invariants),
       number_(number),
       prng_(world.prng().fork()),
       client_(world.add_client("topics")),
@@ -139,7 +139,7 @@ void TopicAgent::create() {
   topic_ = "short-" + std::to_string(topics_++);
   partition_count_ = static_cast<int32_t>(1 + prng_.below(3));
   const bool persisted = prng_.chance(1, 2);
-  promises_.add_topic(topic_, {.persisted = persisted});
+  invariants_.add_topic(topic_, {.persisted = persisted});
   NewTopic topic{.name = topic_, .partition_count = partition_count_, .settings = {}};
   topic.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
   client_.client().admin().create_topic(std::move(topic), Duration::from_s(10), [this](const TopicOutcome& outcome) {
@@ -156,7 +156,7 @@ void TopicAgent::create() {
     state_ = State::resting;
     const bool all_are_fenced = may_be_fenced_ && outcome.error == ErrorCode::invalid_replication_factor;
     if (!is_retriable(outcome.error) && !is_local(outcome.error) && !all_are_fenced)
-      promises_.broke("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
+      invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
                       outcome.message);
   });
   client_.changed();
@@ -170,7 +170,7 @@ void TopicAgent::use() {
     for (int i = 0; i < 6; ++i) {
       const TopicPartition partition{topic_, PartitionIndex(index)};
       RecordToAppend record;
-      const RecordNumber number = promises_.write(number_, partition, record);
+      const RecordNumber number = invariants_.write(number_, partition, record);
       const ErrorCode error = producer_->append(partition, record, number);
       OTTLA_ASSERT(error == ErrorCode::none);
     }
@@ -181,7 +181,7 @@ void TopicAgent::use() {
 void TopicAgent::look() {
   if (producer_ == nullptr) return;
   producer_->take_deliveries(deliveries_);
-  for (const Delivery& delivery : deliveries_) promises_.delivered(delivery);
+  for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
   if (state_ == State::using_it && producer_->idle()) {
     ++operations_;
     if (prng_.chance(1, 3)) {
@@ -198,7 +198,7 @@ void TopicAgent::remove() {
   client_.client().metadata().forget(topic_);
   client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
     state_ = State::resting;
-    promises_.topic_is_gone(topic_);
+    invariants_.topic_is_gone(topic_);
     if (outcome.error != ErrorCode::none) return;  // nobody knows whether it exists
     ++operations_;
     gone_.insert(topic_);
@@ -206,9 +206,9 @@ void TopicAgent::remove() {
   client_.changed();
 }
 
-EraserAgent::EraserAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, bool sound_disk)
+EraserAgent::EraserAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk)
     : world_(world),
-      promises_(promises),
+      invariants_(invariants),
       partitions_(std::move(partitions)),
       sound_disk_(sound_disk),
       prng_(world.prng().fork()),
@@ -218,13 +218,13 @@ EraserAgent::EraserAgent(World& world, Promises& promises, std::vector<TopicPart
 void EraserAgent::act() {
   if (asking_) return;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
-  const Offset end = promises_.known_end(partition);
+  const Offset end = invariants_.known_end(partition);
   if (end == Offset(0)) return;
   const Offset asked(prng_.between(0, end.value()));
-  promises_.asked_to_delete(partition, asked);
+  invariants_.asked_to_delete(partition, asked);
   asking_ = true;
-  asked_in_ = promises_.kill_count(partition);
-  losses_ = promises_.loss_count(partition);
+  asked_in_ = invariants_.kill_count(partition);
+  losses_ = invariants_.loss_count(partition);
   client_.client().admin().delete_records(
       partition, asked, Duration::from_s(10),
       [this, partition, asked](const OffsetOutcome& outcome) { answered(partition, asked, outcome); });
@@ -235,20 +235,20 @@ void EraserAgent::answered(const TopicPartition& partition, Offset asked, const 
   asking_ = false;
   if (outcome.error == ErrorCode::none) {
     ++deletions_;
-    if (outcome.offset < asked) promises_.broke(partition.text() + ": fewer records were deleted than was asked for");
+    if (outcome.offset < asked) invariants_.report_violation(partition.text() + ": fewer records were deleted than was asked for");
     // The process that answered may have ended already, and the deletion with it.
-    const bool of_this_process = asked_in_ == promises_.kill_count(partition);
-    if (sound_disk_ && of_this_process) promises_.log_starts_at(partition, outcome.offset, world_.clock().now());
+    const bool of_this_process = asked_in_ == invariants_.kill_count(partition);
+    if (sound_disk_ && of_this_process) invariants_.log_starts_at(partition, outcome.offset, world_.clock().now());
     return;
   }
   // A power cut may have taken the last records since, and other records may have come before this answer.
-  if (outcome.error == ErrorCode::offset_out_of_range && promises_.loss_count(partition) != losses_) return;
+  if (outcome.error == ErrorCode::offset_out_of_range && invariants_.loss_count(partition) != losses_) return;
   if (is_retriable(outcome.error) || is_local(outcome.error)) return;
-  promises_.broke(partition.text() + ": deleting up to " + std::to_string(asked.value()) + " was refused, " +
+  invariants_.report_violation(partition.text() + ": deleting up to " + std::to_string(asked.value()) + " was refused, " +
                   std::string(error_name(outcome.error)));
 }
 
-WholePartition read_all(World& world, SimClient& client, Promises& promises, const TopicPartition& partition,
+WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                         Duration at_most, bool committed_only) {
   WholePartition whole;
   ClientAdmin& admin = client.client().admin();
@@ -272,7 +272,7 @@ WholePartition read_all(World& world, SimClient& client, Promises& promises, con
     Fetched fetched;
     while (fetcher.take(fetched)) {
       if (fetched.error != ErrorCode::none) whole.trouble = error_name(fetched.error);
-      promises.read(fetched, whole.content);
+      invariants.read(fetched, whole.content);
     }
     done |= fetcher.position(partition) >= whole.end;
   };

@@ -36,7 +36,7 @@ class Habit {
 class WriterAgent {
  public:
   // Writes to one of the partitions each time, after `pause_max` at most.
-  WriterAgent(World& world, Promises& promises, uint32_t number, std::vector<TopicPartition> partitions,
+  WriterAgent(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
               const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
   // From now on the client chooses the partition of each record. All partitions must be those of one topic.
   void let_client_choose();
@@ -58,7 +58,7 @@ class WriterAgent {
   RecordNumber append(const TopicPartition& partition, const ClientTopic* topic);
 
   const SimClock& clock_;
-  Promises& promises_;
+  Invariants& invariants_;
   uint32_t number_;
   std::vector<TopicPartition> partitions_;
   Prng prng_;
@@ -75,9 +75,9 @@ class WriterAgent {
 
 class ReaderAgent {
  public:
-  ReaderAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, const FetcherOptions& options);
+  ReaderAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, const FetcherOptions& options);
   // Called with everything that was read, in addition to Promises.
-  std::function<void(const TopicPartition&, const Promises::Content&)> on_seen;
+  std::function<void(const TopicPartition&, const Invariants::Content&)> on_seen;
   void rest() { habit_.stop(); }
   SimClient& client() { return client_; }
   [[nodiscard]] bool reads(const TopicPartition& partition) const { return fetcher_.position(partition).has_value(); }
@@ -89,7 +89,7 @@ class ReaderAgent {
   void act();  // goes back to an earlier offset now and then
   void look();
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   Prng prng_;
   SimClient& client_;
@@ -100,7 +100,7 @@ class ReaderAgent {
 // Creates a topic, writes to it at once, deletes it in two of three cases, and begins again.
 class TopicAgent {
  public:
-  TopicAgent(World& world, Promises& promises, uint32_t number);
+  TopicAgent(World& world, Invariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] bool idle() const { return state_ == State::resting; }
@@ -119,7 +119,7 @@ class TopicAgent {
   void remove();
   void look();
 
-  Promises& promises_;
+  Invariants& invariants_;
   uint32_t number_;
   Prng prng_;
   SimClient& client_;
@@ -142,7 +142,7 @@ class TopicAgent {
 class EraserAgent {
  public:
   // With a sound disk an acknowledged deletion outlives the process once it has a certain age.
-  EraserAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, bool sound_disk);
+  EraserAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk);
 
   [[nodiscard]] uint64_t deletion_count() const { return deletions_; }
   [[nodiscard]] bool idle() const { return !asking_; }
@@ -153,7 +153,7 @@ class EraserAgent {
   void answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome);
 
   World& world_;
-  Promises& promises_;
+  Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   bool sound_disk_;
   Prng prng_;
@@ -170,11 +170,11 @@ struct WholePartition {
   std::string trouble;  // why it could not be read; empty if it was
   Offset start;
   Offset end;
-  Promises::Content content;
+  Invariants::Content content;
 };
 // With `committed_only` it is read as a reader of committed records gets it; not reaching the high watermark is trouble
 // then.
-WholePartition read_all(World& world, SimClient& client, Promises& promises, const TopicPartition& partition,
+WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                         Duration at_most, bool committed_only = false);
 
 }  // namespace ottla::sim

@@ -19,8 +19,8 @@ ClusterWorkload::ClusterWorkload(uint64_t seed, const RunOptions& options)
       }()) {}
 
 void ClusterWorkload::begin() {
-  for (uint32_t number = 0; number < 3; ++number) keepers_.emplace_back(world_, watch_.promises(), number);
-  if (prng_.chance(1, 2)) voter_keeper_.emplace(world_, watch_.promises());
+  for (uint32_t number = 0; number < 3; ++number) keepers_.emplace_back(world_, monitor_.invariants(), number);
+  if (prng_.chance(1, 2)) voter_keeper_.emplace(world_, monitor_.invariants());
 }
 
 uint64_t ClusterWorkload::operations() const {
@@ -37,7 +37,7 @@ void ClusterWorkload::rest() {
 
 void ClusterWorkload::check() {
   if (voter_keeper_.has_value() && !wait([&] { return voter_keeper_->check(); }, "nobody says who votes")) return;
-  watch_.promises().check_at_the_end(*world_.machine().broker().image());
+  monitor_.invariants().check_at_the_end(*world_.machine().broker().image());
 }
 
 void ClusterWorkload::tell(RunOutcome& outcome) const {

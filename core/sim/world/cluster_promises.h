@@ -16,9 +16,9 @@
 
 namespace ottla::sim {
 
-class ClusterPromises {
+class ClusterInvariants {
  public:
-  explicit ClusterPromises(Promises& promises) : promises_(promises) {}
+  explicit ClusterInvariants(Invariants& invariants) : invariants_(invariants) {}
 
   void sees(BrokerId node, const QuorumView& quorum);
   void has(BrokerId node, const MetadataImage& image);
@@ -28,11 +28,11 @@ class ClusterPromises {
   void deleted(const std::string& topic) { gone_.insert(topic); }
   void check_at_the_end(const MetadataImage& image);
 
-  void broke(std::string what) { promises_.broke(std::move(what)); }
+  void report_violation(std::string what) { invariants_.report_violation(std::move(what)); }
   [[nodiscard]] size_t election_count() const { return leaders_.size(); }
 
  private:
-  Promises& promises_;
+  Invariants& invariants_;
   std::map<LeaderEpoch, BrokerId> leaders_;
   std::map<Offset, std::pair<uint64_t, BrokerId>> images_;  // the hash of each, and who had it first
   std::set<std::string> there_;

@@ -30,16 +30,16 @@ std::string text(const std::string& topic, size_t index, const PartitionImage& p
 
 }  // namespace
 
-bool ClusterWatch::look(size_t node) {
+bool ClusterMonitor::look(size_t node) {
   SimMachine& machine = world_.machine(node);
   const BrokerId id = machine.options().node;
   const Broker& broker = machine.broker();
   const QuorumView quorum = broker.quorum();
-  promises_.sees(id, quorum);
+  invariants_.sees(id, quorum);
   Seen& seen = seen_[node];
   if (broker.image() != seen.image) {
     seen.image = broker.image();
-    promises_.has(id, *seen.image);
+    invariants_.has(id, *seen.image);
     if (newest_ == nullptr || seen.image->end() > newest_->end()) {
       count_changes(*seen.image);
       newest_ = seen.image;
@@ -61,17 +61,17 @@ bool ClusterWatch::look(size_t node) {
 
 // A node that has a copy has heard of its topic. If it starts with older metadata, the copy looks like that of a
 // deleted topic. No topic gets the name of an earlier one here.
-void ClusterWatch::judge_stray(BrokerId node, std::string_view line) {
+void ClusterMonitor::judge_stray(BrokerId node, std::string_view line) {
   constexpr std::string_view kName = "partition=";
   if (newest_ == nullptr || line.find("no such partition") == std::string_view::npos) return;
   const std::string_view name = line.substr(line.find(kName) + kName.size());
   const size_t end = name.substr(0, name.find(' ')).rfind('-');
   if (newest_->find_topic(name.substr(0, end)) == nullptr) return;
-  promises_.broke("node " + std::to_string(node.value()) + " has set aside its copy of " +
+  invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its copy of " +
                   std::string(name.substr(0, name.find(' '))) + ", which is still there");
 }
 
-std::string ClusterWatch::disagreement() {
+std::string ClusterMonitor::disagreement() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     const std::string name = "node " + std::to_string(world_.machine(node).options().node.value());
     if (!world_.machine(node).ready()) return name + " is not ready";
@@ -87,7 +87,7 @@ std::string ClusterWatch::disagreement() {
   return {};
 }
 
-std::string ClusterWatch::unhealthy_partition(const MetadataImage& image) {
+std::string ClusterMonitor::unhealthy_partition(const MetadataImage& image) {
   std::string missing;
   image.for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -102,17 +102,17 @@ std::string ClusterWatch::unhealthy_partition(const MetadataImage& image) {
   return missing;
 }
 
-const PartitionImage* ClusterWatch::find(const TopicPartition& partition) const {
+const PartitionImage* ClusterMonitor::find(const TopicPartition& partition) const {
   const TopicImage* topic = newest_ == nullptr ? nullptr : newest_->find_topic(partition.topic);
   return topic == nullptr ? nullptr : topic->find(partition.partition);
 }
 
-bool ClusterWatch::is_on(size_t node, const TopicPartition& partition) const {
+bool ClusterMonitor::is_on(size_t node, const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
   return found != nullptr && found->has_replica(world_.machine(node).options().node);
 }
 
-void ClusterWatch::count_changes(const MetadataImage& image) {
+void ClusterMonitor::count_changes(const MetadataImage& image) {
   if (newest_ == nullptr) return;
   image.for_each_topic([&](const TopicImage& topic) {
     const TopicImage* before = newest_->find_topic(topic.id);
@@ -132,7 +132,7 @@ void ClusterWatch::count_changes(const MetadataImage& image) {
   });
 }
 
-void ClusterWatch::lost_power(size_t node) {
+void ClusterMonitor::lost_power(size_t node) {
   // The power may have gone in the middle of a turn. Nobody saw the metadata that the node had then, so its last lines
   // cannot be judged.
   seen_[node].lines = world_.machine(node).log().line_count();
@@ -148,7 +148,7 @@ void ClusterWatch::lost_power(size_t node) {
   });
 }
 
-void ClusterWatch::find_those_back() {
+void ClusterMonitor::find_those_back() {
   for (auto& [name, nodes] : lost_) {
     const PartitionImage* partition = find(name);
     if (partition == nullptr) continue;
@@ -162,7 +162,7 @@ void ClusterWatch::find_those_back() {
   }
 }
 
-bool ClusterWatch::bears_losses(const TopicPartition& partition) const {
+bool ClusterMonitor::bears_losses(const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
   // While copies are being added, fewer of them are enough.
   if (found == nullptr || found->replicas().size() - found->adding().size() < kMinIsr) return false;
@@ -170,9 +170,9 @@ bool ClusterWatch::bears_losses(const TopicPartition& partition) const {
   return lost == lost_.end() || lost->second.size() < kMinIsr;
 }
 
-std::map<std::string, uint64_t> ClusterWatch::counts() const {
+std::map<std::string, uint64_t> ClusterMonitor::counts() const {
   std::map<std::string, uint64_t> all = told_;
-  all["elections"] = promises_.election_count();
+  all["elections"] = invariants_.election_count();
   all["messages between nodes"] = world_.links().delivered_count();
   all["changes of in-sync sets"] = isr_changes_;
   all["changes of leaders"] = leader_changes_;

@@ -14,11 +14,11 @@
 
 namespace ottla::sim {
 
-class ClusterWatch {
+class ClusterMonitor {
  public:
-  ClusterWatch(World& world, Promises& promises) : world_(world), promises_(promises), seen_(world.machine_count()) {}
+  ClusterMonitor(World& world, Invariants& invariants) : world_(world), invariants_(invariants), seen_(world.machine_count()) {}
 
-  ClusterPromises& promises() { return promises_; }
+  ClusterInvariants& invariants() { return invariants_; }
   // Called after a turn of the node. Returns whether the node has come to another epoch of the quorum.
   bool look(size_t node);
   // Why the nodes are not one cluster at the moment; empty if they are.
@@ -56,7 +56,7 @@ class ClusterWatch {
   void find_those_back();
 
   World& world_;
-  ClusterPromises promises_;
+  ClusterInvariants invariants_;
   std::vector<Seen> seen_;
   ImagePtr newest_;
   std::map<std::string, uint64_t> told_;  // by log lines

@@ -15,9 +15,9 @@ constexpr wire::Version kAddsItself = 5;
 
 }  // namespace
 
-ZombieAgent::ZombieAgent(World& world, Promises& promises, const GroupPromises& groups,
+ZombieAgent::ZombieAgent(World& world, Invariants& invariants, const GroupInvariants& groups,
                          std::vector<TopicPartition> partitions)
-    : promises_(promises),
+    : invariants_(invariants),
       groups_(groups),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
@@ -46,15 +46,15 @@ void ZombieAgent::act() {
           return;
         }
         if (!groups_.has_over(*as)) return;  // the member has got this epoch again
-        promises_.broke("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
+        invariants_.report_violation("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
                         std::to_string(as->epoch));
       },
       kOffsetsByName, CoordinatorKey::of_group(as->group));
   client_.changed();
 }
 
-RoamingAgent::RoamingAgent(World& world, Promises& promises, TopicPartition partition)
-    : promises_(promises),
+RoamingAgent::RoamingAgent(World& world, Invariants& invariants, TopicPartition partition)
+    : invariants_(invariants),
       partition_(std::move(partition)),
       node_count_(static_cast<int32_t>(world.machine_count())),
       prng_(world.prng().fork()),
@@ -91,15 +91,15 @@ void RoamingAgent::look_up(const std::string& group, BrokerId at) {
         if (error != ErrorCode::none) return;
         const auto [refused, offset] = read_lookup(told);
         if (refused != ErrorCode::none || offset == Offset(1)) return;
-        promises_.broke(group + ": the committed offset regressed to " + std::to_string(offset.value()) + " at node " +
+        invariants_.report_violation(group + ": the committed offset regressed to " + std::to_string(offset.value()) + " at node " +
                         std::to_string(at.value()));
       },
       kOffsetsByName, at);
   reader_.changed();
 }
 
-ExactAgent::ExactAgent(World& world, Promises& promises, std::string name, TopicPartition partition)
-    : promises_(promises),
+ExactAgent::ExactAgent(World& world, Invariants& invariants, std::string name, TopicPartition partition)
+    : invariants_(invariants),
       name_(std::move(name)),
       partition_(std::move(partition)),
       prng_(world.prng().fork()),
@@ -191,7 +191,7 @@ void ExactAgent::found(ErrorCode error, Offset offset) {
   const std::string where = partition_.text() + " of " + name_;
   if (step_ == Step::waits) {
     if (error == ErrorCode::none)
-      promises_.broke(where + ": a lookup found a stable offset while a transaction may change it");
+      invariants_.report_violation(where + ": a lookup found a stable offset while a transaction may change it");
     if (error == ErrorCode::unstable_offset_commit) {
       step_ = Step::ends;
     } else {
@@ -201,7 +201,7 @@ void ExactAgent::found(ErrorCode error, Offset offset) {
   }
   if (error != ErrorCode::none) return client_.client().admin().look_again();  // or some markers are to be written
   if (!possible_.contains(offset))
-    promises_.broke(where + ": the committed offset is " + std::to_string(offset.value()) +
+    invariants_.report_violation(where + ": the committed offset is " + std::to_string(offset.value()) +
                     ", not what was committed, " + std::to_string(possible_.begin()->value()));
   possible_ = {offset};
   step_ = Step::stages;

@@ -14,15 +14,15 @@ namespace ottla::sim {
 // Commits offsets with epochs and generations that are over. Each commit must be refused.
 class ZombieAgent {
  public:
-  ZombieAgent(World& world, Promises& promises, const GroupPromises& groups, std::vector<TopicPartition> partitions);
+  ZombieAgent(World& world, Invariants& invariants, const GroupInvariants& groups, std::vector<TopicPartition> partitions);
   [[nodiscard]] uint64_t refused_count() const { return refused_; }
   void rest() { habit_.stop(); }
 
  private:
   void act();
 
-  Promises& promises_;
-  const GroupPromises& groups_;
+  Invariants& invariants_;
+  const GroupInvariants& groups_;
   std::vector<TopicPartition> partitions_;
   Prng prng_;
   SimClient& client_;
@@ -34,7 +34,7 @@ class ZombieAgent {
 // that is cut off may not know that it was replaced, and must not say that there is none.
 class RoamingAgent {
  public:
-  RoamingAgent(World& world, Promises& promises, TopicPartition partition);
+  RoamingAgent(World& world, Invariants& invariants, TopicPartition partition);
   [[nodiscard]] uint64_t commit_count() const { return commits_; }
   void rest() { habit_.stop(); }
 
@@ -42,7 +42,7 @@ class RoamingAgent {
   void act();
   void look_up(const std::string& group, BrokerId at);
 
-  Promises& promises_;
+  Invariants& invariants_;
   TopicPartition partition_;
   int32_t node_count_;
   Prng prng_;
@@ -57,7 +57,7 @@ class RoamingAgent {
 // offsets must be told to retry. Afterwards it must find what the transaction's end has decided.
 class ExactAgent {
  public:
-  ExactAgent(World& world, Promises& promises, std::string name, TopicPartition partition);
+  ExactAgent(World& world, Invariants& invariants, std::string name, TopicPartition partition);
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
   [[nodiscard]] bool idle() const { return step_ == Step::rests; }
   void rest() { resting_ = true; }
@@ -74,7 +74,7 @@ class ExactAgent {
   void ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
            std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast);
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::string name_;  // the group's id, and the transactional id
   TopicPartition partition_;
   Prng prng_;

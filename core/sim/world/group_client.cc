@@ -14,7 +14,7 @@ void HandledRecords::given(const TopicPartition& partition, std::optional<Offset
   const std::string where = partition.text() + " of " + group_ + ": ";
   const Offset first(offsets.front());
   const auto say = [&](const char* what, Offset than) {
-    promises_.broke(where + what + ": a member is given " + std::to_string(first.value()) + " after " +
+    invariants_.report_violation(where + what + ": a member is given " + std::to_string(first.value()) + " after " +
                     std::to_string(than.value()));
   };
   if (!before && first < place.committed) say("records come again that were committed", place.committed);
@@ -37,10 +37,10 @@ void HandledRecords::committed(const TopicPartition& partition, Offset end) {
 
 // --- GroupClient
 
-GroupClient::GroupClient(World& world, Promises& promises, HandledRecords& handled, uint32_t number,
+GroupClient::GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number,
                          GroupConsumerOptions options)
     : world_(world),
-      promises_(promises),
+      invariants_(invariants),
       handled_(handled),
       number_(number),
       options_(std::move(options)),
@@ -106,11 +106,11 @@ void GroupClient::take() {
   const bool any = consumer_->take(taken);
   const ClientTrouble trouble = consumer_->take_trouble();
   if (trouble.code != ErrorCode::none && !is_retriable(trouble.code)) {
-    promises_.broke("a member that made no mistake is refused: " + trouble.text);
+    invariants_.report_violation("a member that made no mistake is refused: " + trouble.text);
   }
   if (!any) return;
   std::vector<int64_t> offsets;
-  for (const auto& [offset, number] : promises_.saw(taken.fetched)) offsets.push_back(offset.value());
+  for (const auto& [offset, number] : invariants_.saw(taken.fetched)) offsets.push_back(offset.value());
   if (!consumer_->hand_out(offsets)) return;
   const TopicPartition& partition = taken.fetched.partition;
   Work& work = work_[partition];

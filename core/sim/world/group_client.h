@@ -22,7 +22,7 @@ namespace ottla::sim {
 // The partitions must not have gaps between their offsets.
 class HandledRecords {
  public:
-  HandledRecords(Promises& promises, std::string group) : promises_(promises), group_(std::move(group)) {}
+  HandledRecords(Invariants& invariants, std::string group) : invariants_(invariants), group_(std::move(group)) {}
 
   // A member gets records. `before` is the last one that it got since it got the partition.
   void given(const TopicPartition& partition, std::optional<Offset> before, const std::vector<int64_t>& offsets);
@@ -39,14 +39,14 @@ class HandledRecords {
     std::set<Offset> ahead;  // handled, but not everything before them
     Offset committed{0};
   };
-  Promises& promises_;
+  Invariants& invariants_;
   const std::string group_;
   std::map<TopicPartition, Place> places_;
 };
 
 class GroupClient {
  public:
-  GroupClient(World& world, Promises& promises, HandledRecords& handled, uint32_t number, GroupConsumerOptions options);
+  GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number, GroupConsumerOptions options);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged commits
   [[nodiscard]] uint64_t absence_count() const { return absences_; }
@@ -68,7 +68,7 @@ class GroupClient {
   void commit();
 
   World& world_;
-  Promises& promises_;
+  Invariants& invariants_;
   HandledRecords& handled_;
   const uint32_t number_;
   GroupConsumerOptions options_;

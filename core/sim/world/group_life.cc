@@ -40,18 +40,18 @@ GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
              if (prng.chance(2, 3)) compact_often(world, prng);
              return world;
            }()),
-      groups_(promises_) {}
+      groups_(invariants_) {}
 
 void GroupWorkload::begin() {
   const std::map<std::string, std::string> persisted = {{"ottla.durability", "persisted"}};
   make_topics({{.name = "many",
                 .partition_count = static_cast<int32_t>(prng_.between(2, 12)),
-                .nature = {},
+                .policy = {},
                 .settings = persisted},
-               {.name = "few", .partition_count = 2, .nature = {}, .settings = persisted}});
-  if (!broken()) make_coordinators();
-  if (broken()) return;
-  writers_.emplace_back(world_, promises_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
+               {.name = "few", .partition_count = 2, .policy = {}, .settings = persisted}});
+  if (!violation()) make_coordinators();
+  if (violation()) return;
+  writers_.emplace_back(world_, invariants_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
   const size_t group_count = 1 + prng_.below(3);
   // Fifty members that come and go hardly ever share out their partitions, and accidents of several machines make that
   // even rarer.
@@ -60,9 +60,9 @@ void GroupWorkload::begin() {
     add_group("g" + std::to_string(group), std::max<size_t>(2, member_count / group_count));
   }
   add_own_group();
-  zombie_.emplace(world_, promises_, groups_, partitions_);
-  exact_.emplace(world_, promises_, "exact", partitions_.front());
-  if (is_cluster()) roaming_.emplace(world_, promises_, partitions_.front());
+  zombie_.emplace(world_, invariants_, groups_, partitions_);
+  exact_.emplace(world_, invariants_, "exact", partitions_.front());
+  if (is_cluster()) roaming_.emplace(world_, invariants_, partitions_.front());
 }
 
 Duration GroupWorkload::session() const {
@@ -85,16 +85,16 @@ void GroupWorkload::add_group(const std::string& name, size_t member_count) {
     options.instance.reset();
     if (prng_.chance(1, 4)) options.instance = "static-" + std::to_string(number);
     if (kind == Kind::classic || (kind == Kind::mixed && prng_.chance(1, 2))) {
-      members_.push_back(std::make_unique<ClassicMember>(world_, promises_, groups_, number, options));
+      members_.push_back(std::make_unique<ClassicMember>(world_, invariants_, groups_, number, options));
     } else {
-      members_.push_back(std::make_unique<ConsumerMember>(world_, promises_, groups_, number, options));
+      members_.push_back(std::make_unique<ConsumerMember>(world_, invariants_, groups_, number, options));
     }
   }
 }
 
 // A group whose members use the client of core/client. Each speaks the protocol that it likes.
 void GroupWorkload::add_own_group() {
-  handled_.emplace(promises_, "own");
+  handled_.emplace(invariants_, "own");
   GroupConsumerOptions options{.member = {.group = "own", .id = {}, .topics = {"many", "few"}}};
   options.member.session_timeout = session();
   options.member.heartbeat_interval = Duration::from_ms(150);
@@ -108,13 +108,13 @@ void GroupWorkload::add_own_group() {
   const uint64_t speaks = prng_.below(3);  // 2: some this, some that
   for (uint32_t number = 0, count = 2 + static_cast<uint32_t>(prng_.below(4)); number < count; ++number) {
     options.member.classic = speaks == 1 || (speaks == 2 && prng_.chance(1, 2));
-    clients_.push_back(std::make_unique<GroupClient>(world_, promises_, *handled_, number, options));
+    clients_.push_back(std::make_unique<GroupClient>(world_, invariants_, *handled_, number, options));
   }
 }
 
 bool GroupWorkload::have_handled_all() {
   return std::ranges::all_of(partitions_, [&](const TopicPartition& partition) {
-    return handled_->end(partition) >= promises_.known_end(partition);
+    return handled_->end(partition) >= invariants_.known_end(partition);
   });
 }
 
@@ -137,7 +137,7 @@ void GroupWorkload::rest() {
 
 // Waits until all members are there, and each partition has one reader.
 void GroupWorkload::settle() {
-  if (broken()) return;
+  if (violation()) return;
   std::string what;
   const auto settled = [&] {
     for (const std::string& name : names_) {
@@ -148,7 +148,7 @@ void GroupWorkload::settle() {
   };
   const Instant begun = world_.clock().now();
   if (!wait([&] { return settled() || world_.clock().now() - begun > kSettled; }, "the groups do not settle")) return;
-  if (!settled()) promises_.broke("a group does not settle: " + what);
+  if (!settled()) invariants_.report_violation("a group does not settle: " + what);
 }
 
 std::string GroupWorkload::unsettled(const std::string& group) const {
@@ -168,7 +168,7 @@ void GroupWorkload::check() {
   compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionsTopic);
   settle();
   // A group that only seemed to have settled changes again within this time.
-  if (!broken()) world_.run(Duration::from_ms(500));
+  if (!violation()) world_.run(Duration::from_ms(500));
   settle();
   wait([&] { return have_handled_all(); }, "the own client's group does not get all records");
 }

@@ -35,7 +35,7 @@ class GroupWorkload : public SimulationRun {
   [[nodiscard]] std::string unsettled(const std::string& group) const;
   void settle();
 
-  GroupPromises groups_;
+  GroupInvariants groups_;
   std::vector<std::string> names_;  // of the groups
   std::list<WriterAgent> writers_;
   std::vector<std::unique_ptr<GroupMember>> members_;

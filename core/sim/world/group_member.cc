@@ -19,14 +19,14 @@ bool is_about_membership(ErrorCode error) {
 
 }  // namespace
 
-GroupMember::GroupMember(World& world, Promises& promises, GroupPromises& groups, uint32_t number, Options options)
+GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& groups, uint32_t number, Options options)
     : options_(std::move(options)),
       client_(world.add_client("member-" + std::to_string(number))),
       prng_(world.prng().fork()),
       groups_(groups),
       number_(number),
       world_(world),
-      promises_(promises),
+      invariants_(invariants),
       away_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
       habit_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {
   for (const std::string& topic : options_.topics) client_.client().metadata().want(topic);
@@ -53,7 +53,7 @@ bool GroupMember::is_worth_a_retry(ErrorCode error) {
 }
 
 void GroupMember::refused(const char* what, ErrorCode error) {
-  promises_.broke("a " + std::string(what) + " of " + text() + " was refused: " + std::string(error_name(error)));
+  invariants_.report_violation("a " + std::string(what) + " of " + text() + " was refused: " + std::string(error_name(error)));
 }
 
 void GroupMember::act() {
@@ -171,7 +171,7 @@ void GroupMember::read(const TopicPartition& partition) {
         fetched.high_watermark = Offset(told.high_watermark);
         fetched.log_start = Offset(told.log_start_offset);
         fetched.records = Bytes::copy_of(told.records.or_empty().view());
-        promises_.saw(fetched);
+        invariants_.saw(fetched);
         BytesView rest = fetched.records.view();
         while (!rest.empty()) {
           const auto batch = BatchView::first_of(rest);

@@ -31,7 +31,7 @@ class GroupMember {
     bool mixed = false;        // the group may have members of both protocols
   };
 
-  GroupMember(World& world, Promises& promises, GroupPromises& groups, uint32_t number, Options options);
+  GroupMember(World& world, Invariants& invariants, GroupInvariants& groups, uint32_t number, Options options);
   virtual ~GroupMember() = default;
   GroupMember(const GroupMember&) = delete;
   GroupMember& operator=(const GroupMember&) = delete;
@@ -78,7 +78,7 @@ class GroupMember {
   const Options options_;
   SimClient& client_;
   Prng prng_;
-  GroupPromises& groups_;
+  GroupInvariants& groups_;
   uint32_t number_;
   std::string id_;
   int32_t epoch_ = 0;  // the member's epoch, or the group's generation
@@ -98,7 +98,7 @@ class GroupMember {
   void commit(const TopicPartition& partition, Offset offset);
 
   World& world_;
-  Promises& promises_;
+  Invariants& invariants_;
   bool there_ = false;
   bool resting_ = false;
   Instant away_until_;

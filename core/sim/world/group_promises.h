@@ -29,9 +29,9 @@ struct Credentials {
   bool operator==(const Credentials&) const = default;
 };
 
-class GroupPromises {
+class GroupInvariants {
  public:
-  explicit GroupPromises(Promises& promises) : promises_(promises) {}
+  explicit GroupInvariants(Invariants& invariants) : invariants_(invariants) {}
 
   // --- Owners of partitions. A holder is named by a static member's instance, which outlives its processes, or by a
   // member's id.
@@ -75,7 +75,7 @@ class GroupPromises {
   using Key = std::pair<std::string, TopicPartition>;
   [[nodiscard]] static std::string text(const Key& key) { return key.second.text() + " of " + key.first; }
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::map<Key, Place> places_;
   std::map<std::pair<std::string, std::string>, Instant> members_;  // by group and holder: a member until then
   std::vector<Credentials> over_;

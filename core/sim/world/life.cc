@@ -54,7 +54,7 @@ WorldOptions with(WorldOptions world, const RunOptions& life, uint64_t seed) {
   world.machine.settings["default.replication.factor"] = replication_factor;
   world.machine.settings["offsets.topic.replication.factor"] = replication_factor;
   world.machine.settings["transaction.state.log.replication.factor"] = replication_factor;
-  if (life.replication_factor > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterWatch::kMinIsr);
+  if (life.replication_factor > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterMonitor::kMinIsr);
   return world;
 }
 
@@ -72,8 +72,8 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
     : options_(options),
       prng_(seed),
       world_(prng_.next(), with(std::move(world), options, seed)),
-      promises_(seed),
-      watch_(world_, promises_),
+      invariants_(seed),
+      monitor_(world_, invariants_),
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(replaces_disks_in_turn(seed, options)),
       machines_(world_.machine_count()) {
@@ -89,18 +89,18 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
 }
 
 bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
-  if (broken()) return false;
+  if (violation()) return false;
   const bool came = world_.run_until(
       [&] {
         for (size_t node = 0; node < world_.machine_count(); ++node) {
           if (world_.machine(node).running() && world_.machine(node).broker().failed().has_value()) give_up(node);
         }
-        return done() || broken();
+        return done() || violation();
       },
       kPatience);
   check_answers();
-  if (!came) promises_.broke(std::string("stuck: ") + what);
-  return !broken();
+  if (!came) invariants_.report_violation(std::string("stuck: ") + what);
+  return !violation();
 }
 
 bool SimulationRun::all_run() {
@@ -122,12 +122,12 @@ void SimulationRun::make_topics(const std::vector<Standing>& topics) {
   SimClient& client = world_.add_client("founder");
   size_t made = 0;
   for (const Standing& standing : topics) {
-    promises_.add_topic(standing.name, standing.nature);
+    invariants_.add_topic(standing.name, standing.policy);
     NewTopic topic{.name = standing.name, .partition_count = standing.partition_count, .settings = standing.settings};
     client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
       ++made;
       if (outcome.error != ErrorCode::none)
-        promises_.broke("a topic was not created: " + std::string(error_name(outcome.error)) + " " + outcome.message);
+        invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " + outcome.message);
     });
     for (int32_t index = 0; index < standing.partition_count; ++index) {
       partitions_.push_back({standing.name, PartitionIndex(index)});
@@ -175,7 +175,7 @@ uint64_t SimulationRun::compacted_count(std::string_view topic) {
 }
 
 void SimulationRun::befall() {
-  for (uint32_t fault = 1; fault <= options_.fault_count && !broken(); ++fault) {
+  for (uint32_t fault = 1; fault <= options_.fault_count && !violation(); ++fault) {
     const uint64_t due = options_.acknowledged_min * fault / (options_.fault_count + 1);
     const size_t node = some_machine();
     SimMachine& machine = world_.machine(node);
@@ -183,10 +183,10 @@ void SimulationRun::befall() {
     // Some faults hit a broker that has just started.
     if (prng_.chance(1, 2)) world_.run(Duration::from_us(prng_.between(0, 20'000)));
     if (machine.running()) suffer(static_cast<Fault>(prng_.below(4)), node);
-    if (prng_.chance(1, 4) && !broken()) {
-      world_.run_until([&] { return machine.running() || broken(); }, kPatience);
+    if (prng_.chance(1, 4) && !violation()) {
+      world_.run_until([&] { return machine.running() || violation(); }, kPatience);
       world_.run(Duration::from_us(prng_.between(0, 5'000)));
-      if (machine.running() && !broken()) {
+      if (machine.running() && !violation()) {
         suffer(prng_.chance(1, 2) ? Fault::power_cut_in_a_change : Fault::kill, node);
       }
     }
@@ -217,12 +217,12 @@ void SimulationRun::calm() {
 
 RunOutcome SimulationRun::run() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (!world_.machine(node).start()) promises_.broke("the broker does not start: " + world_.machine(node).trouble());
+    if (!world_.machine(node).start()) invariants_.report_violation("the broker does not start: " + world_.machine(node).trouble());
   }
   // A topic with several copies is refused until as many brokers are there.
-  if (options_.replication_factor > 1) wait([&] { return watch_.disagreement().empty(); }, "not all brokers are ready");
-  if (!broken()) begin();
-  if (!broken()) {
+  if (options_.replication_factor > 1) wait([&] { return monitor_.disagreement().empty(); }, "not all brokers are ready");
+  if (!violation()) begin();
+  if (!violation()) {
     // Several machines have accidents in addition.
     const Duration longest = Duration::from_ms(is_cluster() ? 1'500 : 500);
     nuisances_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { nuisance(); });
@@ -231,12 +231,12 @@ RunOutcome SimulationRun::run() {
     }
     befall();
   }
-  if (!broken()) {
+  if (!violation()) {
     calm();
     rest();
   }
   // Some may have been restarted for the sake of a lost coordinator.
-  if (!broken() && wait([&] { return all_run(); }, "a broker does not run")) end_well();
+  if (!violation() && wait([&] { return all_run(); }, "a broker does not run")) end_well();
   finish();
   return outcome_;
 }
@@ -246,7 +246,7 @@ void SimulationRun::end_well() {
   const size_t victim = some_machine();
   const bool hits_all = is_cluster() && prng_.chance(1, 2);
   const uint64_t fault = prng_.below(4);
-  for (size_t node = 0; node < world_.machine_count() && !broken(); ++node) {
+  for (size_t node = 0; node < world_.machine_count() && !violation(); ++node) {
     if ((node != victim && !hits_all) || !world_.machine(node).running()) continue;
     switch (fault) {
       case 0: suffer(Fault::power_cut, node); break;
@@ -257,52 +257,52 @@ void SimulationRun::end_well() {
   }
   std::string why;
   bool is_well =
-      wait([&] { return (why = watch_.disagreement()).empty(); }, "not all brokers are ready after the last start");
+      wait([&] { return (why = monitor_.disagreement()).empty(); }, "not all brokers are ready after the last start");
   // The only copy of a partition may have been on a disk that is lost.
   if (is_well && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
-    is_well = wait([&] { return (why = watch_.unhealthy_partition()).empty(); }, "a copy does not catch up");
+    is_well = wait([&] { return (why = monitor_.unhealthy_partition()).empty(); }, "a copy does not catch up");
   }
   if (is_well) {
     check();
   } else {
-    outcome_.story = why + "\n";
+    outcome_.diagnostics = why + "\n";
   }
   check_answers();
 }
 
 void SimulationRun::finish() {
-  outcome_.broken = promises_.broken();
+  outcome_.violation = invariants_.violation();
   outcome_.operations = operations();
-  outcome_.records = promises_.acknowledged_count();
-  outcome_.seen = promises_.seen_count();
+  outcome_.records = invariants_.acknowledged_count();
+  outcome_.seen = invariants_.seen_count();
   tell(outcome_);
   for (size_t node = 0; node < world_.machine_count(); ++node) outcome_.turns += world_.machine(node).turn_count();
   if (is_cluster()) {
-    for (const auto& [what, count] : watch_.counts()) outcome_.done[what] += count;
+    for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
   }
   outcome_.time = world_.clock().now() - Instant();
   TraceHash hash;
   hash.add(world_.trace_hash());
-  hash.add(promises_.seen_count());
-  hash.add(outcome_.broken);
+  hash.add(invariants_.seen_count());
+  hash.add(outcome_.violation);
   outcome_.trace_hash = hash.value();
-  if (!broken()) return;
+  if (!violation()) return;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
-    if (is_cluster()) outcome_.story += "--- node " + std::to_string(node + 1) + "\n";
-    outcome_.story += machine.log().text();
-    for (size_t i = 0; i < machine.disk_count(); ++i) outcome_.story += machine.disk(i).history();
-    outcome_.story += std::string("the broker is ") +
+    if (is_cluster()) outcome_.diagnostics += "--- node " + std::to_string(node + 1) + "\n";
+    outcome_.diagnostics += machine.log().text();
+    for (size_t i = 0; i < machine.disk_count(); ++i) outcome_.diagnostics += machine.disk(i).history();
+    outcome_.diagnostics += std::string("the broker is ") +
                       (machine.running() ? machine.ready() ? "ready" : "not ready" : "not running") + ", " +
                       std::to_string(machine.jobs().running_count()) + " jobs run\n";
   }
-  outcome_.story += outcome_.text() + "\n";
+  outcome_.diagnostics += outcome_.text() + "\n";
 }
 
 void SimulationRun::check_answers() {
   for (SimClient& each : world_.clients()) {
     if (each.client().network().nonsense_count() > 0)
-      promises_.broke("a client got an answer that it had not asked for");
+      invariants_.report_violation("a client got an answer that it had not asked for");
   }
 }
 

@@ -26,8 +26,8 @@ struct RunOptions {
 };
 
 struct RunOutcome {
-  std::string broken;       // the first broken promise, in words; empty if all were kept
-  std::string story;        // if one was broken: the broker's last log lines and the disks' last operations
+  std::string violation;       // the first broken promise, in words; empty if all were kept
+  std::string diagnostics;        // if one was broken: the broker's last log lines and the disks' last operations
   uint64_t operations = 0;  // acknowledged
   uint64_t records = 0;     // acknowledged
   uint64_t seen = 0;        // records that readers got

@@ -5,11 +5,11 @@ namespace ottla::sim {
 
 // Called after every turn of a node.
 void SimulationRun::look(size_t node) {
-  const bool is_new_epoch = watch_.look(node);
-  const BrokerId leader = watch_.take_tested_leader();
+  const bool is_new_epoch = monitor_.look(node);
+  const BrokerId leader = monitor_.take_tested_leader();
   SimMachine& machine = world_.machine(node);
   if (machines_[node].has_new_disk && machine.ready() && !machine.broker().quorum().is_voter) {
-    promises_.broke("node " + std::to_string(node + 1) + " serves with a new disk before it votes again");
+    invariants_.report_violation("node " + std::to_string(node + 1) + " serves with a new disk before it votes again");
   }
   if (!accidents_.has_value()) return;
   if (replaces_disks_ && lost_disk() && node == last_wiped_) {
@@ -81,7 +81,7 @@ void SimulationRun::cut_off(size_t node) {
 // Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
 void SimulationRun::lose_first_disk(size_t node) {
   if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
-  if (options_.replication_factor == 1 && !watch_.disagreement().empty()) return;
+  if (options_.replication_factor == 1 && !monitor_.disagreement().empty()) return;
   lose_disk(node);
 }
 
@@ -91,7 +91,7 @@ void SimulationRun::lose_next_disk() {
   if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
   if (machines_[node].is_doomed || !world_.machine(node).running()) return;
-  if (!ClusterWatch::unhealthy_partition(*last.broker().image()).empty()) return;
+  if (!ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return;
   ++outcome_.done["disks replaced in turn"];
   lose_disk(node);
 }
@@ -100,7 +100,7 @@ void SimulationRun::lose_disk(size_t node) {
   ++disks_lost_;
   last_wiped_ = node;
   machines_[node].has_new_disk = true;
-  ++outcome_.done[promises_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
+  ++outcome_.done[invariants_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
   world_.replace_disks(node);
   note_failed_syncs(node);

@@ -20,8 +20,8 @@ void SimulationRun::note_failed_syncs(size_t node) {
     machines_[node].failed_syncs_noted += machine.disk(i).faults().hit_count();
 }
 
-Promises::Concerned SimulationRun::on(size_t node) const {
-  return [this, node](const TopicPartition& partition) { return !is_cluster() || watch_.is_on(node, partition); };
+Invariants::PartitionFilter SimulationRun::on(size_t node) const {
+  return [this, node](const TopicPartition& partition) { return !is_cluster() || monitor_.is_on(node, partition); };
 }
 
 // Small faults, which come all the time.
@@ -69,14 +69,14 @@ void SimulationRun::look_after_coordinators(size_t node) {
   for (size_t i = 0; i < machine.disk_count(); ++i) {
     if (!machine.disk(i).has_power()) return;  // the machine is about to end anyway
   }
-  if (!disk_trouble_) return promises_.broke("a coordinator is out of service, though no disk failed: " + trouble);
+  if (!disk_trouble_) return invariants_.report_violation("a coordinator is out of service, though no disk failed: " + trouble);
   power_cut(node);
 }
 
 // The broker says that it cannot go on. A disk that refuses to sync is a good reason, and a restart helps.
 void SimulationRun::give_up(size_t node) {
   if (!syncs_failed(node)) {
-    return promises_.broke("the broker gave up, though no sync failed: " +
+    return invariants_.report_violation("the broker gave up, though no sync failed: " +
                            world_.machine(node).broker().failed()->text);
   }
   power_cut(node);
@@ -89,14 +89,14 @@ void SimulationRun::power_cut(size_t node) {
   machines_[node].is_doomed = false;
   note_failed_syncs(node);
   world_.machine(node).cut_power();
-  if (is_cluster()) watch_.lost_power(node);
+  if (is_cluster()) monitor_.lost_power(node);
   const auto bears_it = [this](const TopicPartition& partition) {
-    return is_cluster() && watch_.bears_losses(partition);
+    return is_cluster() && monitor_.bears_losses(partition);
   };
-  const Promises::Concerned is_here = on(node);
-  promises_.process_was_killed(world_.clock().now(),
+  const Invariants::PartitionFilter is_here = on(node);
+  invariants_.process_was_killed(world_.clock().now(),
                                [&](const TopicPartition& one) { return is_here(one) && bears_it(one); });
-  promises_.power_was_cut(world_.clock().now(),
+  invariants_.power_was_cut(world_.clock().now(),
                           [&](const TopicPartition& one) { return is_here(one) && !bears_it(one); });
   for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
   restart(node);
@@ -108,7 +108,7 @@ void SimulationRun::kill(size_t node) {
   if (syncs_failed(node)) return power_cut(node);
   ++outcome_.kills;
   world_.machine(node).kill();
-  promises_.process_was_killed(world_.clock().now(), on(node));
+  invariants_.process_was_killed(world_.clock().now(), on(node));
   restart(node);
 }
 
@@ -118,7 +118,7 @@ void SimulationRun::restart(size_t node) {
     SimMachine& machine = world_.machine(node);
     // What a single node's file says of it has no effect on a cluster.
     if (is_cluster()) machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
-    if (!machine.running() && !machine.start()) promises_.broke("the broker does not start: " + machine.trouble());
+    if (!machine.running() && !machine.start()) invariants_.report_violation("the broker does not start: " + machine.trouble());
   });
 }
 

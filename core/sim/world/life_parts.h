@@ -30,7 +30,7 @@ class SimulationRun {
   struct Standing {
     std::string name;
     int32_t partition_count = 3;
-    Promises::Nature nature;
+    Invariants::TopicPolicy policy;
     std::map<std::string, std::string> settings;
   };
 
@@ -63,7 +63,7 @@ class SimulationRun {
   bool ask_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
                  const std::function<bool(const Response&)>& accepts, const char* what,
                  wire::Version highest = wire::kVersionLast, const ClientTarget& to = {});
-  [[nodiscard]] bool broken() const { return !promises_.broken().empty(); }
+  [[nodiscard]] bool violation() const { return !invariants_.violation().empty(); }
   void check_answers();
   // Partitions of the topic that have been compacted, by the broker's own checkpoints.
   uint64_t compacted_count(std::string_view topic);
@@ -77,8 +77,8 @@ class SimulationRun {
   RunOptions options_;
   Prng prng_;
   World world_;
-  Promises promises_;
-  ClusterWatch watch_;                      // of several machines
+  Invariants invariants_;
+  ClusterMonitor monitor_;                      // of several machines
   std::vector<TopicPartition> partitions_;  // of standing topics
   bool disk_trouble_ = false;
 
@@ -111,7 +111,7 @@ class SimulationRun {
   [[nodiscard]] bool syncs_failed(size_t node);
   void note_failed_syncs(size_t node);
   // The partitions that are on this machine.
-  [[nodiscard]] Promises::Concerned on(size_t node) const;
+  [[nodiscard]] Invariants::PartitionFilter on(size_t node) const;
 
   // life_accidents.cc
   void look(size_t node);

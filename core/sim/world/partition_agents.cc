@@ -7,8 +7,8 @@
 
 namespace ottla::sim {
 
-EndAgent::EndAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions)
-    : promises_(promises),
+EndAgent::EndAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions)
+    : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("end-asker")),
@@ -20,7 +20,7 @@ void EndAgent::act() {
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   client_.client().admin().list_offset(
       partition, kOffsetLatest, Duration::from_s(10),
-      [this, partition, losses = promises_.loss_count(partition)](const OffsetOutcome& outcome) {
+      [this, partition, losses = invariants_.loss_count(partition)](const OffsetOutcome& outcome) {
         asking_ = false;
         if (outcome.error != ErrorCode::none) return;
         answered(partition, {.end = outcome.offset, .epoch = outcome.epoch, .losses = losses});
@@ -31,16 +31,16 @@ void EndAgent::act() {
 // There is one question at a time, so this one was asked when the last answer had come.
 void EndAgent::answered(const TopicPartition& partition, const Told& now) {
   Told& before = told_[partition];
-  if (now.epoch < before.epoch || now.losses != promises_.loss_count(partition)) return;
+  if (now.epoch < before.epoch || now.losses != invariants_.loss_count(partition)) return;
   if (now.end < before.end && now.losses == before.losses) {
-    promises_.broke(partition.text() + ": the end fell from " + std::to_string(before.end.value()) + " to " +
+    invariants_.report_violation(partition.text() + ": the end fell from " + std::to_string(before.end.value()) + " to " +
                     std::to_string(now.end.value()));
   }
   before = now;
 }
 
-MoverAgent::MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t replication_factor)
-    : promises_(promises),
+MoverAgent::MoverAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor)
+    : invariants_(invariants),
       partitions_(std::move(partitions)),
       replication_factor_(replication_factor),
       machine_count_(world.machine_count()),
@@ -102,7 +102,7 @@ void MoverAgent::answered(const TopicPartition& partition, const std::vector<int
   if (error == ErrorCode::no_reassignment_in_progress) return;
   uncertain_.insert(partition);
   if (is_retriable(error) || is_local(error)) return;
-  promises_.broke(partition.text() + " could not be moved: " + std::string(error_name(error)));
+  invariants_.report_violation(partition.text() + " could not be moved: " + std::string(error_name(error)));
 }
 
 }  // namespace ottla::sim

@@ -14,7 +14,7 @@ namespace ottla::sim {
 // comes from a leader that was replaced meanwhile.
 class EndAgent {
  public:
-  EndAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions);
+  EndAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions);
 
  private:
   struct Told {
@@ -25,7 +25,7 @@ class EndAgent {
   void act();
   void answered(const TopicPartition& partition, const Told& now);
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   Prng prng_;
   SimClient& client_;
@@ -37,7 +37,7 @@ class EndAgent {
 // Gives partitions other replicas, as many as before, and takes some of these moves back.
 class MoverAgent {
  public:
-  MoverAgent(World& world, Promises& promises, std::vector<TopicPartition> partitions, size_t replication_factor);
+  MoverAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor);
 
   [[nodiscard]] uint64_t reassignment_count() const { return reassignments_; }
   [[nodiscard]] bool idle() const { return !asking_; }
@@ -50,7 +50,7 @@ class MoverAgent {
   void act();
   void answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error);
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   size_t replication_factor_;
   size_t machine_count_;

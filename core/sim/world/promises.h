@@ -40,17 +40,17 @@ namespace ottla::sim {
 
 using RecordNumber = uint64_t;
 
-class Promises {
+class Invariants {
  public:
-  explicit Promises(uint64_t seed) : seed_(seed) {}
+  explicit Invariants(uint64_t seed) : seed_(seed) {}
 
-  struct Nature {
+  struct TopicPolicy {
     bool persisted = true;
     bool compacted = false;      // all its records have keys
     bool expires = false;        // retention may delete any number of the first records
     bool transactional = false;  // there are markers between the records
   };
-  void add_topic(const std::string& topic, const Nature& nature) { natures_[topic] = nature; }
+  void add_topic(const std::string& topic, const TopicPolicy& policy) { policies_[topic] = policy; }
 
   using Content = std::map<Offset, RecordNumber>;
 
@@ -64,9 +64,9 @@ class Promises {
   // Checks what a reader got, and returns which records that were.
   Content saw(const Fetched& fetched);
   // What happened to a machine concerns the partitions that are on it.
-  using Concerned = std::function<bool(const TopicPartition&)>;
-  void process_was_killed(Instant now, const Concerned& concerned = all_partitions);
-  void power_was_cut(Instant now, const Concerned& concerned = all_partitions);
+  using PartitionFilter = std::function<bool(const TopicPartition&)>;
+  void process_was_killed(Instant now, const PartitionFilter& affected = all_partitions);
+  void power_was_cut(Instant now, const PartitionFilter& affected = all_partitions);
   // How often the process of this partition was killed; power cuts are included.
   [[nodiscard]] uint64_t kill_count(const TopicPartition& partition) const;
   // A client asks to delete all records below `end`; later it is told that the log starts at `start`.
@@ -84,8 +84,8 @@ class Promises {
   // Adds the fetched records to `content`, and checks each record by itself.
   void read(const Fetched& fetched, Content& content);
 
-  void broke(std::string what);
-  [[nodiscard]] const std::string& broken() const { return broken_; }
+  void report_violation(std::string what);
+  [[nodiscard]] const std::string& violation() const { return violation_; }
   [[nodiscard]] uint64_t acknowledged_count() const { return acknowledged_; }
   [[nodiscard]] uint64_t written_count() const { return records_.size(); }
   [[nodiscard]] uint64_t seen_count() const { return seen_; }
@@ -94,16 +94,16 @@ class Promises {
  private:
   static bool all_partitions(const TopicPartition&) { return true; }
   // doubtful: acknowledged before a power cut that may have taken it
-  enum class Fate : uint8_t { open, acknowledged, uncertain, doubtful };
+  enum class Status : uint8_t { open, acknowledged, uncertain, doubtful };
   struct Record {
     const TopicPartition* partition;
     uint32_t writer;
-    Fate fate = Fate::open;
+    Status status = Status::open;
     Offset offset{-1};
   };
   struct Partition {
     TopicPartition name;
-    Nature nature;
+    TopicPolicy policy;
     bool gone = false;
     uint64_t kills = 0;  // of its process, since the topic was created
     bool cut = false;    // there was a power cut since
@@ -120,7 +120,7 @@ class Promises {
   Partition& partition(const TopicPartition& name);
   std::string payload(RecordNumber number) const;
   void settle(Partition& at, Offset offset, RecordNumber number, const char* how);
-  [[nodiscard]] static std::string key_of(const Nature& nature, RecordNumber number);
+  [[nodiscard]] static std::string key_of(const TopicPolicy& policy, RecordNumber number);
   [[nodiscard]] bool may_have_left(const Partition& at, const Record& record) const;
   void check_start(const Partition& at, Offset start);
   void check_settled(const Partition& at, Offset start, Offset end, const Content& content);
@@ -129,13 +129,13 @@ class Promises {
   std::optional<RecordNumber> recognize(const Partition& at, const RecordView& record);
 
   uint64_t seed_;
-  std::map<std::string, Nature> natures_;
+  std::map<std::string, TopicPolicy> policies_;
   std::map<TopicPartition, Partition> partitions_;
   std::vector<Record> records_;
   std::map<std::pair<std::string, std::string>, PartitionIndex> chosen_;  // by topic and key
   std::string key_;
   std::string value_;
-  std::string broken_;
+  std::string violation_;
   DecompressionScratch scratch_;
   uint64_t acknowledged_ = 0;
   uint64_t seen_ = 0;

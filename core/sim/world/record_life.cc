@@ -42,8 +42,8 @@ void RecordWorkload::tell(RunOutcome& outcome) const {
 // expire. All records have timestamps within a second of the world's beginning, so closed segments expire soon.
 std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
   std::vector<Standing> topics = {
-      {.name = kPersisted, .nature = {}, .settings = {{"ottla.durability", "persisted"}}},
-      {.name = kReplicated, .nature = {.persisted = false}, .settings = {{"ottla.durability", "replicated"}}}};
+      {.name = kPersisted, .policy = {}, .settings = {{"ottla.durability", "persisted"}}},
+      {.name = kReplicated, .policy = {.persisted = false}, .settings = {{"ottla.durability", "replicated"}}}};
   if (!upkeep_) return topics;
   const std::string segment_ms = std::to_string(prng_.between(20, 300));
   const std::map<std::string, std::string> both = {
@@ -51,17 +51,17 @@ std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
       {"segment.ms", segment_ms},
       {"file.delete.delay.ms", std::to_string(prng_.between(0, 100))},
   };
-  topics.push_back({.name = kCompacted, .partition_count = 2, .nature = {.compacted = true}, .settings = both});
+  topics.push_back({.name = kCompacted, .partition_count = 2, .policy = {.compacted = true}, .settings = both});
   topics.back().settings["cleanup.policy"] = "compact";
   topics.back().settings["min.cleanable.dirty.ratio"] = "0.01";
-  topics.push_back({.name = kExpiring, .partition_count = 2, .nature = {.expires = true}, .settings = both});
+  topics.push_back({.name = kExpiring, .partition_count = 2, .policy = {.expires = true}, .settings = both});
   topics.back().settings["retention.ms"] = std::to_string(prng_.between(1, 1000));
   return topics;
 }
 
 void RecordWorkload::begin() {
   make_topics(standing_topics());
-  if (broken()) return;
+  if (violation()) return;
   const std::vector<TopicPartition> persisted = partitions_of(kPersisted);
   const std::vector<TopicPartition> replicated = partitions_of(kReplicated);
   uint32_t number = 0;
@@ -74,36 +74,36 @@ void RecordWorkload::begin() {
   simple.retries = false;
   const bool reassigns = is_cluster() && prng_.chance(1, 2);
   simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns ? 1 : -1;  // a leader may lose what only it has
-  writers_.emplace_back(world_, promises_, number++, persisted, plain).let_client_choose();
-  writers_.emplace_back(world_, promises_, number++, replicated, patient);
-  writers_.emplace_back(world_, promises_, number++, partitions_, simple);
+  writers_.emplace_back(world_, invariants_, number++, persisted, plain).let_client_choose();
+  writers_.emplace_back(world_, invariants_, number++, replicated, patient);
+  writers_.emplace_back(world_, invariants_, number++, partitions_, simple);
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
   options.sessions = prng_.chance(2, 3);
-  readers_.emplace_back(world_, promises_, persisted, options);
+  readers_.emplace_back(world_, invariants_, persisted, options);
   options.sessions = prng_.chance(2, 3);
   if (prng_.chance(1, 2)) {
     options.bytes_min = 2000;  // often more than there is, so that the broker waits for the whole wait_max
     options.wait_max = Duration::from_ms(prng_.between(1, 20));
   }
   options.rack = "rack-2";  // on several machines it reads from followers, too
-  readers_.emplace_back(world_, promises_, partitions_, options);
-  makers_.emplace_back(world_, promises_, number++);
-  end_asker_.emplace(world_, promises_, partitions_);
+  readers_.emplace_back(world_, invariants_, partitions_, options);
+  makers_.emplace_back(world_, invariants_, number++);
+  end_asker_.emplace(world_, invariants_, partitions_);
   if (reassigns) {
     std::vector<TopicPartition> reassignable = partitions_;
     // An only copy may go to a machine whose power has just ended. What that takes from a replicated one nobody can
     // tell.
     if (options_.replication_factor == 1) std::erase_if(reassignable, [](const auto& one) { return one.topic == kReplicated; });
-    reassigner_.emplace(world_, promises_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
+    reassigner_.emplace(world_, invariants_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
   }
   if (upkeep_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);
     for (const TopicPartition& partition : partitions_of(kExpiring)) kept.push_back(partition);
-    writers_.emplace_back(world_, promises_, number++, kept, plain);
-    readers_.emplace_back(world_, promises_, kept, options);
+    writers_.emplace_back(world_, invariants_, number++, kept, plain);
+    readers_.emplace_back(world_, invariants_, kept, options);
     // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
-    erasers_.emplace_back(world_, promises_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
+    erasers_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
   }
 }
 
@@ -122,8 +122,8 @@ void RecordWorkload::rest() {
       },
       "not everything is answered");
   // In some lives upkeep comes to an end, and deletions become old enough to outlive a kill.
-  if (upkeep_ && prng_.chance(1, 2) && !broken()) {
-    world_.run(prng_.chance(1, 2) ? Promises::kDeletionKept + Duration::from_s(1) : Duration::from_ms(300));
+  if (upkeep_ && prng_.chance(1, 2) && !violation()) {
+    world_.run(prng_.chance(1, 2) ? Invariants::kDeletionKept + Duration::from_s(1) : Duration::from_ms(300));
   }
 }
 

@@ -11,10 +11,10 @@ void RecordWorkload::check() {
   check_answers();
   check_topics(client);
   if (reassigner_.has_value()) check_reassignments();
-  for (const TopicPartition& partition : promises_.partitions()) {
+  for (const TopicPartition& partition : invariants_.partitions()) {
     const bool standing = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
     if (standing || makers_.front().there().contains(partition.topic)) check_partition(client, partition);
-    if (broken()) return;
+    if (violation()) return;
   }
 }
 
@@ -22,12 +22,12 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   WholePartition whole;
   // Retention may delete the first records of an expiring log while they are read.
   for (int attempt = 0; attempt < 20; ++attempt) {
-    whole = read_all(world_, client, promises_, partition, kPatience);
+    whole = read_all(world_, client, invariants_, partition, kPatience);
     if (whole.trouble != error_name(ErrorCode::offset_out_of_range)) break;
   }
   check_answers();
-  if (!whole.trouble.empty()) return promises_.broke(partition.text() + " cannot be read: " + whole.trouble);
-  promises_.check_at_the_end(partition, whole.start, whole.end, whole.content);
+  if (!whole.trouble.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
+  invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
   check_replicas(partition, whole.start, whole.end);
   for (const ReaderAgent& reader : readers_) {
     if (!reader.reads(partition)) continue;
@@ -43,20 +43,20 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredReplica> replicas;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (watch_.is_on(node, partition)) replicas.push_back(read_stored_replica(world_.machine(node), partition));
+    if (monitor_.is_on(node, partition)) replicas.push_back(read_stored_replica(world_.machine(node), partition));
   }
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
-    promises_.broke(partition.text() + " at " + std::to_string(different.value()) +
+    invariants_.report_violation(partition.text() + " at " + std::to_string(different.value()) +
                     ": its copies have different batches");
   }
 }
 
 void RecordWorkload::check_reassignments() {
   for (const auto& [partition, replicas] : reassigner_->wanted()) {
-    const PartitionImage* now = watch_.find(partition);
+    const PartitionImage* now = monitor_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
-    return promises_.broke(partition.text() + " is not on the brokers that it was moved to");
+    return invariants_.report_violation(partition.text() + " is not on the brokers that it was moved to");
   }
 }
 
@@ -76,11 +76,11 @@ void RecordWorkload::check_topics(SimClient& client) {
           "the metadata of some topics does not come"))
     return;
   for (const std::string& topic : there) {
-    if (metadata.find(topic)->error != ErrorCode::none) promises_.broke("topic " + topic + " was created and is lost");
+    if (metadata.find(topic)->error != ErrorCode::none) invariants_.report_violation("topic " + topic + " was created and is lost");
   }
   for (const std::string& topic : gone) {
     if (metadata.find(topic)->error != ErrorCode::unknown_topic_or_partition)
-      promises_.broke("topic " + topic + " was deleted and still exists");
+      invariants_.report_violation("topic " + topic + " was deleted and still exists");
   }
 }
 

@@ -11,8 +11,8 @@ constexpr size_t kTopicsMax = 8;
 
 }  // namespace
 
-TopicKeeper::TopicKeeper(World& world, ClusterPromises& promises, uint32_t number)
-    : promises_(promises),
+TopicKeeper::TopicKeeper(World& world, ClusterInvariants& invariants, uint32_t number)
+    : invariants_(invariants),
       name_("keeper-" + std::to_string(number)),
       prng_(world.prng().fork()),
       client_(world.add_client(name_, {world.addresses()[number % world.machine_count()]})),
@@ -26,7 +26,7 @@ void TopicKeeper::act() {
       wish_ = Wish::deletion;
       topic_ = topics_.front();
       topics_.pop_front();
-      promises_.asks_to_delete(topic_);
+      invariants_.asks_to_delete(topic_);
     } else {
       wish_ = Wish::creation;
       topic_ = name_ + "-" + std::to_string(made_++);
@@ -51,16 +51,16 @@ void TopicKeeper::answered(ErrorCode error) {
   // Nobody knows what became of the request, so nothing is promised about the topic.
   if (error == ErrorCode::request_timed_out || is_local(error)) return;
   if (error != ErrorCode::none) {
-    return promises_.broke(std::string(wish == Wish::creation ? "the creation" : "the deletion") + " of topic " +
+    return invariants_.report_violation(std::string(wish == Wish::creation ? "the creation" : "the deletion") + " of topic " +
                            topic_ + " was refused: " + std::string(error_name(error)));
   }
   ++operations_;
   if (wish == Wish::creation) {
     topics_.push_back(topic_);
-    promises_.created(topic_);
+    invariants_.created(topic_);
     look_up();
   } else {
-    promises_.deleted(topic_);
+    invariants_.deleted(topic_);
   }
 }
 
@@ -81,7 +81,7 @@ void TopicKeeper::look_up() {
         asking_ = false;
         if (error != ErrorCode::none || client_.connection_count() != connections_) return;  // it may have died since
         if (static_cast<ErrorCode>(response.topics[0].error_code) != ErrorCode::unknown_topic_or_partition) return;
-        promises_.broke("topic " + topic_ + " is unknown to the node that has created it");
+        invariants_.report_violation("topic " + topic_ + " is unknown to the node that has created it");
       },
       wire::kVersionLast, client_.asked(wire::message_of<wire::CreateTopicsRequest>().key).last);
   client_.changed();

@@ -12,7 +12,7 @@ namespace ottla::sim {
 
 class TopicKeeper {
  public:
-  TopicKeeper(World& world, ClusterPromises& promises, uint32_t number);
+  TopicKeeper(World& world, ClusterInvariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged
   [[nodiscard]] bool idle() const { return !asking_ && wish_ == Wish::none; }
@@ -24,7 +24,7 @@ class TopicKeeper {
   void answered(ErrorCode error);
   void look_up();
 
-  ClusterPromises& promises_;
+  ClusterInvariants& invariants_;
   std::string name_;
   Prng prng_;
   SimClient& client_;

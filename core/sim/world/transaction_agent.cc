@@ -11,9 +11,9 @@ constexpr size_t kFormerMax = 6;  // identities whose late requests are still tr
 
 }  // namespace
 
-TransactionAgent::TransactionAgent(World& world, Promises& promises, TransactionPromises& transactions, Options options)
+TransactionAgent::TransactionAgent(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options)
     : world_(world),
-      promises_(promises),
+      invariants_(invariants),
       transactions_(transactions),
       options_(std::move(options)),
       id_(transactional_id(options_.number)),
@@ -30,7 +30,7 @@ TransactionAgent::TransactionAgent(World& world, Promises& promises, Transaction
 // a refusal: an empty transaction, and the time between two of them, have no timeout.
 void TransactionAgent::refused(const char* what, ErrorCode error) {
   if (!options_.may_time_out || !transaction_ || !touched_) {
-    return promises_.broke(id_ + " made no mistake, and its " + what + " got the fatal error " +
+    return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                            std::string(error_name(error)));
   }
   transactions_.ended(*transaction_, false);
@@ -148,7 +148,7 @@ void TransactionAgent::ready() {
 void TransactionAgent::look() {
   Fetched fetched;
   while (fetcher_ != nullptr && fetcher_->take(fetched)) {
-    for (const auto& [offset, number] : promises_.saw(fetched)) {
+    for (const auto& [offset, number] : invariants_.saw(fetched)) {
       // Records that were under way when the producer went back to an earlier offset come a second time.
       if (offset == input_ + static_cast<int64_t>(inputs_.size())) inputs_.push_back(offset);
     }

@@ -42,7 +42,7 @@ class TransactionAgent {
   };
   static std::string transactional_id(uint32_t number) { return "transactions-" + std::to_string(number); }
 
-  TransactionAgent(World& world, Promises& promises, TransactionPromises& transactions, Options options);
+  TransactionAgent(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options);
 
   // Requests that were answered without an error.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
@@ -108,8 +108,8 @@ class TransactionAgent {
   void send_late(const char* what, TransactionWords words, wire::Version highest, bool may_succeed = false);
 
   World& world_;
-  Promises& promises_;
-  TransactionPromises& transactions_;
+  Invariants& invariants_;
+  TransactionInvariants& transactions_;
   Options options_;
   std::string id_;
   Prng prng_;

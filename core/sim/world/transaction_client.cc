@@ -5,10 +5,10 @@
 
 namespace ottla::sim {
 
-TransactionClient::TransactionClient(World& world, Promises& promises, TransactionPromises& transactions,
+TransactionClient::TransactionClient(World& world, Invariants& invariants, TransactionInvariants& transactions,
                                      uint32_t number, std::vector<TopicPartition> output)
     : world_(world),
-      promises_(promises),
+      invariants_(invariants),
       transactions_(transactions),
       number_(number),
       output_(std::move(output)),
@@ -39,7 +39,7 @@ void TransactionClient::crash() {
 
 void TransactionClient::act() {
   if (producer_->refusal() != ErrorCode::none) {
-    return promises_.broke("a client that made no mistake cannot write in transactions any more: " +
+    return invariants_.report_violation("a client that made no mistake cannot write in transactions any more: " +
                            std::string(error_name(producer_->refusal())));
   }
   if (!resting_ && prng_.chance(1, 200)) return crash();
@@ -57,7 +57,7 @@ void TransactionClient::write() {
   for (uint64_t left = 1 + prng_.below(5); left > 0; --left) {
     const TopicPartition& partition = prng_.pick(std::span(output_));
     RecordToAppend record;
-    const RecordNumber number = promises_.write(number_, partition, record);
+    const RecordNumber number = invariants_.write(number_, partition, record);
     transactions_.writes(*transaction_, number, std::nullopt);
     if (producer_->append(partition, record, number) != ErrorCode::none) return end(false);
   }
@@ -83,7 +83,7 @@ void TransactionClient::ended(bool commit, ErrorCode error) {
 
 void TransactionClient::look() {
   producer_->take_deliveries(deliveries_);
-  for (const Delivery& delivery : deliveries_) promises_.delivered(delivery);
+  for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
 }
 
 }  // namespace ottla::sim

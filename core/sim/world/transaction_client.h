@@ -12,7 +12,7 @@ namespace ottla::sim {
 
 class TransactionClient {
  public:
-  TransactionClient(World& world, Promises& promises, TransactionPromises& transactions, uint32_t number,
+  TransactionClient(World& world, Invariants& invariants, TransactionInvariants& transactions, uint32_t number,
                     std::vector<TopicPartition> output);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
@@ -30,8 +30,8 @@ class TransactionClient {
   void ended(bool commit, ErrorCode error);
 
   World& world_;
-  Promises& promises_;
-  TransactionPromises& transactions_;
+  Invariants& invariants_;
+  TransactionInvariants& transactions_;
   const uint32_t number_;
   const std::vector<TopicPartition> output_;
   Prng prng_;

@@ -21,7 +21,7 @@ void TransactionAgent::send_late(const char* what, TransactionWords words, wire:
         ++late_;
         const ErrorCode refusal = error_of(response);
         if (is_retriable(refusal)) ghost_.client().admin().look_again();
-        if (refusal == ErrorCode::none && !may_succeed) promises_.broke(text + ", and it was done");
+        if (refusal == ErrorCode::none && !may_succeed) invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));
   ghost_.changed();

@@ -32,7 +32,7 @@ TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& option
              return world;
            }()),
       administrator_(world_.add_client(kAdministrator)),
-      transactions_(promises_) {}
+      transactions_(invariants_) {}
 
 uint64_t TransactionWorkload::operations() const {
   uint64_t sum = 0;
@@ -80,7 +80,7 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
         return response.error_code == 0;
       },
       "there is no producer id");
-  if (broken()) return;
+  if (violation()) return;
   CoordinatorRecords records;
   add_transaction(records, id, last, 0);
   BatchBuilder builder;
@@ -99,21 +99,21 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
 }
 
 void TransactionWorkload::begin() {
-  const Promises::Nature marked{.transactional = true};
+  const Invariants::TopicPolicy marked{.transactional = true};
   const std::map<std::string, std::string> settings{{"ottla.durability", "persisted"}};
-  make_topics({{.name = kInput, .partition_count = kInputCount, .nature = {}, .settings = settings},
-               {.name = kOutput, .partition_count = 3, .nature = marked, .settings = settings},
-               {.name = kOther, .partition_count = 1, .nature = marked, .settings = settings}});
+  make_topics({{.name = kInput, .partition_count = kInputCount, .policy = {}, .settings = settings},
+               {.name = kOutput, .partition_count = 3, .policy = marked, .settings = settings},
+               {.name = kOther, .partition_count = 1, .policy = marked, .settings = settings}});
   const bool v2 = prng_.chance(2, 3);
-  if (v2 && !broken()) choose_version(kTransactionsV2);
-  if (!broken()) make_coordinators();
+  if (v2 && !violation()) choose_version(kTransactionsV2);
+  if (!violation()) make_coordinators();
   // Producers go by the version that they were told, so every node has to know it.
-  if (is_cluster()) wait([&] { return watch_.disagreement().empty(); }, "the nodes do not agree");
-  for (uint32_t number = 1; number <= kProducerCount && !broken(); ++number) {
+  if (is_cluster()) wait([&] { return monitor_.disagreement().empty(); }, "the nodes do not agree");
+  for (uint32_t number = 1; number <= kProducerCount && !violation(); ++number) {
     if (prng_.chance(1, 2)) use_up_epochs(TransactionAgent::transactional_id(number));
   }
-  if (broken()) return;
-  writers_.emplace_back(world_, promises_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
+  if (violation()) return;
+  writers_.emplace_back(world_, invariants_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
                         Duration::from_ms(40));
   add_producers(v2);
   add_readers();
@@ -131,22 +131,22 @@ void TransactionWorkload::add_producers(bool v2) {
     options.timeout = may_time_out ? Duration::from_ms(prng_.between(50, 3000)) : Duration::from_s(900);
     if (i < kInputCount) options.input = partitions_of(kInput)[i];
     options.output = output;
-    producers_.emplace_back(world_, promises_, transactions_, std::move(options));
+    producers_.emplace_back(world_, invariants_, transactions_, std::move(options));
   }
-  clients_.emplace_back(world_, promises_, transactions_, kProducerCount + 1, std::move(output));
+  clients_.emplace_back(world_, invariants_, transactions_, kProducerCount + 1, std::move(output));
 }
 
 void TransactionWorkload::add_readers() {
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
-  readers_.emplace_back(world_, promises_, partitions_, options).on_seen = [this](const TopicPartition& partition,
-                                                                                  const Promises::Content& content) {
+  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen = [this](const TopicPartition& partition,
+                                                                                  const Invariants::Content& content) {
     transactions_.saw(partition, content);
   };
   options.committed_only = true;
   options.sessions = prng_.chance(2, 3);
-  readers_.emplace_back(world_, promises_, partitions_, options).on_seen = [this](const TopicPartition& partition,
-                                                                                  const Promises::Content& content) {
+  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen = [this](const TopicPartition& partition,
+                                                                                  const Invariants::Content& content) {
     transactions_.saw_committed(partition, content);
   };
 }
@@ -172,15 +172,15 @@ void TransactionWorkload::check() {
   for (const TopicPartition& partition : partitions_) {
     // Readers of committed records reach the end once no transaction is open. That may take the timeout of a producer
     // that crashed.
-    const WholePartition committed = read_all(world_, client, promises_, partition, kPatience, true);
+    const WholePartition committed = read_all(world_, client, invariants_, partition, kPatience, true);
     if (!committed.trouble.empty())
-      return promises_.broke("a reader of committed records does not reach the end of " + partition.text() + ": " +
+      return invariants_.report_violation("a reader of committed records does not reach the end of " + partition.text() + ": " +
                              committed.trouble);
     transactions_.check_at_the_end(partition, committed.content);
-    const WholePartition whole = read_all(world_, client, promises_, partition, kPatience);
-    if (!whole.trouble.empty()) return promises_.broke(partition.text() + " cannot be read: " + whole.trouble);
+    const WholePartition whole = read_all(world_, client, invariants_, partition, kPatience);
+    if (!whole.trouble.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
     transactions_.saw(partition, whole.content);
-    promises_.check_at_the_end(partition, whole.start, whole.end, whole.content);
+    invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
     for (const ReaderAgent& reader : readers_) {
       const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
                                std::to_string(whole.end.value());

@@ -26,7 +26,7 @@ class TransactionWorkload : public SimulationRun {
   void add_readers();
 
   SimClient& administrator_;
-  TransactionPromises transactions_;
+  TransactionInvariants transactions_;
   std::list<WriterAgent> writers_;  // write what the producers read
   std::list<TransactionAgent> producers_;
   std::list<TransactionClient> clients_;

@@ -4,65 +4,65 @@
 
 namespace ottla::sim {
 
-TransactionNumber TransactionPromises::begin(uint32_t producer, Offset input) {
+TransactionNumber TransactionInvariants::begin(uint32_t producer, Offset input) {
   transactions_.push_back({.producer = producer, .input = input, .input_end = input});
   return transactions_.size() - 1;
 }
 
-void TransactionPromises::writes(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input) {
+void TransactionInvariants::writes(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input) {
   transactions_[transaction].records.push_back(record);
   records_[record] = {transaction, input};
 }
 
-void TransactionPromises::settle(TransactionNumber number, Fate fate, const std::string& how) {
+void TransactionInvariants::settle(TransactionNumber number, Status status, const std::string& how) {
   Transaction& transaction = transactions_[number];
-  if (transaction.fate == Fate::open) transaction.fate = fate;
-  if (transaction.fate != fate) {
-    promises_.broke("transaction " + std::to_string(number) + " was " +
-                    (transaction.fate == Fate::committed ? "committed" : "aborted") + ", but " + how);
+  if (transaction.status == Status::open) transaction.status = status;
+  if (transaction.status != status) {
+    invariants_.report_violation("transaction " + std::to_string(number) + " was " +
+                    (transaction.status == Status::committed ? "committed" : "aborted") + ", but " + how);
   }
-  if (fate == Fate::committed) {
+  if (status == Status::committed) {
     Offset& input = inputs_[transaction.producer];
     input = std::max(input, transaction.input_end);
   }
 }
 
-void TransactionPromises::ended(TransactionNumber transaction, bool commit) {
-  settle(transaction, commit ? Fate::committed : Fate::aborted,
+void TransactionInvariants::ended(TransactionNumber transaction, bool commit) {
+  settle(transaction, commit ? Status::committed : Status::aborted,
          commit ? "its producer was told that it is committed" : "its producer was told that it is aborted");
 }
 
-void TransactionPromises::abandoned(TransactionNumber transaction) {
+void TransactionInvariants::abandoned(TransactionNumber transaction) {
   if (!transactions_[transaction].asked)
-    settle(transaction, Fate::aborted, "its producer crashed without asking for a commit");
+    settle(transaction, Status::aborted, "its producer crashed without asking for a commit");
 }
 
-void TransactionPromises::found_offset(uint32_t producer, Offset input) {
+void TransactionInvariants::found_offset(uint32_t producer, Offset input) {
   // Only the last transaction can be in doubt, because each process begins with this call.
   for (TransactionNumber number = transactions_.size(); number-- > 0;) {
     const Transaction& transaction = transactions_[number];
     if (transaction.producer != producer) continue;
-    if (transaction.fate != Fate::open || transaction.input_end == transaction.input) break;
+    if (transaction.status != Status::open || transaction.input_end == transaction.input) break;
     const bool committed = input == transaction.input_end;
-    settle(number, committed ? Fate::committed : Fate::aborted, "its offsets are not");
+    settle(number, committed ? Status::committed : Status::aborted, "its offsets are not");
     break;
   }
   if (inputs_[producer] != input) {
-    promises_.broke("the group of producer " + std::to_string(producer) + " is at " + std::to_string(input.value()) +
+    invariants_.report_violation("the group of producer " + std::to_string(producer) + " is at " + std::to_string(input.value()) +
                     ", but it had committed " + std::to_string(inputs_[producer].value()));
   }
 }
 
-void TransactionPromises::saw(const TopicPartition& partition, const Promises::Content& content) {
+void TransactionInvariants::saw(const TopicPartition& partition, const Invariants::Content& content) {
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
     if (record == records_.end() || record->second.transaction) continue;
-    return promises_.broke("record " + std::to_string(number) + " was read from " + partition.text() + " at " +
+    return invariants_.report_violation("record " + std::to_string(number) + " was read from " + partition.text() + " at " +
                            std::to_string(offset.value()) + ", although its producer had been replaced before it came");
   }
 }
 
-void TransactionPromises::saw_committed(const TopicPartition& partition, const Promises::Content& content) {
+void TransactionInvariants::saw_committed(const TopicPartition& partition, const Invariants::Content& content) {
   saw(partition, content);
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
@@ -71,12 +71,12 @@ void TransactionPromises::saw_committed(const TopicPartition& partition, const P
                              " at " + std::to_string(offset.value());
     const TransactionNumber transaction = *record->second.transaction;
     if (!transactions_[transaction].asked)
-      return promises_.broke(what + ": nobody had asked to commit transaction " + std::to_string(transaction));
-    settle(transaction, Fate::committed, what);
+      return invariants_.report_violation(what + ": nobody had asked to commit transaction " + std::to_string(transaction));
+    settle(transaction, Status::committed, what);
   }
 }
 
-void TransactionPromises::check_at_the_end(const TopicPartition& partition, const Promises::Content& content) {
+void TransactionInvariants::check_at_the_end(const TopicPartition& partition, const Invariants::Content& content) {
   saw_committed(partition, content);
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
@@ -87,11 +87,11 @@ void TransactionPromises::check_at_the_end(const TopicPartition& partition, cons
   }
 }
 
-void TransactionPromises::check_output() {
+void TransactionInvariants::check_output() {
   for (TransactionNumber number = 0; number < transactions_.size(); ++number) {
     const Transaction& transaction = transactions_[number];
-    if (transaction.fate != Fate::committed || found_[number] == transaction.records.size()) continue;
-    return promises_.broke("transaction " + std::to_string(number) + " was committed, but only " +
+    if (transaction.status != Status::committed || found_[number] == transaction.records.size()) continue;
+    return invariants_.report_violation("transaction " + std::to_string(number) + " was committed, but only " +
                            std::to_string(found_[number]) + " of its " + std::to_string(transaction.records.size()) +
                            " records can be read");
   }
@@ -101,21 +101,21 @@ void TransactionPromises::check_output() {
       const auto found = written.find(input);
       const uint64_t times = found == written.end() ? 0 : found->second;
       if (times == 1) continue;
-      return promises_.broke("producer " + std::to_string(producer) + " has processed its input up to " +
+      return invariants_.report_violation("producer " + std::to_string(producer) + " has processed its input up to " +
                              std::to_string(input_end.value()) + ", but the output for record " +
                              std::to_string(input.value()) + " is there " + std::to_string(times) + " times");
     }
     if (!written.empty() && written.rbegin()->first >= input_end) {
-      return promises_.broke("producer " + std::to_string(producer) + " has processed its input up to " +
+      return invariants_.report_violation("producer " + std::to_string(producer) + " has processed its input up to " +
                              std::to_string(input_end.value()) + ", but there is output for record " +
                              std::to_string(written.rbegin()->first.value()));
     }
   }
 }
 
-uint64_t TransactionPromises::count(Fate fate) const {
+uint64_t TransactionInvariants::count(Status status) const {
   return static_cast<uint64_t>(std::count_if(transactions_.begin(), transactions_.end(),
-                                             [&](const Transaction& each) { return each.fate == fate; }));
+                                             [&](const Transaction& each) { return each.status == status; }));
 }
 
 }  // namespace ottla::sim

@@ -22,9 +22,9 @@ namespace ottla::sim {
 
 using TransactionNumber = uint64_t;
 
-class TransactionPromises {
+class TransactionInvariants {
  public:
-  explicit TransactionPromises(Promises& promises) : promises_(promises) {}
+  explicit TransactionInvariants(Invariants& invariants) : invariants_(invariants) {}
 
   // A producer begins its next transaction. `input` is its place in its input partition.
   TransactionNumber begin(uint32_t producer, Offset input);
@@ -42,24 +42,24 @@ class TransactionPromises {
   // The offset that the group of a new process has. No open transaction may change it any more.
   void found_offset(uint32_t producer, Offset input);
   // What a reader of all records got, and a reader of committed ones.
-  void saw(const TopicPartition& partition, const Promises::Content& content);
-  void saw_committed(const TopicPartition& partition, const Promises::Content& content);
+  void saw(const TopicPartition& partition, const Invariants::Content& content);
+  void saw_committed(const TopicPartition& partition, const Invariants::Content& content);
   // The whole partition, as a reader of committed records gets it. check_output() follows once every partition was
   // given.
-  void check_at_the_end(const TopicPartition& partition, const Promises::Content& content);
+  void check_at_the_end(const TopicPartition& partition, const Invariants::Content& content);
   void check_output();
 
-  [[nodiscard]] uint64_t committed_count() const { return count(Fate::committed); }
-  [[nodiscard]] uint64_t aborted_count() const { return count(Fate::aborted); }
+  [[nodiscard]] uint64_t committed_count() const { return count(Status::committed); }
+  [[nodiscard]] uint64_t aborted_count() const { return count(Status::aborted); }
 
  private:
-  enum class Fate : uint8_t { open, committed, aborted };
+  enum class Status : uint8_t { open, committed, aborted };
   struct Transaction {
     uint32_t producer;
     Offset input;      // the group's offset before it
     Offset input_end;  // the group's offset if it is committed
     bool asked = false;
-    Fate fate = Fate::open;
+    Status status = Status::open;
     std::vector<RecordNumber> records = {};
   };
   struct Record {
@@ -67,10 +67,10 @@ class TransactionPromises {
     std::optional<Offset> input;
   };
 
-  [[nodiscard]] uint64_t count(Fate fate) const;
-  void settle(TransactionNumber number, Fate fate, const std::string& how);
+  [[nodiscard]] uint64_t count(Status status) const;
+  void settle(TransactionNumber number, Status status, const std::string& how);
 
-  Promises& promises_;
+  Invariants& invariants_;
   std::vector<Transaction> transactions_;
   std::map<RecordNumber, Record> records_;
   std::map<uint32_t, Offset> inputs_;                      // by producer: the group's offset by all known commits

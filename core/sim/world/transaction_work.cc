@@ -63,7 +63,7 @@ std::string TransactionAgent::batch_of(const Identity& identity, const TopicPart
                 out);
   for (size_t i = 0; i < count; ++i) {
     RecordToAppend record;
-    written(i, promises_.write(writer, partition, record));
+    written(i, invariants_.write(writer, partition, record));
     builder.append(record);
   }
   return std::string(builder.finish().text());
@@ -72,7 +72,7 @@ std::string TransactionAgent::batch_of(const Identity& identity, const TopicPart
 void TransactionAgent::write(const Batch& batch) {
   TransactionWords asked = words();
   asked.partition = batch.partition;
-  const RecordNumber first = promises_.written_count();
+  const RecordNumber first = invariants_.written_count();
   const size_t count = batch.inputs.size();
   asked.batch = batch_of(identity_, batch.partition, count, options_.number, [&](size_t i, RecordNumber number) {
     transactions_.writes(*transaction_, number, batch.inputs[i]);
@@ -87,7 +87,7 @@ void TransactionAgent::write(const Batch& batch) {
         const int64_t base = response.responses[0].partition_responses[0].base_offset;
         for (size_t i = 0; i < count; ++i) {
           const Offset offset(base < 0 ? base : base + static_cast<int64_t>(i));
-          promises_.delivered({.token = first + i, .error = ErrorCode::none, .offset = offset});
+          invariants_.delivered({.token = first + i, .error = ErrorCode::none, .offset = offset});
         }
       });
 }

@@ -14,9 +14,9 @@ constexpr size_t kVotersMin = 2;
 
 }  // namespace
 
-VoterKeeper::VoterKeeper(World& world, ClusterPromises& promises)
+VoterKeeper::VoterKeeper(World& world, ClusterInvariants& invariants)
     : world_(world),
-      promises_(promises),
+      invariants_(invariants),
       prng_(world.prng().fork()),
       client_(world.add_client("voter-keeper")),
       habit_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
@@ -102,7 +102,7 @@ void VoterKeeper::answered(const Voter& voter, bool adds, ErrorCode error) {
   if (error == ErrorCode::request_timed_out || is_local(error)) return;
   // The answer about who votes may have come from a leader that was replaced already.
   if (error == ErrorCode::duplicate_voter || error == ErrorCode::voter_not_found) return;
-  promises_.broke("node " + std::to_string(voter.id.value()) + " could not be " + (adds ? "added to" : "removed from") +
+  invariants_.report_violation("node " + std::to_string(voter.id.value()) + " could not be " + (adds ? "added to" : "removed from") +
                   " the voters: " + std::string(error_name(error)));
 }
 
@@ -113,7 +113,7 @@ bool VoterKeeper::check() {
     for (const auto& [id, votes] : acknowledged_) {
       const bool found = std::ranges::any_of(voters_, [&, node = id](const Voter& voter) { return voter.id == node; });
       if (found == votes) continue;
-      promises_.broke("node " + std::to_string(id.value()) + (votes ? " was added to" : " was removed from") +
+      invariants_.report_violation("node " + std::to_string(id.value()) + (votes ? " was added to" : " was removed from") +
                       " the voters, and that does not hold");
     }
   });

@@ -13,7 +13,7 @@ namespace ottla::sim {
 
 class VoterKeeper {
  public:
-  VoterKeeper(World& world, ClusterPromises& promises);
+  VoterKeeper(World& world, ClusterInvariants& invariants);
 
   [[nodiscard]] uint64_t change_count() const { return changes_; }  // acknowledged
   [[nodiscard]] bool idle() const { return !asking_; }
@@ -28,7 +28,7 @@ class VoterKeeper {
   void answered(const Voter& voter, bool adds, ErrorCode error);
 
   World& world_;
-  ClusterPromises& promises_;
+  ClusterInvariants& invariants_;
   Prng prng_;
   SimClient& client_;
   bool asking_ = false;

@@ -19,7 +19,7 @@ class ThreeReplicas : public testing::Test {
  protected:
   void begin(uint64_t seed, const std::string& durability = "persisted") {
     writer_.reset();
-    promises_ = std::make_unique<Promises>(seed);
+    invariants_ = std::make_unique<Invariants>(seed);
     WorldOptions options{.machine_count = 3};
     options.machine.settings["min.insync.replicas"] = "2";
     options.machine.settings["offsets.topic.num.partitions"] = "1";
@@ -27,7 +27,7 @@ class ThreeReplicas : public testing::Test {
     world_ = std::make_unique<World>(seed, options);
     for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start()) << machine(node).trouble();
     ASSERT_TRUE(until([&] { return machine(0).ready() && machine(1).ready() && machine(2).ready(); }));
-    promises_->add_topic("t", {.persisted = false});
+    invariants_->add_topic("t", {.persisted = false});
     std::optional<ErrorCode> heard;
     SimClient& client = world_->add_client();
     client.client().admin().create_topic(
@@ -36,7 +36,7 @@ class ThreeReplicas : public testing::Test {
     client.changed();
     ASSERT_TRUE(until([&] { return heard.has_value(); }));
     ASSERT_EQ(heard, ErrorCode::none);
-    writer_.emplace(*world_, *promises_, 1, std::vector{kPartition}, ProducerOptions(), Duration::from_ms(1));
+    writer_.emplace(*world_, *invariants_, 1, std::vector{kPartition}, ProducerOptions(), Duration::from_ms(1));
     ASSERT_TRUE(writes_on(100));
   }
   void make_persisted() {
@@ -67,8 +67,8 @@ class ThreeReplicas : public testing::Test {
     return world_->run_until(done, at_most);
   }
   bool writes_on(uint64_t count, Duration at_most = Duration::from_s(10)) {
-    const uint64_t end = promises_->acknowledged_count() + count;
-    return until([&] { return promises_->acknowledged_count() >= end; }, at_most);
+    const uint64_t end = invariants_->acknowledged_count() + count;
+    return until([&] { return invariants_->acknowledged_count() >= end; }, at_most);
   }
   // As the first node that runs has it.
   const PartitionImage& partition() {
@@ -92,14 +92,14 @@ class ThreeReplicas : public testing::Test {
     writer_->rest();
     ASSERT_TRUE(until([&] { return writer_->idle(); }, Duration::from_s(150)));
     SimClient& client = world_->add_client();
-    const WholePartition whole = read_all(*world_, client, *promises_, kPartition, Duration::from_s(30));
+    const WholePartition whole = read_all(*world_, client, *invariants_, kPartition, Duration::from_s(30));
     EXPECT_EQ(whole.trouble, "");
-    promises_->check_at_the_end(kPartition, whole.start, whole.end, whole.content);
-    EXPECT_EQ(promises_->broken(), "");
+    invariants_->check_at_the_end(kPartition, whole.start, whole.end, whole.content);
+    EXPECT_EQ(invariants_->violation(), "");
   }
 
   inline static const TopicPartition kPartition{"t", PartitionIndex(0)};
-  std::unique_ptr<Promises> promises_;
+  std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<World> world_;
   std::optional<WriterAgent> writer_;
 };
@@ -193,7 +193,7 @@ TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
       const auto& topics = machine(node).broker().metrics().topics();
       return topics.contains("t") && topics.find("t")->second.bytes_out > 0;
     };
-    ReaderAgent reader(*world_, *promises_, {kPartition}, {.rack = "rack-" + std::to_string(near + 1)});
+    ReaderAgent reader(*world_, *invariants_, {kPartition}, {.rack = "rack-" + std::to_string(near + 1)});
     ASSERT_TRUE(until([&] { return reader.has_read(kPartition, Offset(100)); })) << "seed " << seed;
     EXPECT_TRUE(has_served(near) && !has_served(leader())) << "seed " << seed;
     seed % 2 == 0 ? machine(near).kill() : machine(near).cut_power();
@@ -229,7 +229,7 @@ TEST_F(ThreeReplicas, of_a_replicated_topic_go_on_with_what_is_left_when_all_hav
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(seed, "replicated");
     for (size_t node = 0; node < 3; ++node) machine(node).cut_power();
-    promises_->power_was_cut(world_->clock().now(), [](const TopicPartition&) { return true; });
+    invariants_->power_was_cut(world_->clock().now(), [](const TopicPartition&) { return true; });
     for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start());
     EXPECT_TRUE(writes_on(100, Duration::from_s(20))) << "seed " << seed;
     size_t told = 0;
@@ -272,7 +272,7 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
     SimClient& client = world_->add_client();
     const auto delete_up_to = [&](Offset offset) {
       std::optional<ErrorCode> heard;
-      promises_->asked_to_delete(kPartition, offset);
+      invariants_->asked_to_delete(kPartition, offset);
       client.client().admin().delete_records(kPartition, offset, Duration::from_s(30),
                                              [&](const OffsetOutcome& outcome) { heard = outcome.error; });
       client.changed();
@@ -281,16 +281,16 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
     };
     ASSERT_EQ(delete_up_to(Offset(1)), ErrorCode::none);
     SimMachine& old = cut_off_leader("t");
-    const uint64_t enough = promises_->acknowledged_count() + 100;
+    const uint64_t enough = invariants_->acknowledged_count() + 100;
     ASSERT_TRUE(until(
         [&] {
           writer_->client().drop_connections_to(old);
-          return promises_->acknowledged_count() >= enough;
+          return invariants_->acknowledged_count() >= enough;
         },
         Duration::from_s(60)));
-    outcomes.insert(delete_up_to(promises_->known_end(kPartition)));
+    outcomes.insert(delete_up_to(invariants_->known_end(kPartition)));
     world_->links().mend();
-    EXPECT_EQ(delete_up_to(promises_->known_end(kPartition)), ErrorCode::none) << "seed " << seed;
+    EXPECT_EQ(delete_up_to(invariants_->known_end(kPartition)), ErrorCode::none) << "seed " << seed;
     check();
   }
   EXPECT_EQ(outcomes, (std::set{ErrorCode::none, ErrorCode::not_leader_or_follower}));

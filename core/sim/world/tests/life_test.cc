@@ -62,7 +62,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
     ++lived;
     const RunOutcome one = kind.live(seed, options);
     SCOPED_TRACE("To live it again: " + kind.command(seed) + "\nor in Python: " + kind.python(seed));
-    EXPECT_EQ(one.broken, "") << "The end of its story:\n" << one.story;
+    EXPECT_EQ(one.violation, "") << "The end of its story:\n" << one.diagnostics;
     EXPECT_GE(one.operations, 500U);
     EXPECT_GE(one.faults(), 2U);
     all.add(one);
@@ -76,7 +76,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
 TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
   const RunProfile& kind = profile_of(kSeed);
-  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .replication_factor = kind.replication_factor}).broken, "");
+  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .replication_factor = kind.replication_factor}).violation, "");
 }
 
 TEST(Simulation, is_a_function_of_its_seed) {

@@ -115,11 +115,11 @@ TEST(PlantedBug, is_noticed_for_the_right_reason) {
   const RunOptions options{.machine_count = machine_count, .replication_factor = replication_factor, .acknowledged_min = 300};
   for (uint64_t seed = 1; seed <= lives; ++seed) {
     const RunOutcome life = live(seed, options);
-    if (life.broken.empty()) continue;
-    ASSERT_FALSE(bug.empty()) << "seed " << seed << ": " << life.broken;
+    if (life.violation.empty()) continue;
+    ASSERT_FALSE(bug.empty()) << "seed " << seed << ": " << life.violation;
     std::printf("[ CAUGHT   ] %lu of %lu lives: %s\n", static_cast<unsigned long>(seed),
-                static_cast<unsigned long>(lives), life.broken.c_str());
-    EXPECT_TRUE(says_one_of(life.broken, says)) << "seed " << seed << " noticed something else: " << life.broken;
+                static_cast<unsigned long>(lives), life.violation.c_str());
+    EXPECT_TRUE(says_one_of(life.violation, says)) << "seed " << seed << " noticed something else: " << life.violation;
     return;
   }
   EXPECT_TRUE(bug.empty()) << "the bug was not noticed within " << lives << " lives";

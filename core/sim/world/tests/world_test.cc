@@ -15,7 +15,7 @@ class Story : public testing::Test {
  protected:
   void begin(uint64_t seed, WorldOptions options = {}) {
     world_ = std::make_unique<World>(seed, std::move(options));
-    promises_ = std::make_unique<Promises>(seed);
+    invariants_ = std::make_unique<Invariants>(seed);
     ASSERT_TRUE(machine().start()) << machine().trouble();
     client_ = &world_->add_client();
   }
@@ -26,7 +26,7 @@ class Story : public testing::Test {
     return world_->run_until(done, at_most);
   }
   ErrorCode create(const std::string& topic, bool persisted = true, int32_t partitions = 1) {
-    promises_->add_topic(topic, {.persisted = persisted});
+    invariants_->add_topic(topic, {.persisted = persisted});
     std::optional<ErrorCode> heard;
     NewTopic wanted{.name = topic, .partition_count = partitions, .settings = {}};
     wanted.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
@@ -38,7 +38,7 @@ class Story : public testing::Test {
   void write(Producer& producer, const TopicPartition& partition, int count = 1) {
     for (int i = 0; i < count; ++i) {
       RecordToAppend record;
-      const RecordNumber number = promises_->write(0, partition, record);
+      const RecordNumber number = invariants_->write(0, partition, record);
       ASSERT_EQ(producer.append(partition, record, number), ErrorCode::none);
     }
   }
@@ -48,21 +48,21 @@ class Story : public testing::Test {
     producer.take_deliveries(deliveries);
     std::vector<ErrorCode> errors;
     for (const Delivery& delivery : deliveries) {
-      promises_->delivered(delivery);
+      invariants_->delivered(delivery);
       errors.push_back(delivery.error);
     }
     return errors;
   }
   void check(const TopicPartition& partition) {
     SimClient& reader = world_->add_client("reader");
-    const WholePartition whole = read_all(*world_, reader, *promises_, partition, Duration::from_s(30));
+    const WholePartition whole = read_all(*world_, reader, *invariants_, partition, Duration::from_s(30));
     ASSERT_EQ(whole.trouble, "") << machine().log().text();
-    promises_->check_at_the_end(partition, whole.start, whole.end, whole.content);
-    EXPECT_EQ(promises_->broken(), "");
+    invariants_->check_at_the_end(partition, whole.start, whole.end, whole.content);
+    EXPECT_EQ(invariants_->violation(), "");
   }
 
   std::unique_ptr<World> world_;
-  std::unique_ptr<Promises> promises_;
+  std::unique_ptr<Invariants> invariants_;
   SimClient* client_ = nullptr;
 };
 
@@ -85,7 +85,7 @@ TEST_F(Story, persisted_records_survive_a_power_cut) {
     ASSERT_TRUE(until([&] { return producer.idle(); }));
     for (const ErrorCode error : take(producer)) ASSERT_EQ(error, ErrorCode::none);
     machine().cut_power();
-    promises_->power_was_cut(world_->clock().now());
+    invariants_->power_was_cut(world_->clock().now());
     ASSERT_TRUE(machine().start()) << machine().trouble();
     check({"t", PartitionIndex(0)});
   }
@@ -102,7 +102,7 @@ TEST_F(Story, a_new_topic_is_usable_at_once_in_300_seeds) {
     Fetcher& fetcher = client().add_fetcher({});
     write(producer, {"first", PartitionIndex(0)});
     ASSERT_TRUE(until([&] { return producer.idle(); }));
-    promises_->add_topic("new", {});
+    invariants_->add_topic("new", {});
     bool created = false;
     const auto partitions = static_cast<int32_t>(1 + seed % 4);
     client().admin().create_topic({.name = "new", .partition_count = partitions, .settings = {}}, Duration::from_s(30),
@@ -159,7 +159,7 @@ TEST_F(Story, a_full_disk_loses_nothing_and_works_again_when_it_has_room) {
     for (const ErrorCode error : take(producer)) EXPECT_EQ(error, ErrorCode::none) << error_name(error);
     check(partition);
     machine().cut_power();
-    promises_->power_was_cut(world_->clock().now());
+    invariants_->power_was_cut(world_->clock().now());
     ASSERT_TRUE(machine().start()) << machine().trouble();
     check(partition);
     ASSERT_FALSE(HasFailure()) << "seed " << seed;
