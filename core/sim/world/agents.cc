@@ -8,19 +8,19 @@ constexpr size_t kOpenMax = 200;  // groups of records that a writer may wait fo
 
 }  // namespace
 
-Habit::Habit(World& world, Prng prng, Duration least, Duration most, std::function<void()> act)
+PeriodicTask::PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act)
     : clock_(world.clock()), prng_(prng), least_(least), most_(most), act_(std::move(act)) {
   plan();
 }
 
-void Habit::plan() {
+void PeriodicTask::plan() {
   next_ = clock_.after(Duration::from_ns(prng_.between(least_.ns(), most_.ns())), [this] {
     plan();
     act_();
   });
 }
 
-WriterAgent::WriterAgent(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
+VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
                          const ProducerOptions& options, Duration pause_max)
     : clock_(world.clock()),
       invariants_(invariants),
@@ -30,11 +30,11 @@ WriterAgent::WriterAgent(World& world, Invariants& invariants, uint32_t number, 
       options_(options),
       client_(world.add_client("writer-" + std::to_string(number))),
       producer_(&client_.client().add_producer(options)),
-      habit_(world, prng_.fork(), Duration::from_us(200), pause_max, [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_us(200), pause_max, [this] { act(); }) {
   client_.on_turn = [this] { look(); };
 }
 
-void WriterAgent::act() {
+void VerifiableProducer::act() {
   if (groups_.size() >= kOpenMax || clock_.now() < quiet_until_) return;
   if (prng_.chance(1, 100)) quiet_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
   // Now and then the writer starts again, as a new producer that the broker does not know.
@@ -53,12 +53,12 @@ void WriterAgent::act() {
   client_.changed();
 }
 
-void WriterAgent::let_client_choose() {
+void VerifiableProducer::let_client_choose() {
   partitioner_.emplace(options_.partitioning, options_.batch_size);
   client_.client().metadata().want(partitions_.front().topic);
 }
 
-RecordNumber WriterAgent::append(const TopicPartition& partition, const ClientTopic* topic) {
+RecordNumber VerifiableProducer::append(const TopicPartition& partition, const ClientTopic* topic) {
   RecordToAppend record;
   RecordNumber number = 0;
   TopicPartition chosen = partition;
@@ -75,7 +75,7 @@ RecordNumber WriterAgent::append(const TopicPartition& partition, const ClientTo
   return number;
 }
 
-void WriterAgent::look() {
+void VerifiableProducer::look() {
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) {
     invariants_.delivered(delivery);
@@ -89,20 +89,20 @@ void WriterAgent::look() {
   }
 }
 
-ReaderAgent::ReaderAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+VerifiableConsumer::VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
                          const FetcherOptions& options)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("reader")),
       fetcher_(client_.client().add_fetcher(options)),
-      habit_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(400), [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(400), [this] { act(); }) {
   client_.on_turn = [this] { look(); };
   for (const TopicPartition& partition : partitions_) fetcher_.assign(partition, Offset(0));
   client_.changed();
 }
 
-void ReaderAgent::act() {
+void VerifiableConsumer::act() {
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   const auto position = fetcher_.position(partition);
   if (!position || position->value() == 0) return;
@@ -112,7 +112,7 @@ void ReaderAgent::act() {
   client_.changed();
 }
 
-void ReaderAgent::look() {
+void VerifiableConsumer::look() {
   Fetched fetched;
   while (fetcher_.take(fetched)) {
     const Invariants::Content content = invariants_.saw(fetched);
@@ -120,21 +120,21 @@ void ReaderAgent::look() {
   }
 }
 
-TopicAgent::TopicAgent(World& world, Invariants& invariants, uint32_t number)
+TopicLifecycleClient::TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number)
     : invariants_(invariants),
       number_(number),
       prng_(world.prng().fork()),
       client_(world.add_client("topics")),
       may_be_fenced_(world.machine_count() > 1),
-      habit_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(60), [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(60), [this] { act(); }) {
   client_.on_turn = [this] { look(); };
 }
 
-void TopicAgent::act() {
+void TopicLifecycleClient::act() {
   if (state_ == State::resting && !resting_) create();
 }
 
-void TopicAgent::create() {
+void TopicLifecycleClient::create() {
   state_ = State::creating;
   topic_ = "short-" + std::to_string(topics_++);
   partition_count_ = static_cast<int32_t>(1 + prng_.below(3));
@@ -163,7 +163,7 @@ void TopicAgent::create() {
 }
 
 // Writes to every partition right after the creation, with several batches in flight.
-void TopicAgent::use() {
+void TopicLifecycleClient::use() {
   state_ = State::using_it;
   producer_ = &client_.client().add_producer({.batch_size = 400});
   for (int32_t index = 0; index < partition_count_; ++index) {
@@ -178,7 +178,7 @@ void TopicAgent::use() {
   client_.changed();
 }
 
-void TopicAgent::look() {
+void TopicLifecycleClient::look() {
   if (producer_ == nullptr) return;
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
@@ -192,7 +192,7 @@ void TopicAgent::look() {
   }
 }
 
-void TopicAgent::remove() {
+void TopicLifecycleClient::remove() {
   state_ = State::deleting;
   there_.erase(topic_);
   client_.client().metadata().forget(topic_);
@@ -206,16 +206,16 @@ void TopicAgent::remove() {
   client_.changed();
 }
 
-EraserAgent::EraserAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk)
+DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk)
     : world_(world),
       invariants_(invariants),
       partitions_(std::move(partitions)),
       sound_disk_(sound_disk),
       prng_(world.prng().fork()),
       client_(world.add_client("eraser")),
-      habit_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
 
-void EraserAgent::act() {
+void DeleteRecordsClient::act() {
   if (asking_) return;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   const Offset end = invariants_.known_end(partition);
@@ -231,7 +231,7 @@ void EraserAgent::act() {
   client_.changed();
 }
 
-void EraserAgent::answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome) {
+void DeleteRecordsClient::answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome) {
   asking_ = false;
   if (outcome.error == ErrorCode::none) {
     ++deletions_;

@@ -14,12 +14,12 @@
 namespace ottla::sim {
 
 // Repeats an action, with random pauses, until it is stopped.
-class Habit {
+class PeriodicTask {
  public:
-  Habit(World& world, Prng prng, Duration least, Duration most, std::function<void()> act);
-  ~Habit() { stop(); }
-  Habit(const Habit&) = delete;
-  Habit& operator=(const Habit&) = delete;
+  PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act);
+  ~PeriodicTask() { stop(); }
+  PeriodicTask(const PeriodicTask&) = delete;
+  PeriodicTask& operator=(const PeriodicTask&) = delete;
   void stop() { clock_.cancel(next_); }
 
  private:
@@ -33,10 +33,10 @@ class Habit {
   EventId next_{};
 };
 
-class WriterAgent {
+class VerifiableProducer {
  public:
   // Writes to one of the partitions each time, after `pause_max` at most.
-  WriterAgent(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
+  VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
               const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
   // From now on the client chooses the partition of each record. All partitions must be those of one topic.
   void let_client_choose();
@@ -44,7 +44,7 @@ class WriterAgent {
   // Groups of records that were acknowledged completely.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] bool idle() const { return producer_->idle(); }
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
   SimClient& client() { return client_; }
 
  private:
@@ -70,15 +70,15 @@ class WriterAgent {
   std::map<RecordNumber, Group> groups_;  // by their first record
   std::optional<Partitioner> partitioner_;
   uint64_t operations_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
-class ReaderAgent {
+class VerifiableConsumer {
  public:
-  ReaderAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, const FetcherOptions& options);
+  VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, const FetcherOptions& options);
   // Called with everything that was read, in addition to Promises.
   std::function<void(const TopicPartition&, const Invariants::Content&)> on_seen;
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
   SimClient& client() { return client_; }
   [[nodiscard]] bool reads(const TopicPartition& partition) const { return fetcher_.position(partition).has_value(); }
   [[nodiscard]] bool has_read(const TopicPartition& partition, Offset end) const {
@@ -94,13 +94,13 @@ class ReaderAgent {
   Prng prng_;
   SimClient& client_;
   Fetcher& fetcher_;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // Creates a topic, writes to it at once, deletes it in two of three cases, and begins again.
-class TopicAgent {
+class TopicLifecycleClient {
  public:
-  TopicAgent(World& world, Invariants& invariants, uint32_t number);
+  TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] bool idle() const { return state_ == State::resting; }
@@ -135,18 +135,18 @@ class TopicAgent {
   uint64_t operations_ = 0;
   uint64_t created_ = 0;
   uint64_t topics_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // Deletes the first records of partitions, one request at a time.
-class EraserAgent {
+class DeleteRecordsClient {
  public:
   // With a sound disk an acknowledged deletion outlives the process once it has a certain age.
-  EraserAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk);
+  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk);
 
   [[nodiscard]] uint64_t deletion_count() const { return deletions_; }
   [[nodiscard]] bool idle() const { return !asking_; }
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
 
  private:
   void act();
@@ -162,7 +162,7 @@ class EraserAgent {
   uint64_t asked_in_ = 0;  // the broker's process that was asked, by number
   size_t losses_ = 0;      // of the partition, when it was asked
   uint64_t deletions_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // A partition from its start to its high watermark.

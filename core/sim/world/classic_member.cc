@@ -43,7 +43,7 @@ void ClassicMember::speak() {
 
 void ClassicMember::join() {
   if (!options_.cooperative && !give_up(owned())) return;
-  MemberWish wish{.topics = options_.topics, .owned = owned(), .generation = given_in_};
+  MemberSubscription wish{.topics = options_.topics, .owned = owned(), .generation = given_in_};
   ask<wire::JoinGroupRequest, wire::JoinGroupResponse>(
       talking_,
       [this, bytes = encode(wish)](wire::JoinGroupRequest& request, wire::Arena& arena) {
@@ -84,13 +84,13 @@ void ClassicMember::joined(ErrorCode error, const wire::JoinGroupResponse& told,
   if (std::exchange(has_leader_, !told.leader.empty()) == told.leader.empty()) ++protocol_changes_;
   shares_.clear();
   if (told.leader.view() == id_ && !told.skip_assignment) {
-    std::map<std::string, MemberWish> members;
+    std::map<std::string, MemberSubscription> members;
     for (const auto& member : told.members)
-      members[std::string(member.member_id.view())] = decode_wish(member.metadata.view().text());
+      members[std::string(member.member_id.view())] = decode_subscription(member.metadata.view().text());
     std::map<std::string, int32_t> counts;
     for (const std::string& topic : options_.topics)
       counts[topic] = static_cast<int32_t>(client_.client().metadata().find(topic)->partitions.size());
-    shares_ = share_out(members, counts);
+    shares_ = assign_partitions(members, counts);
   }
   step_ = Step::syncs;
 }

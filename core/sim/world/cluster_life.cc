@@ -19,29 +19,29 @@ ClusterWorkload::ClusterWorkload(uint64_t seed, const RunOptions& options)
       }()) {}
 
 void ClusterWorkload::begin() {
-  for (uint32_t number = 0; number < 3; ++number) keepers_.emplace_back(world_, monitor_.invariants(), number);
-  if (prng_.chance(1, 2)) voter_keeper_.emplace(world_, monitor_.invariants());
+  for (uint32_t number = 0; number < 3; ++number) topic_admins_.emplace_back(world_, monitor_.invariants(), number);
+  if (prng_.chance(1, 2)) voter_admin_.emplace(world_, monitor_.invariants());
 }
 
 uint64_t ClusterWorkload::operations() const {
   uint64_t sum = 0;
-  for (const TopicKeeper& keeper : keepers_) sum += keeper.operation_count();
+  for (const TopicAdminClient& keeper : topic_admins_) sum += keeper.operation_count();
   return sum;
 }
 
 void ClusterWorkload::rest() {
-  for (TopicKeeper& keeper : keepers_) keeper.rest();
-  if (voter_keeper_.has_value()) voter_keeper_->rest();
-  wait([&] { return std::ranges::all_of(keepers_, &TopicKeeper::idle); }, "not everything is answered");
+  for (TopicAdminClient& keeper : topic_admins_) keeper.rest();
+  if (voter_admin_.has_value()) voter_admin_->rest();
+  wait([&] { return std::ranges::all_of(topic_admins_, &TopicAdminClient::idle); }, "not everything is answered");
 }
 
 void ClusterWorkload::check() {
-  if (voter_keeper_.has_value() && !wait([&] { return voter_keeper_->check(); }, "nobody says who votes")) return;
+  if (voter_admin_.has_value() && !wait([&] { return voter_admin_->check(); }, "nobody says who votes")) return;
   monitor_.invariants().check_at_the_end(*world_.machine().broker().image());
 }
 
 void ClusterWorkload::tell(RunOutcome& outcome) const {
-  if (voter_keeper_.has_value()) outcome.done["voters changed by people"] = voter_keeper_->change_count();
+  if (voter_admin_.has_value()) outcome.done["voters changed by people"] = voter_admin_->change_count();
 }
 
 RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options) { return ClusterWorkload(seed, options).run(); }

@@ -23,10 +23,10 @@ class ClusterWorkload : public SimulationRun {
   void tell(RunOutcome& outcome) const override;
   [[nodiscard]] Duration calm_max() const override { return Duration::from_ms(1'500); }
   // Where people change the voters there may be two, and these bear no such loss.
-  [[nodiscard]] bool spares_a_disk() const override { return !voter_keeper_.has_value(); }
+  [[nodiscard]] bool spares_a_disk() const override { return !voter_admin_.has_value(); }
 
-  std::list<TopicKeeper> keepers_;
-  std::optional<VoterKeeper> voter_keeper_;  // in every second life
+  std::list<TopicAdminClient> topic_admins_;
+  std::optional<VoterAdminClient> voter_admin_;  // in every second life
 };
 
 }  // namespace ottla::sim

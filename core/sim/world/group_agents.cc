@@ -15,16 +15,16 @@ constexpr wire::Version kAddsItself = 5;
 
 }  // namespace
 
-ZombieAgent::ZombieAgent(World& world, Invariants& invariants, const GroupInvariants& groups,
+ZombieCommitter::ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups,
                          std::vector<TopicPartition> partitions)
     : invariants_(invariants),
       groups_(groups),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("zombie")),
-      habit_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(200), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(200), [this] { act(); }) {}
 
-void ZombieAgent::act() {
+void ZombieCommitter::act() {
   const auto as = groups_.any_that_is_over(prng_);
   if (!as) return;
   client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
@@ -53,16 +53,16 @@ void ZombieAgent::act() {
   client_.changed();
 }
 
-RoamingAgent::RoamingAgent(World& world, Invariants& invariants, TopicPartition partition)
+StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition)
     : invariants_(invariants),
       partition_(std::move(partition)),
       node_count_(static_cast<int32_t>(world.machine_count())),
       prng_(world.prng().fork()),
       writer_(world.add_client("roaming writer")),
       reader_(world.add_client("roaming reader")),
-      habit_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
 
-void RoamingAgent::act() {
+void StaleCoordinatorProbe::act() {
   const Credentials as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
   const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
   writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
@@ -81,7 +81,7 @@ void RoamingAgent::act() {
   writer_.changed();
 }
 
-void RoamingAgent::look_up(const std::string& group, BrokerId at) {
+void StaleCoordinatorProbe::look_up(const std::string& group, BrokerId at) {
   reader_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       Duration::from_s(1),
       [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
@@ -98,16 +98,16 @@ void RoamingAgent::look_up(const std::string& group, BrokerId at) {
   reader_.changed();
 }
 
-ExactAgent::ExactAgent(World& world, Invariants& invariants, std::string name, TopicPartition partition)
+TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
     : invariants_(invariants),
       name_(std::move(name)),
       partition_(std::move(partition)),
       prng_(world.prng().fork()),
       client_(world.add_client(name_)),
-      habit_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {}
 
 template <class Request, class Response>
-void ExactAgent::ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
+void TxnOffsetCommitter::ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
                      std::function<void(ErrorCode, const Response&)> done, wire::Version highest) {
   asking_ = true;
   client_.client().admin().call<Request, Response>(
@@ -121,7 +121,7 @@ void ExactAgent::ask(CoordinatorKey to, std::function<void(Request&, wire::Arena
   client_.changed();
 }
 
-void ExactAgent::act() {
+void TxnOffsetCommitter::act() {
   if (asking_) return;
   switch (step_) {
     case Step::begins: return begin();
@@ -134,7 +134,7 @@ void ExactAgent::act() {
 }
 
 // The coordinator aborts an open transaction first. If its commit was asked for, that may have come before the abort.
-void ExactAgent::begin() {
+void TxnOffsetCommitter::begin() {
   client_.client().admin().look_again();  // something may have failed because a coordinator was looked for elsewhere
   ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       CoordinatorKey::of_transactions(name_),
@@ -150,7 +150,7 @@ void ExactAgent::begin() {
       });
 }
 
-void ExactAgent::stage() {
+void TxnOffsetCommitter::stage() {
   staged_ = Offset(prng_.between(0, 1'000'000));
   ask<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
       CoordinatorKey::of_group(name_),
@@ -173,7 +173,7 @@ void ExactAgent::stage() {
       kAddsItself);
 }
 
-void ExactAgent::look_up() {
+void TxnOffsetCommitter::look_up() {
   ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       CoordinatorKey::of_group(name_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
@@ -187,7 +187,7 @@ void ExactAgent::look_up() {
       kOffsetsByName);
 }
 
-void ExactAgent::found(ErrorCode error, Offset offset) {
+void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
   const std::string where = partition_.text() + " of " + name_;
   if (step_ == Step::waits) {
     if (error == ErrorCode::none)
@@ -207,7 +207,7 @@ void ExactAgent::found(ErrorCode error, Offset offset) {
   step_ = Step::stages;
 }
 
-void ExactAgent::end() {
+void TxnOffsetCommitter::end() {
   const bool commits = prng_.chance(2, 3);
   if (commits) possible_.insert(staged_);
   ask<wire::EndTxnRequest, wire::EndTxnResponse>(

@@ -12,11 +12,11 @@
 namespace ottla::sim {
 
 // Commits offsets with epochs and generations that are over. Each commit must be refused.
-class ZombieAgent {
+class ZombieCommitter {
  public:
-  ZombieAgent(World& world, Invariants& invariants, const GroupInvariants& groups, std::vector<TopicPartition> partitions);
+  ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups, std::vector<TopicPartition> partitions);
   [[nodiscard]] uint64_t refused_count() const { return refused_; }
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
 
  private:
   void act();
@@ -27,16 +27,16 @@ class ZombieAgent {
   Prng prng_;
   SimClient& client_;
   uint64_t refused_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // Offers a new group's first commit to some node. If that takes it, all others are asked for the offset. A coordinator
 // that is cut off may not know that it was replaced, and must not say that there is none.
-class RoamingAgent {
+class StaleCoordinatorProbe {
  public:
-  RoamingAgent(World& world, Invariants& invariants, TopicPartition partition);
+  StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition);
   [[nodiscard]] uint64_t commit_count() const { return commits_; }
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
 
  private:
   void act();
@@ -50,14 +50,14 @@ class RoamingAgent {
   SimClient& reader_;  // its questions do not wait behind commits
   uint64_t offers_ = 0;
   uint64_t commits_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // Commits an offset in a transaction, for a group without members. While the transaction is open, a lookup of stable
 // offsets must be told to retry. Afterwards it must find what the transaction's end has decided.
-class ExactAgent {
+class TxnOffsetCommitter {
  public:
-  ExactAgent(World& world, Invariants& invariants, std::string name, TopicPartition partition);
+  TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition);
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
   [[nodiscard]] bool idle() const { return step_ == Step::rests; }
   void rest() { resting_ = true; }
@@ -87,7 +87,7 @@ class ExactAgent {
   std::set<Offset> possible_ = {Offset(-1)};  // the offsets that a lookup may find
   Offset staged_{0};
   uint64_t operations_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

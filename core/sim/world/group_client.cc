@@ -47,7 +47,7 @@ GroupClient::GroupClient(World& world, Invariants& invariants, HandledRecords& h
       prng_(world.prng().fork()),
       client_(world.add_client("group-client-" + std::to_string(number))),
       away_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
-      habit_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(40), [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(40), [this] { act(); }) {
   for (const std::string& topic : options_.member.topics) client_.client().metadata().want(topic);
   client_.changed();
 }

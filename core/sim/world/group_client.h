@@ -84,7 +84,7 @@ class GroupClient {
   bool committing_ = false;
   uint64_t operations_ = 0;
   uint64_t absences_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

@@ -61,8 +61,8 @@ void GroupWorkload::begin() {
   }
   add_own_group();
   zombie_.emplace(world_, invariants_, groups_, partitions_);
-  exact_.emplace(world_, invariants_, "exact", partitions_.front());
-  if (is_cluster()) roaming_.emplace(world_, invariants_, partitions_.front());
+  txn_committer_.emplace(world_, invariants_, "exact", partitions_.front());
+  if (is_cluster()) probe_.emplace(world_, invariants_, partitions_.front());
 }
 
 Duration GroupWorkload::session() const {
@@ -119,20 +119,20 @@ bool GroupWorkload::have_handled_all() {
 }
 
 uint64_t GroupWorkload::operations() const {
-  uint64_t sum = exact_ ? exact_->operation_count() : 0;
+  uint64_t sum = txn_committer_ ? txn_committer_->operation_count() : 0;
   for (const auto& member : members_) sum += member->operation_count();
   for (const auto& client : clients_) sum += client->operation_count();
   return sum;
 }
 
 void GroupWorkload::rest() {
-  for (WriterAgent& writer : writers_) writer.rest();
+  for (VerifiableProducer& writer : writers_) writer.rest();
   for (const auto& member : members_) member->rest();
   for (const auto& client : clients_) client->rest();
-  exact_->rest();
-  if (roaming_) roaming_->rest();
+  txn_committer_->rest();
+  if (probe_) probe_->rest();
   settle();
-  wait([&] { return exact_->idle() && writers_.front().idle(); }, "not everything is answered");
+  wait([&] { return txn_committer_->idle() && writers_.front().idle(); }, "not everything is answered");
 }
 
 // Waits until all members are there, and each partition has one reader.
@@ -185,8 +185,8 @@ void GroupWorkload::tell(RunOutcome& outcome) const {
     outcome.done["own members that stayed away"] += client->absence_count();
   }
   if (zombie_) outcome.done["zombies' commits refused"] = zombie_->refused_count();
-  if (roaming_) outcome.done["commits looked for at other nodes"] = roaming_->commit_count();
-  if (exact_) outcome.done["transactions of offsets"] = exact_->operation_count();
+  if (probe_) outcome.done["commits looked for at other nodes"] = probe_->commit_count();
+  if (txn_committer_) outcome.done["transactions of offsets"] = txn_committer_->operation_count();
 }
 
 RunOutcome run_group_workload(uint64_t seed, const RunOptions& options) { return GroupWorkload(seed, options).run(); }

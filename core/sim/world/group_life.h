@@ -37,13 +37,13 @@ class GroupWorkload : public SimulationRun {
 
   GroupInvariants groups_;
   std::vector<std::string> names_;  // of the groups
-  std::list<WriterAgent> writers_;
+  std::list<VerifiableProducer> writers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
   std::optional<HandledRecords> handled_;  // by the members of the own client
   std::vector<std::unique_ptr<GroupClient>> clients_;
-  std::optional<ZombieAgent> zombie_;
-  std::optional<RoamingAgent> roaming_;
-  std::optional<ExactAgent> exact_;
+  std::optional<ZombieCommitter> zombie_;
+  std::optional<StaleCoordinatorProbe> probe_;
+  std::optional<TxnOffsetCommitter> txn_committer_;
   uint64_t compacted_ = 0;  // partitions of the coordinators' topics
 };
 

@@ -28,7 +28,7 @@ GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& 
       world_(world),
       invariants_(invariants),
       away_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
-      habit_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {
   for (const std::string& topic : options_.topics) client_.client().metadata().want(topic);
   client_.changed();
 }

@@ -108,7 +108,7 @@ class GroupMember {
   bool reading_ = false;
   bool committing_ = false;
   uint64_t operations_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 template <class Request, class Response>

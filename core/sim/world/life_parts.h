@@ -127,9 +127,9 @@ class SimulationRun {
   const bool replaces_disks_;  // see replaces_disks_in_turn()
   RunOutcome outcome_;
   std::vector<Machine> machines_;
-  std::optional<Habit> nuisances_;
-  std::optional<Habit> accidents_;  // of several machines
-  std::optional<Habit> keeper_;     // of the coordinators
+  std::optional<PeriodicTask> nuisances_;
+  std::optional<PeriodicTask> accidents_;  // of several machines
+  std::optional<PeriodicTask> keeper_;     // of the coordinators
   size_t disks_lost_ = 0;
   size_t last_wiped_ = 0;  // the node
 };

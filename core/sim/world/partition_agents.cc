@@ -7,14 +7,14 @@
 
 namespace ottla::sim {
 
-EndAgent::EndAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions)
+ListOffsetsClient::ListOffsetsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("end-asker")),
-      habit_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(20), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(20), [this] { act(); }) {}
 
-void EndAgent::act() {
+void ListOffsetsClient::act() {
   if (asking_) return;
   asking_ = true;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
@@ -29,7 +29,7 @@ void EndAgent::act() {
 }
 
 // There is one question at a time, so this one was asked when the last answer had come.
-void EndAgent::answered(const TopicPartition& partition, const Told& now) {
+void ListOffsetsClient::answered(const TopicPartition& partition, const Told& now) {
   Told& before = told_[partition];
   if (now.epoch < before.epoch || now.losses != invariants_.loss_count(partition)) return;
   if (now.end < before.end && now.losses == before.losses) {
@@ -39,16 +39,16 @@ void EndAgent::answered(const TopicPartition& partition, const Told& now) {
   before = now;
 }
 
-MoverAgent::MoverAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor)
+ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       replication_factor_(replication_factor),
       machine_count_(world.machine_count()),
       prng_(world.prng().fork()),
       client_(world.add_client("mover")),
-      habit_(world, prng_.fork(), Duration::from_ms(10), Duration::from_ms(500), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(10), Duration::from_ms(500), [this] { act(); }) {}
 
-void MoverAgent::act() {
+void ReassignmentClient::act() {
   using Request = wire::AlterPartitionReassignmentsRequest;
   using Response = wire::AlterPartitionReassignmentsResponse;
   client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
@@ -91,7 +91,7 @@ void MoverAgent::act() {
   client_.changed();
 }
 
-void MoverAgent::answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error) {
+void ReassignmentClient::answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error) {
   if (error == ErrorCode::none) {
     ++reassignments_;
     if (!replicas.empty() && !uncertain_.contains(partition)) {

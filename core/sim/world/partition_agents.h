@@ -12,9 +12,9 @@ namespace ottla::sim {
 
 // Asks for the latest offset of partitions. It must never fall, unless a power cut has taken records, or the answer
 // comes from a leader that was replaced meanwhile.
-class EndAgent {
+class ListOffsetsClient {
  public:
-  EndAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions);
+  ListOffsetsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions);
 
  private:
   struct Told {
@@ -31,17 +31,17 @@ class EndAgent {
   SimClient& client_;
   bool asking_ = false;
   std::map<TopicPartition, Told> told_;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 // Gives partitions other replicas, as many as before, and takes some of these moves back.
-class MoverAgent {
+class ReassignmentClient {
  public:
-  MoverAgent(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor);
+  ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor);
 
   [[nodiscard]] uint64_t reassignment_count() const { return reassignments_; }
   [[nodiscard]] bool idle() const { return !asking_; }
-  void rest() { habit_.stop(); }
+  void rest() { task_.stop(); }
   // Where copies must be in the end, by the moves that were acknowledged last. A request that got no answer may be
   // carried out late, so nothing is known of its partition any more.
   [[nodiscard]] const std::map<TopicPartition, std::vector<BrokerId>>& wanted() const { return wanted_; }
@@ -60,7 +60,7 @@ class MoverAgent {
   uint64_t reassignments_ = 0;
   std::map<TopicPartition, std::vector<BrokerId>> wanted_;
   std::set<TopicPartition> uncertain_;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

@@ -27,14 +27,14 @@ RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
 
 uint64_t RecordWorkload::operations() const {
   uint64_t sum = 0;
-  for (const WriterAgent& writer : writers_) sum += writer.operation_count();
-  for (const TopicAgent& maker : makers_) sum += maker.operation_count();
+  for (const VerifiableProducer& writer : writers_) sum += writer.operation_count();
+  for (const TopicLifecycleClient& topic_client : topic_clients_) sum += topic_client.operation_count();
   return sum;
 }
 
 void RecordWorkload::tell(RunOutcome& outcome) const {
-  for (const TopicAgent& maker : makers_) outcome.done["topics created"] += maker.created_count();
-  for (const EraserAgent& eraser : erasers_) outcome.done["deletions"] += eraser.deletion_count();
+  for (const TopicLifecycleClient& topic_client : topic_clients_) outcome.done["topics created"] += topic_client.created_count();
+  for (const DeleteRecordsClient& deleter : deleters_) outcome.done["deletions"] += deleter.deletion_count();
   if (reassigner_.has_value()) outcome.done["moves of copies"] += reassigner_->reassignment_count();
 }
 
@@ -88,8 +88,8 @@ void RecordWorkload::begin() {
   }
   options.rack = "rack-2";  // on several machines it reads from followers, too
   readers_.emplace_back(world_, invariants_, partitions_, options);
-  makers_.emplace_back(world_, invariants_, number++);
-  end_asker_.emplace(world_, invariants_, partitions_);
+  topic_clients_.emplace_back(world_, invariants_, number++);
+  list_offsets_client_.emplace(world_, invariants_, partitions_);
   if (reassigns) {
     std::vector<TopicPartition> reassignable = partitions_;
     // An only copy may go to a machine whose power has just ended. What that takes from a replicated one nobody can
@@ -103,22 +103,22 @@ void RecordWorkload::begin() {
     writers_.emplace_back(world_, invariants_, number++, kept, plain);
     readers_.emplace_back(world_, invariants_, kept, options);
     // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
-    erasers_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
+    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
   }
 }
 
 void RecordWorkload::rest() {
-  for (WriterAgent& writer : writers_) writer.rest();
-  for (ReaderAgent& reader : readers_) reader.rest();
-  for (TopicAgent& maker : makers_) maker.rest();
-  for (EraserAgent& eraser : erasers_) eraser.rest();
+  for (VerifiableProducer& writer : writers_) writer.rest();
+  for (VerifiableConsumer& reader : readers_) reader.rest();
+  for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.rest();
+  for (DeleteRecordsClient& deleter : deleters_) deleter.rest();
   if (reassigner_.has_value()) reassigner_->rest();
   wait(
       [&] {
-        const auto idle = [](const auto& agent) { return agent.idle(); };
+        const auto idle = [](const auto& each) { return each.idle(); };
         return std::all_of(writers_.begin(), writers_.end(), idle) &&
-               std::all_of(makers_.begin(), makers_.end(), idle) &&
-               std::all_of(erasers_.begin(), erasers_.end(), idle) && (!reassigner_.has_value() || reassigner_->idle());
+               std::all_of(topic_clients_.begin(), topic_clients_.end(), idle) &&
+               std::all_of(deleters_.begin(), deleters_.end(), idle) && (!reassigner_.has_value() || reassigner_->idle());
       },
       "not everything is answered");
   // In some lives upkeep comes to an end, and deletions become old enough to outlive a kill.

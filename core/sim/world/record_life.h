@@ -33,12 +33,12 @@ class RecordWorkload : public SimulationRun {
   static constexpr const char* kCompacted = "compacted";
   static constexpr const char* kExpiring = "expiring";
 
-  std::list<WriterAgent> writers_;
-  std::list<ReaderAgent> readers_;
-  std::list<TopicAgent> makers_;
-  std::list<EraserAgent> erasers_;
-  std::optional<EndAgent> end_asker_;
-  std::optional<MoverAgent> reassigner_;
+  std::list<VerifiableProducer> writers_;
+  std::list<VerifiableConsumer> readers_;
+  std::list<TopicLifecycleClient> topic_clients_;
+  std::list<DeleteRecordsClient> deleters_;
+  std::optional<ListOffsetsClient> list_offsets_client_;
+  std::optional<ReassignmentClient> reassigner_;
   bool upkeep_ = false;  // with retention, compaction and deletions of records
 };
 

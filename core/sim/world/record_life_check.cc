@@ -13,7 +13,7 @@ void RecordWorkload::check() {
   if (reassigner_.has_value()) check_reassignments();
   for (const TopicPartition& partition : invariants_.partitions()) {
     const bool standing = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
-    if (standing || makers_.front().there().contains(partition.topic)) check_partition(client, partition);
+    if (standing || topic_clients_.front().there().contains(partition.topic)) check_partition(client, partition);
     if (violation()) return;
   }
 }
@@ -29,7 +29,7 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   if (!whole.trouble.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
   invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
   check_replicas(partition, whole.start, whole.end);
-  for (const ReaderAgent& reader : readers_) {
+  for (const VerifiableConsumer& reader : readers_) {
     if (!reader.reads(partition)) continue;
     const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
                              std::to_string(whole.end.value());
@@ -63,8 +63,8 @@ void RecordWorkload::check_reassignments() {
 // Checks that created topics exist, and deleted ones do not.
 void RecordWorkload::check_topics(SimClient& client) {
   ClientMetadata& metadata = client.client().metadata();
-  const auto& there = makers_.front().there();
-  const auto& gone = makers_.front().gone();
+  const auto& there = topic_clients_.front().there();
+  const auto& gone = topic_clients_.front().gone();
   for (const std::string& topic : there) metadata.want(topic);
   for (const std::string& topic : gone) metadata.want(topic);
   client.changed();

@@ -57,7 +57,7 @@ PartitionSet partitions_of(const Topics& topics) {
 
 }  // namespace
 
-std::string encode(const MemberWish& wish) {
+std::string encode(const MemberSubscription& wish) {
   wire::Arena arena;
   const auto names = arena.array<wire::String>(wish.topics.size());
   for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(wish.topics[i]);
@@ -68,10 +68,10 @@ std::string encode(const MemberWish& wish) {
   return written(said);
 }
 
-MemberWish decode_wish(std::string_view bytes) {
+MemberSubscription decode_subscription(std::string_view bytes) {
   wire::Arena arena;
   const auto said = read<Subscription>(bytes, arena);
-  MemberWish wish{.topics = {}, .owned = partitions_of(said.owned_partitions), .generation = said.generation_id};
+  MemberSubscription wish{.topics = {}, .owned = partitions_of(said.owned_partitions), .generation = said.generation_id};
   for (const wire::String& topic : said.topics) wish.topics.emplace_back(topic.view());
   return wish;
 }
@@ -89,7 +89,7 @@ PartitionSet decode_assignment(std::string_view bytes) {
   return partitions_of(read<Assignment>(bytes, arena).assigned_partitions);
 }
 
-std::map<std::string, PartitionSet> share_out(const std::map<std::string, MemberWish>& members,
+std::map<std::string, PartitionSet> assign_partitions(const std::map<std::string, MemberSubscription>& members,
                                               const std::map<std::string, int32_t>& partition_counts) {
   std::map<TopicPartition, std::pair<int32_t, std::string>> holders;  // by the newest claim
   size_t partition_count = 0;

@@ -14,13 +14,13 @@ namespace ottla::sim {
 
 using PartitionSet = std::set<TopicPartition>;
 
-struct MemberWish {
+struct MemberSubscription {
   std::vector<std::string> topics;
   PartitionSet owned;       // partitions that it has, and would like to keep
   int32_t generation = -1;  // the generation in which it got them
 };
-std::string encode(const MemberWish& wish);
-MemberWish decode_wish(std::string_view bytes);
+std::string encode(const MemberSubscription& wish);
+MemberSubscription decode_subscription(std::string_view bytes);
 
 std::string encode(const PartitionSet& assignment);
 PartitionSet decode_assignment(std::string_view bytes);
@@ -28,7 +28,7 @@ PartitionSet decode_assignment(std::string_view bytes);
 // Each member keeps its partitions, up to its share. Partitions without an owner go to the members with the fewest. A
 // partition that a member has to give up is assigned to nobody now, and to another member in the next generation.
 // `partition_counts` is by topic.
-std::map<std::string, PartitionSet> share_out(const std::map<std::string, MemberWish>& members,
+std::map<std::string, PartitionSet> assign_partitions(const std::map<std::string, MemberSubscription>& members,
                                               const std::map<std::string, int32_t>& partition_counts);
 
 }  // namespace ottla::sim

@@ -11,14 +11,14 @@ constexpr size_t kTopicsMax = 8;
 
 }  // namespace
 
-TopicKeeper::TopicKeeper(World& world, ClusterInvariants& invariants, uint32_t number)
+TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number)
     : invariants_(invariants),
       name_("keeper-" + std::to_string(number)),
       prng_(world.prng().fork()),
       client_(world.add_client(name_, {world.addresses()[number % world.machine_count()]})),
-      habit_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}
 
-void TopicKeeper::act() {
+void TopicAdminClient::act() {
   if (asking_) return;
   if (wish_ == Wish::none) {
     if (resting_) return;
@@ -43,7 +43,7 @@ void TopicKeeper::act() {
   client_.changed();
 }
 
-void TopicKeeper::answered(ErrorCode error) {
+void TopicAdminClient::answered(ErrorCode error) {
   asking_ = false;
   // Nothing has happened, so it asks again. Without a live broker no topic can be created.
   if (error == ErrorCode::not_controller || error == ErrorCode::invalid_replication_factor) return;
@@ -65,7 +65,7 @@ void TopicKeeper::answered(ErrorCode error) {
 }
 
 // The node that has answered the creation must know the topic.
-void TopicKeeper::look_up() {
+void TopicAdminClient::look_up() {
   using Request = wire::MetadataRequest;
   using Response = wire::MetadataResponse;
   asking_ = true;

@@ -10,9 +10,9 @@
 
 namespace ottla::sim {
 
-class TopicKeeper {
+class TopicAdminClient {
  public:
-  TopicKeeper(World& world, ClusterInvariants& invariants, uint32_t number);
+  TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged
   [[nodiscard]] bool idle() const { return !asking_ && wish_ == Wish::none; }
@@ -36,7 +36,7 @@ class TopicKeeper {
   bool resting_ = false;
   uint64_t made_ = 0;
   uint64_t operations_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

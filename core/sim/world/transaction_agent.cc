@@ -11,7 +11,7 @@ constexpr size_t kFormerMax = 6;  // identities whose late requests are still tr
 
 }  // namespace
 
-TransactionAgent::TransactionAgent(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options)
+RawTransactionalProducer::RawTransactionalProducer(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options)
     : world_(world),
       invariants_(invariants),
       transactions_(transactions),
@@ -19,8 +19,8 @@ TransactionAgent::TransactionAgent(World& world, Invariants& invariants, Transac
       id_(transactional_id(options_.number)),
       prng_(world.prng().fork()),
       client_(world.add_client(id_)),
-      ghost_(world.add_client(id_ + "-late")),
-      habit_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
+      zombie_(world.add_client(id_ + "-late")),
+      task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
   if (options_.input) fetcher_ = &client_.client().add_fetcher({.wait_max = Duration::from_ms(20)});
   client_.on_turn = [this] { look(); };
   start();
@@ -28,7 +28,7 @@ TransactionAgent::TransactionAgent(World& world, Invariants& invariants, Transac
 
 // A transaction that timed out was aborted, and its producer fenced. Such a producer starts again. Nothing else excuses
 // a refusal: an empty transaction, and the time between two of them, have no timeout.
-void TransactionAgent::refused(const char* what, ErrorCode error) {
+void RawTransactionalProducer::refused(const char* what, ErrorCode error) {
   if (!options_.may_time_out || !transaction_ || !touched_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                            std::string(error_name(error)));
@@ -39,7 +39,7 @@ void TransactionAgent::refused(const char* what, ErrorCode error) {
   start();
 }
 
-void TransactionAgent::start() {
+void RawTransactionalProducer::start() {
   process_ = true;
   ready_ = false;
   find_coordinator(1, [this] {
@@ -47,7 +47,7 @@ void TransactionAgent::start() {
   });
 }
 
-void TransactionAgent::crash() {
+void RawTransactionalProducer::crash() {
   if (transaction_) transactions_.abandoned(*transaction_);
   transaction_.reset();
   batches_.clear();
@@ -57,7 +57,7 @@ void TransactionAgent::crash() {
   ++process_count_;
 }
 
-void TransactionAgent::crash_for_a_while() {
+void RawTransactionalProducer::crash_for_a_while() {
   crash();
   process_ = true;
   const Duration most = prng_.chance(1, 4) ? Duration::from_s(4) : Duration::from_ms(20);
@@ -66,7 +66,7 @@ void TransactionAgent::crash_for_a_while() {
   });
 }
 
-void TransactionAgent::find_coordinator(int8_t type, Then then) {
+void RawTransactionalProducer::find_coordinator(int8_t type, Then then) {
   ask<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
       "FindCoordinator", {},
       [this, type](wire::FindCoordinatorRequest& request, wire::Arena&) {
@@ -78,7 +78,7 @@ void TransactionAgent::find_coordinator(int8_t type, Then then) {
 }
 
 // `known`: the producer goes on after an error, as the one that it is (KIP-360).
-void TransactionAgent::find_identity(std::optional<ProducerIdAndEpoch> known, Then then) {
+void RawTransactionalProducer::find_identity(std::optional<ProducerIdAndEpoch> known, Then then) {
   ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       "InitProducerId", CoordinatorKey::of_transactions(id_),
       [this, known](wire::InitProducerIdRequest& request, wire::Arena&) {
@@ -97,20 +97,20 @@ void TransactionAgent::find_identity(std::optional<ProducerIdAndEpoch> known, Th
       4, std::move(then));
 }
 
-void TransactionAgent::become(const ProducerIdAndEpoch& producer) {
+void RawTransactionalProducer::become(const ProducerIdAndEpoch& producer) {
   if (identity_.producer.producer != kNoProducer) last_identity_ = std::move(identity_);
   identity_ = {.producer = producer};
 }
 
 // Called when the coordinator has let the present identity in. All markers of the last one are written then, so nothing
 // that it sent may be taken any more. Before, it may still get into its own last transaction.
-void TransactionAgent::retire_last_identity() {
+void RawTransactionalProducer::retire_last_identity() {
   if (!last_identity_) return;
   former_.push_back(*std::exchange(last_identity_, std::nullopt));
   if (former_.size() > kFormerMax) former_.pop_front();
 }
 
-void TransactionAgent::find_input() {
+void RawTransactionalProducer::find_input() {
   ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       "OffsetFetch", CoordinatorKey::of_group(id_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
@@ -140,12 +140,12 @@ void TransactionAgent::find_input() {
       });
 }
 
-void TransactionAgent::ready() {
+void RawTransactionalProducer::ready() {
   ready_ = true;
   client_.changed();
 }
 
-void TransactionAgent::look() {
+void RawTransactionalProducer::look() {
   Fetched fetched;
   while (fetcher_ != nullptr && fetcher_->take(fetched)) {
     for (const auto& [offset, number] : invariants_.saw(fetched)) {
@@ -155,13 +155,13 @@ void TransactionAgent::look() {
   }
 }
 
-void TransactionAgent::act() {
-  if (prng_.chance(1, 20)) haunt();
+void RawTransactionalProducer::act() {
+  if (prng_.chance(1, 20)) send_zombie_request();
   if (process_ && !resting_ && prng_.chance(1, 300)) crash_for_a_while();
   if (ready_ && !transaction_ && !resting_) begin();
 }
 
-void TransactionAgent::rest() {
+void RawTransactionalProducer::rest() {
   resting_ = true;
   if (process_ && options_.may_time_out && prng_.chance(1, 2)) crash();
 }

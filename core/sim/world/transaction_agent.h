@@ -28,7 +28,7 @@
 
 namespace ottla::sim {
 
-class TransactionAgent {
+class RawTransactionalProducer {
  public:
   struct Options {
     uint32_t number = 0;
@@ -42,7 +42,7 @@ class TransactionAgent {
   };
   static std::string transactional_id(uint32_t number) { return "transactions-" + std::to_string(number); }
 
-  TransactionAgent(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options);
+  RawTransactionalProducer(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options);
 
   // Requests that were answered without an error.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
@@ -71,10 +71,10 @@ class TransactionAgent {
   void ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
            std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then);
   template <class Request, class Response>
-  void ask(const char* what, TransactionWords words, wire::Version highest, Then then,
+  void ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
            std::function<void(const Response&)> look = nullptr);
   void refused(const char* what, ErrorCode error);
-  [[nodiscard]] TransactionWords words() const { return {.id = id_, .producer = identity_.producer, .group = id_}; }
+  [[nodiscard]] TransactionRequestFields words() const { return {.id = id_, .producer = identity_.producer, .group = id_}; }
 
   void act();
   void look();
@@ -103,9 +103,9 @@ class TransactionAgent {
                                      uint32_t writer, const std::function<void(size_t, RecordNumber)>& written);
 
   // transaction_ghost.cc
-  void haunt();
+  void send_zombie_request();
   template <class Request, class Response>
-  void send_late(const char* what, TransactionWords words, wire::Version highest, bool may_succeed = false);
+  void send_late(const char* what, TransactionRequestFields words, wire::Version highest, bool may_succeed = false);
 
   World& world_;
   Invariants& invariants_;
@@ -114,7 +114,7 @@ class TransactionAgent {
   std::string id_;
   Prng prng_;
   SimClient& client_;
-  SimClient& ghost_;
+  SimClient& zombie_;
   Fetcher* fetcher_ = nullptr;
 
   uint64_t process_count_ = 0;
@@ -140,11 +140,11 @@ class TransactionAgent {
   uint64_t late_ = 0;
   uint64_t empty_ = 0;
   uint64_t new_ids_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 template <class Request, class Response>
-void TransactionAgent::ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
+void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
                            std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then) {
   client_.client().admin().call<Request, Response>(
       Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
@@ -168,7 +168,7 @@ void TransactionAgent::ask(const char* what, ClientTarget to, std::function<void
 }
 
 template <class Request, class Response>
-void TransactionAgent::ask(const char* what, TransactionWords words, wire::Version highest, Then then,
+void RawTransactionalProducer::ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
                            std::function<void(const Response&)> look) {
   ClientTarget to = words.target<Request>();
   ask<Request, Response>(

@@ -14,7 +14,7 @@ TransactionClient::TransactionClient(World& world, Invariants& invariants, Trans
       output_(std::move(output)),
       prng_(world.prng().fork()),
       client_(world.add_client("transaction-client-" + std::to_string(number))),
-      habit_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
+      task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
   client_.on_turn = [this] { look(); };
   start();
 }

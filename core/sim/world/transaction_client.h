@@ -1,4 +1,4 @@
-// A program that writes in transactions with the client of core/client, as people use it. TransactionAgent makes its
+// A program that writes in transactions with the client of core/client, as people use it. RawTransactionalProducer makes its
 // own requests instead, and so tries more than a correct client does.
 #pragma once
 
@@ -42,7 +42,7 @@ class TransactionClient {
   bool ending_ = false;
   bool resting_ = false;
   uint64_t operations_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

@@ -36,7 +36,7 @@ TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& option
 
 uint64_t TransactionWorkload::operations() const {
   uint64_t sum = 0;
-  for (const TransactionAgent& producer : producers_) sum += producer.operation_count();
+  for (const RawTransactionalProducer& producer : producers_) sum += producer.operation_count();
   for (const TransactionClient& client : clients_) sum += client.operation_count();
   return sum;
 }
@@ -48,7 +48,7 @@ void TransactionWorkload::tell(RunOutcome& outcome) const {
     outcome.done["transactions of our client"] += client.operation_count();
   }
   outcome.done["coordinators' partitions compacted"] = compacted_;
-  for (const TransactionAgent& producer : producers_) {
+  for (const RawTransactionalProducer& producer : producers_) {
     outcome.done["late requests refused"] += producer.late_count();
     outcome.done["empty transactions"] += producer.empty_count();
     outcome.done["new producer ids"] += producer.new_id_count();
@@ -89,7 +89,7 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
   const Timestamp now = world_.machine().wall().at(world_.clock().now());
   builder.append({.timestamp = now, .key = records[0].key, .value = records[0].value});
   const size_t partition_count = world_.machine().broker().image()->find_topic(kTransactionsTopic)->partitions.size();
-  TransactionWords words;
+  TransactionRequestFields words;
   words.partition = {std::string(kTransactionsTopic), coordinating_partition(id, partition_count)};
   words.batch = builder.finish().text();
   ask_until<wire::ProduceRequest, wire::ProduceResponse>(
@@ -110,7 +110,7 @@ void TransactionWorkload::begin() {
   // Producers go by the version that they were told, so every node has to know it.
   if (is_cluster()) wait([&] { return monitor_.disagreement().empty(); }, "the nodes do not agree");
   for (uint32_t number = 1; number <= kProducerCount && !violation(); ++number) {
-    if (prng_.chance(1, 2)) use_up_epochs(TransactionAgent::transactional_id(number));
+    if (prng_.chance(1, 2)) use_up_epochs(RawTransactionalProducer::transactional_id(number));
   }
   if (violation()) return;
   writers_.emplace_back(world_, invariants_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
@@ -126,7 +126,7 @@ void TransactionWorkload::add_producers(bool v2) {
   output.push_back(partitions_of(kOther).front());
   for (uint32_t i = 0; i < kProducerCount; ++i) {
     const bool may_time_out = i % 2 == 1;
-    TransactionAgent::Options options{.number = i + 1, .v2 = v2 && prng_.chance(2, 3)};
+    RawTransactionalProducer::Options options{.number = i + 1, .v2 = v2 && prng_.chance(2, 3)};
     options.may_time_out = may_time_out;
     options.timeout = may_time_out ? Duration::from_ms(prng_.between(50, 3000)) : Duration::from_s(900);
     if (i < kInputCount) options.input = partitions_of(kInput)[i];
@@ -152,11 +152,11 @@ void TransactionWorkload::add_readers() {
 }
 
 void TransactionWorkload::rest() {
-  for (WriterAgent& writer : writers_) writer.rest();
-  for (ReaderAgent& reader : readers_) reader.rest();
-  for (TransactionAgent& producer : producers_) producer.rest();
+  for (VerifiableProducer& writer : writers_) writer.rest();
+  for (VerifiableConsumer& reader : readers_) reader.rest();
+  for (RawTransactionalProducer& producer : producers_) producer.rest();
   for (TransactionClient& client : clients_) client.rest();
-  const auto idle = [](const auto& agent) { return agent.idle(); };
+  const auto idle = [](const auto& each) { return each.idle(); };
   wait(
       [&] {
         return std::all_of(writers_.begin(), writers_.end(), idle) &&
@@ -181,7 +181,7 @@ void TransactionWorkload::check() {
     if (!whole.trouble.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
     transactions_.saw(partition, whole.content);
     invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
-    for (const ReaderAgent& reader : readers_) {
+    for (const VerifiableConsumer& reader : readers_) {
       const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
                                std::to_string(whole.end.value());
       if (!wait([&] { return reader.has_read(partition, whole.end); }, what.c_str())) return;

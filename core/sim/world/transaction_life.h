@@ -27,10 +27,10 @@ class TransactionWorkload : public SimulationRun {
 
   SimClient& administrator_;
   TransactionInvariants transactions_;
-  std::list<WriterAgent> writers_;  // write what the producers read
-  std::list<TransactionAgent> producers_;
+  std::list<VerifiableProducer> writers_;  // write what the producers read
+  std::list<RawTransactionalProducer> producers_;
   std::list<TransactionClient> clients_;
-  std::list<ReaderAgent> readers_;
+  std::list<VerifiableConsumer> readers_;
   uint64_t compacted_ = 0;  // partitions of the coordinators' topics
 };
 

@@ -2,7 +2,7 @@
 
 namespace ottla::sim {
 
-void TransactionWords::fill(wire::ProduceRequest& request, wire::Arena& arena) const {
+void TransactionRequestFields::fill(wire::ProduceRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::ProduceRequest::Topic>(1);
   const auto one = arena.array<wire::ProduceRequest::Partition>(1);
   one[0].index = partition.partition.value();
@@ -15,7 +15,7 @@ void TransactionWords::fill(wire::ProduceRequest& request, wire::Arena& arena) c
   request.timeout_ms = 5000;
 }
 
-void TransactionWords::fill(wire::AddPartitionsToTxnRequest& request, wire::Arena& arena) const {
+void TransactionRequestFields::fill(wire::AddPartitionsToTxnRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::AddPartitionsToTxnRequest::Topic>(1);
   const auto one = arena.array<int32_t>(1);
   one[0] = partition.partition.value();
@@ -27,14 +27,14 @@ void TransactionWords::fill(wire::AddPartitionsToTxnRequest& request, wire::Aren
   request.v3_and_below_producer_epoch = producer.epoch.value();
 }
 
-void TransactionWords::fill(wire::AddOffsetsToTxnRequest& request, wire::Arena&) const {
+void TransactionRequestFields::fill(wire::AddOffsetsToTxnRequest& request, wire::Arena&) const {
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
   request.producer_epoch = producer.epoch.value();
   request.group_id = std::string_view(group);
 }
 
-void TransactionWords::fill(wire::TxnOffsetCommitRequest& request, wire::Arena& arena) const {
+void TransactionRequestFields::fill(wire::TxnOffsetCommitRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::TxnOffsetCommitRequest::Topic>(1);
   const auto one = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
   one[0].partition_index = partition.partition.value();
@@ -48,7 +48,7 @@ void TransactionWords::fill(wire::TxnOffsetCommitRequest& request, wire::Arena& 
   request.producer_epoch = producer.epoch.value();
 }
 
-void TransactionWords::fill(wire::EndTxnRequest& request, wire::Arena&) const {
+void TransactionRequestFields::fill(wire::EndTxnRequest& request, wire::Arena&) const {
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
   request.producer_epoch = producer.epoch.value();

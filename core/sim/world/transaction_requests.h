@@ -28,7 +28,7 @@ constexpr TransactionVersions transaction_versions(bool v2) {
 inline constexpr wire::Version kAddPartitionsOfClients = 3;  // only brokers use later versions
 
 // The values that go into the requests. A request points into them, so they must outlive it.
-struct TransactionWords {
+struct TransactionRequestFields {
   std::string id;  // the transactional id; empty for a batch outside of transactions
   ProducerIdAndEpoch producer = {};
   TopicPartition partition = {};

@@ -10,7 +10,7 @@ constexpr uint32_t kRecordsMax = 6;
 }  // namespace
 
 // One transaction of v2 in six is empty. Producers before v2 know that theirs is empty, and send nothing.
-void TransactionAgent::begin() {
+void RawTransactionalProducer::begin() {
   transaction_ = transactions_.begin(options_.number, input_);
   joined_.clear();
   group_joined_ = touched_ = false;
@@ -33,7 +33,7 @@ void TransactionAgent::begin() {
   go_on();
 }
 
-void TransactionAgent::go_on() {
+void RawTransactionalProducer::go_on() {
   writing_ = false;
   if (to_stage_ && (batches_.empty() || prng_.chance(1, 4))) return stage(*std::exchange(to_stage_, std::nullopt));
   if (batches_.empty()) return end(prng_.chance(3, 4));
@@ -42,16 +42,16 @@ void TransactionAgent::go_on() {
   join(batch.partition, [this, batch] { write(batch); });
 }
 
-void TransactionAgent::join(const TopicPartition& partition, Then then) {
+void RawTransactionalProducer::join(const TopicPartition& partition, Then then) {
   if (options_.v2 || !joined_.insert(partition).second) return then();
   touched_ = true;
-  TransactionWords asked = words();
+  TransactionRequestFields asked = words();
   asked.partition = partition;
   ask<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>("AddPartitionsToTxn", std::move(asked),
                                                                          kAddPartitionsOfClients, std::move(then));
 }
 
-std::string TransactionAgent::batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
+std::string RawTransactionalProducer::batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
                                        uint32_t writer, const std::function<void(size_t, RecordNumber)>& written) {
   BatchBuilder builder;
   BytesBuffer out;
@@ -69,8 +69,8 @@ std::string TransactionAgent::batch_of(const Identity& identity, const TopicPart
   return std::string(builder.finish().text());
 }
 
-void TransactionAgent::write(const Batch& batch) {
-  TransactionWords asked = words();
+void RawTransactionalProducer::write(const Batch& batch) {
+  TransactionRequestFields asked = words();
   asked.partition = batch.partition;
   const RecordNumber first = invariants_.written_count();
   const size_t count = batch.inputs.size();
@@ -92,8 +92,8 @@ void TransactionAgent::write(const Batch& batch) {
       });
 }
 
-void TransactionAgent::stage(Offset input_end) {
-  TransactionWords asked = words();
+void RawTransactionalProducer::stage(Offset input_end) {
+  TransactionRequestFields asked = words();
   touched_ = true;
   if (!options_.v2 && !std::exchange(group_joined_, true)) {
     return ask<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse>(
@@ -110,7 +110,7 @@ void TransactionAgent::stage(Offset input_end) {
 
 // The producer does not wait any longer for an answer, and aborts. Nobody knows whether its last request was done, or
 // still will be.
-void TransactionAgent::give_up() {
+void RawTransactionalProducer::give_up() {
   writing_ = false;
   gave_up_ = true;
   batches_.clear();
@@ -118,8 +118,8 @@ void TransactionAgent::give_up() {
   end(false);
 }
 
-void TransactionAgent::end(bool commit) {
-  TransactionWords asked = words();
+void RawTransactionalProducer::end(bool commit) {
+  TransactionRequestFields asked = words();
   asked.commit = commit;
   if (commit) transactions_.asks_to_commit(*transaction_);
   ask<wire::EndTxnRequest, wire::EndTxnResponse>(
@@ -133,7 +133,7 @@ void TransactionAgent::end(bool commit) {
       });
 }
 
-void TransactionAgent::ended(bool commit) {
+void RawTransactionalProducer::ended(bool commit) {
   const Offset end = transactions_.input_end(*transaction_);
   transactions_.ended(*transaction_, commit);
   transaction_.reset();

@@ -14,14 +14,14 @@ constexpr size_t kVotersMin = 2;
 
 }  // namespace
 
-VoterKeeper::VoterKeeper(World& world, ClusterInvariants& invariants)
+VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
     : world_(world),
       invariants_(invariants),
       prng_(world.prng().fork()),
       client_(world.add_client("voter-keeper")),
-      habit_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
+      task_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
 
-void VoterKeeper::act() {
+void VoterAdminClient::act() {
   client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
   if (asking_ || resting_ || world_.clock().now() < quiet_until_) return;
   look([this] {
@@ -34,7 +34,7 @@ void VoterKeeper::act() {
 }
 
 // Asks who votes, and calls `then` if there was an answer.
-void VoterKeeper::look(const std::function<void()>& then) {
+void VoterAdminClient::look(const std::function<void()>& then) {
   using Request = wire::DescribeQuorumRequest;
   using Response = wire::DescribeQuorumResponse;
   asking_ = true;
@@ -64,7 +64,7 @@ void VoterKeeper::look(const std::function<void()>& then) {
   client_.changed();
 }
 
-void VoterKeeper::change(const Voter& voter, bool adds) {
+void VoterAdminClient::change(const Voter& voter, bool adds) {
   asking_ = true;
   acknowledged_.erase(voter.id);
   const auto build = [voter](auto& request, wire::Arena&, wire::Version) {
@@ -91,7 +91,7 @@ void VoterKeeper::change(const Voter& voter, bool adds) {
   client_.changed();
 }
 
-void VoterKeeper::answered(const Voter& voter, bool adds, ErrorCode error) {
+void VoterAdminClient::answered(const Voter& voter, bool adds, ErrorCode error) {
   if (error == ErrorCode::none) {
     ++changes_;
     acknowledged_[voter.id] = adds;
@@ -106,7 +106,7 @@ void VoterKeeper::answered(const Voter& voter, bool adds, ErrorCode error) {
                   " the voters: " + std::string(error_name(error)));
 }
 
-bool VoterKeeper::check() {
+bool VoterAdminClient::check() {
   if (asking_ || checked_) return checked_;
   look([this] {
     checked_ = true;

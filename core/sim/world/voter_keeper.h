@@ -11,9 +11,9 @@
 
 namespace ottla::sim {
 
-class VoterKeeper {
+class VoterAdminClient {
  public:
-  VoterKeeper(World& world, ClusterInvariants& invariants);
+  VoterAdminClient(World& world, ClusterInvariants& invariants);
 
   [[nodiscard]] uint64_t change_count() const { return changes_; }  // acknowledged
   [[nodiscard]] bool idle() const { return !asking_; }
@@ -39,7 +39,7 @@ class VoterKeeper {
   std::vector<Voter> observers_;
   std::map<BrokerId, bool> acknowledged_;  // who must vote, and who must not
   uint64_t changes_ = 0;
-  Habit habit_;
+  PeriodicTask task_;
 };
 
 }  // namespace ottla::sim

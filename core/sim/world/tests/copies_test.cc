@@ -101,7 +101,7 @@ class ThreeReplicas : public testing::Test {
   inline static const TopicPartition kPartition{"t", PartitionIndex(0)};
   std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<World> world_;
-  std::optional<WriterAgent> writer_;
+  std::optional<VerifiableProducer> writer_;
 };
 
 TEST_F(ThreeReplicas, are_all_in_sync) {
@@ -193,7 +193,7 @@ TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
       const auto& topics = machine(node).broker().metrics().topics();
       return topics.contains("t") && topics.find("t")->second.bytes_out > 0;
     };
-    ReaderAgent reader(*world_, *invariants_, {kPartition}, {.rack = "rack-" + std::to_string(near + 1)});
+    VerifiableConsumer reader(*world_, *invariants_, {kPartition}, {.rack = "rack-" + std::to_string(near + 1)});
     ASSERT_TRUE(until([&] { return reader.has_read(kPartition, Offset(100)); })) << "seed " << seed;
     EXPECT_TRUE(has_served(near) && !has_served(leader())) << "seed " << seed;
     seed % 2 == 0 ? machine(near).kill() : machine(near).cut_power();

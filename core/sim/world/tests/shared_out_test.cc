@@ -7,9 +7,9 @@ namespace {
 
 TopicPartition t(int32_t index) { return {"t", PartitionIndex(index)}; }
 
-TEST(SharedOut, decodes_what_it_encodes) {
-  const MemberWish wish{.topics = {"s", "t"}, .owned = {t(0), t(3)}, .generation = 7};
-  const MemberWish read = decode_wish(encode(wish));
+TEST(Assignor, decodes_what_it_encodes) {
+  const MemberSubscription wish{.topics = {"s", "t"}, .owned = {t(0), t(3)}, .generation = 7};
+  const MemberSubscription read = decode_subscription(encode(wish));
   EXPECT_EQ(read.topics, wish.topics);
   EXPECT_EQ(read.owned, wish.owned);
   EXPECT_EQ(read.generation, 7);
@@ -17,21 +17,21 @@ TEST(SharedOut, decodes_what_it_encodes) {
   EXPECT_EQ(decode_assignment(""), PartitionSet());
 }
 
-TEST(SharedOut, gives_each_member_its_share) {
-  const auto shares = share_out({{"a", {}}, {"b", {}}, {"c", {}}}, {{"t", 5}});
+TEST(Assignor, gives_each_member_its_share) {
+  const auto shares = assign_partitions({{"a", {}}, {"b", {}}, {"c", {}}}, {{"t", 5}});
   EXPECT_EQ(shares.at("a"), (PartitionSet{t(0), t(3)}));
   EXPECT_EQ(shares.at("b"), (PartitionSet{t(1), t(4)}));
   EXPECT_EQ(shares.at("c"), (PartitionSet{t(2)}));
 }
 
-TEST(SharedOut, does_not_reassign_a_partition_before_it_was_given_up) {
-  const auto shares = share_out({{"a", {.topics = {}, .owned = {t(0), t(1), t(2), t(3)}}}, {"b", {}}}, {{"t", 4}});
+TEST(Assignor, does_not_reassign_a_partition_before_it_was_given_up) {
+  const auto shares = assign_partitions({{"a", {.topics = {}, .owned = {t(0), t(1), t(2), t(3)}}}, {"b", {}}}, {{"t", 4}});
   EXPECT_EQ(shares.at("a"), (PartitionSet{t(0), t(1)}));
   EXPECT_EQ(shares.at("b"), PartitionSet());
 }
 
-TEST(SharedOut, believes_the_newest_claim) {
-  const auto shares = share_out({{"a", {.topics = {}, .owned = {t(0)}, .generation = 1}},
+TEST(Assignor, believes_the_newest_claim) {
+  const auto shares = assign_partitions({{"a", {.topics = {}, .owned = {t(0)}, .generation = 1}},
                                  {"b", {.topics = {}, .owned = {t(0)}, .generation = 2}}},
                                 {{"t", 1}});
   EXPECT_EQ(shares.at("a"), PartitionSet());
