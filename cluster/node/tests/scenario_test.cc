@@ -1,6 +1,6 @@
 // Runs the scenarios of core/sim/world on a node with real sockets. After masking, the answers must equal those of the
 // simulated broker, byte for byte.
-#include "core/sim/world/scenario.h"
+#include "core/sim/world/scenario/scenario.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -14,7 +14,7 @@
 #include "cluster/net/tests/test_client_testing.h"
 #include "cluster/node/tests/node_process_testing.h"
 #include "core/os/tests/temporary_directory_testing.h"
-#include "core/sim/world/world_scenario.h"
+#include "core/sim/world/scenario/world_scenario.h"
 
 namespace ottla {
 namespace {

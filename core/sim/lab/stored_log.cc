@@ -4,7 +4,7 @@
 
 #include "core/record/control_records.h"
 #include "core/record/record_iterator.h"
-#include "core/sim/world/stored_copy.h"
+#include "core/sim/world/invariants/stored_replica.h"
 
 namespace ottla::sim {
 

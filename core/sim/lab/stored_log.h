@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/sim/lab/table.h"
-#include "core/sim/world/sim_machine.h"
+#include "core/sim/world/machine/sim_machine.h"
 
 namespace ottla::sim {
 

@@ -1,5 +1,5 @@
 // What befalls one of several machines and the links between them, at any moment. None of this waits for anything.
-#include "core/sim/world/life_parts.h"
+#include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
 

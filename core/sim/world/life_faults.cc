@@ -1,7 +1,7 @@
 // The faults of a life: networks, clocks and disks that cause trouble, processes and machines that end.
 #include <algorithm>
 
-#include "core/sim/world/life_parts.h"
+#include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
 

@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-#include "core/sim/world/life.h"
+#include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
 

@@ -1,8 +1,8 @@
 // The end of a life of records: reads everything, and compares it with what was promised.
 #include <algorithm>
 
-#include "core/sim/world/record_life.h"
-#include "core/sim/world/stored_copy.h"
+#include "core/sim/world/workloads/record_workload.h"
+#include "core/sim/world/invariants/stored_replica.h"
 
 namespace ottla::sim {
 

@@ -1,5 +1,5 @@
 // Late requests of a producer's former identities. All of them must be refused.
-#include "core/sim/world/transaction_agent.h"
+#include "core/sim/world/workloads/raw_transactional_producer.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,5 +1,5 @@
 // What a producer does in a transaction.
-#include "core/sim/world/transaction_agent.h"
+#include "core/sim/world/workloads/raw_transactional_producer.h"
 
 namespace ottla::sim {
 namespace {

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "core/client/client.h"
-#include "core/sim/world/sim_machine.h"
+#include "core/sim/world/machine/sim_machine.h"
 
 namespace ottla::sim {
 

@@ -1,4 +1,4 @@
-#include "core/sim/world/scenario_text.h"
+#include "core/sim/world/scenario/scenario_text.h"
 
 #include <gtest/gtest.h>
 

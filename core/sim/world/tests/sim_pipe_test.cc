@@ -1,4 +1,4 @@
-#include "core/sim/world/sim_pipe.h"
+#include "core/sim/world/machine/sim_pipe.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "core/sim/world/agents.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,0 +1,182 @@
+#include "core/sim/world/invariants/cluster_monitor.h"
+
+#include <algorithm>
+
+namespace ottla::sim {
+namespace {
+
+// What the nodes' log lines tell of.
+constexpr std::pair<std::string_view, const char*> kCounted[] = {{"cuts off records", "truncations"},
+                                                                 {"gets a snapshot", "snapshots sent"},
+                                                                 {"changes the voters", "changes of voters"}};
+
+// Such as "orders-2 has leader 1 in epoch 4, copies 1 2 3, in sync 1 2, adding 3".
+std::string text(const std::string& topic, size_t index, const PartitionImage& partition) {
+  const std::string leader =
+      partition.leader == kNoBroker ? "no leader" : "leader " + std::to_string(partition.leader.value());
+  std::string text = topic + "-" + std::to_string(index) + " has " + leader + " in epoch " +
+                     std::to_string(partition.leader_epoch.value());
+  const auto add = [&](const char* what, std::span<const BrokerId> brokers) {
+    if (!brokers.empty()) text += std::string(", ") + what;
+    for (const BrokerId broker : brokers) text += " " + std::to_string(broker.value());
+  };
+  add("copies", partition.replicas());
+  add("in sync", partition.in_sync());
+  add("eligible", partition.eligible());
+  add("adding", partition.adding());
+  add("removing", partition.removing());
+  return text + (partition.on_disk ? ", all on disk" : "");
+}
+
+}  // namespace
+
+bool ClusterMonitor::look(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  const BrokerId id = machine.options().node;
+  const Broker& broker = machine.broker();
+  const QuorumView quorum = broker.quorum();
+  invariants_.sees(id, quorum);
+  Seen& seen = seen_[node];
+  if (broker.image() != seen.image) {
+    seen.image = broker.image();
+    invariants_.has(id, *seen.image);
+    if (newest_ == nullptr || seen.image->end() > newest_->end()) {
+      count_changes(*seen.image);
+      newest_ = seen.image;
+      find_those_back();
+    }
+  }
+  const auto& lines = machine.log().lines();
+  const uint64_t count = machine.log().line_count();
+  for (size_t back = std::min<size_t>(count - seen.lines, lines.size()); back > 0; --back) {
+    const std::string& line = lines[lines.size() - back];
+    for (const auto& [says, what] : kCounted) {
+      if (line.find(says) != std::string::npos) ++told_[what];
+    }
+    if (line.find("set a stray partition aside") != std::string::npos) judge_stray(id, line);
+  }
+  seen.lines = count;
+  return std::exchange(seen.epoch, quorum.epoch) != quorum.epoch;
+}
+
+// A node that has a copy has heard of its topic. If it starts with older metadata, the copy looks like that of a
+// deleted topic. No topic gets the name of an earlier one here.
+void ClusterMonitor::judge_stray(BrokerId node, std::string_view line) {
+  constexpr std::string_view kName = "partition=";
+  if (newest_ == nullptr || line.find("no such partition") == std::string_view::npos) return;
+  const std::string_view name = line.substr(line.find(kName) + kName.size());
+  const size_t end = name.substr(0, name.find(' ')).rfind('-');
+  if (newest_->find_topic(name.substr(0, end)) == nullptr) return;
+  invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its copy of " +
+                  std::string(name.substr(0, name.find(' '))) + ", which is still there");
+}
+
+std::string ClusterMonitor::disagreement() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    const std::string name = "node " + std::to_string(world_.machine(node).options().node.value());
+    if (!world_.machine(node).ready()) return name + " is not ready";
+    const Broker& broker = world_.machine(node).broker();
+    const Broker& first = world_.machine().broker();
+    if (broker.quorum().leader == kNoBroker) return name + " knows no leader";
+    if (broker.quorum().leader != first.quorum().leader) return name + " follows another leader than node 1";
+    if (broker.image()->end() != first.image()->end()) {
+      return name + " has the metadata up to " + std::to_string(broker.image()->end().value()) + ", and node 1 to " +
+             std::to_string(first.image()->end().value());
+    }
+  }
+  return {};
+}
+
+std::string ClusterMonitor::unhealthy_partition(const MetadataImage& image) {
+  std::string missing;
+  image.for_each_topic([&](const TopicImage& topic) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      const PartitionImage& one = topic.partitions[i];
+      const bool reassigns = !one.adding().empty() || !one.removing().empty();
+      if (one.leader != kNoBroker && one.in_sync().size() == one.replicas().size() && !reassigns) continue;
+      missing = text(topic.name, i, one);
+      return false;
+    }
+    return true;
+  });
+  return missing;
+}
+
+const PartitionImage* ClusterMonitor::find(const TopicPartition& partition) const {
+  const TopicImage* topic = newest_ == nullptr ? nullptr : newest_->find_topic(partition.topic);
+  return topic == nullptr ? nullptr : topic->find(partition.partition);
+}
+
+bool ClusterMonitor::is_on(size_t node, const TopicPartition& partition) const {
+  const PartitionImage* found = find(partition);
+  return found != nullptr && found->has_replica(world_.machine(node).options().node);
+}
+
+void ClusterMonitor::count_changes(const MetadataImage& image) {
+  if (newest_ == nullptr) return;
+  image.for_each_topic([&](const TopicImage& topic) {
+    const TopicImage* before = newest_->find_topic(topic.id);
+    if (before == nullptr || before == &topic) return true;
+    for (size_t i = 0; i < before->partitions.size(); ++i) {
+      const PartitionImage& old = before->partitions[i];
+      const PartitionImage& now = topic.partitions[i];
+      if (world_.trace().on() && old.partition_epoch != now.partition_epoch) {
+        world_.trace().tell("the metadata", text(topic.name, i, now));
+      }
+      if (old.replicas().size() == 1) continue;
+      isr_changes_ += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
+      leader_changes_ += old.leader == now.leader ? 0 : 1;
+      if (old.leader != now.leader || old.in_sync().size() < now.in_sync().size()) tested_leader_ = now.leader;
+    }
+    return true;
+  });
+}
+
+void ClusterMonitor::lost_power(size_t node) {
+  // The power may have gone in the middle of a turn. Nobody saw the metadata that the node had then, so its last lines
+  // cannot be judged.
+  seen_[node].lines = world_.machine(node).log().line_count();
+  const BrokerId id = world_.machine(node).options().node;
+  const BrokerImage* broker = newest_ == nullptr ? nullptr : newest_->find_broker(id);
+  if (broker == nullptr) return;
+  newest_->for_each_topic([&](const TopicImage& topic) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!topic.partitions[i].has_replica(id)) continue;
+      lost_[{topic.name, PartitionIndex(static_cast<int32_t>(i))}][id] = broker->epoch;
+    }
+    return true;
+  });
+}
+
+void ClusterMonitor::find_those_back() {
+  for (auto& [name, nodes] : lost_) {
+    const PartitionImage* partition = find(name);
+    if (partition == nullptr) continue;
+    std::erase_if(nodes, [&](const auto& lost) {
+      // A copy leaves the assignment only when enough others have everything.
+      if (!partition->has_replica(lost.first)) return true;
+      const BrokerImage* broker = newest_->find_broker(lost.first);
+      const bool is_in_sync = std::ranges::find(partition->in_sync(), lost.first) != partition->in_sync().end();
+      return is_in_sync && broker != nullptr && broker->epoch > lost.second;
+    });
+  }
+}
+
+bool ClusterMonitor::bears_losses(const TopicPartition& partition) const {
+  const PartitionImage* found = find(partition);
+  // While copies are being added, fewer of them are enough.
+  if (found == nullptr || found->replicas().size() - found->adding().size() < kMinIsr) return false;
+  const auto lost = lost_.find(partition);
+  return lost == lost_.end() || lost->second.size() < kMinIsr;
+}
+
+std::map<std::string, uint64_t> ClusterMonitor::counts() const {
+  std::map<std::string, uint64_t> all = told_;
+  all["elections"] = invariants_.election_count();
+  all["messages between nodes"] = world_.links().delivered_count();
+  all["changes of in-sync sets"] = isr_changes_;
+  all["changes of leaders"] = leader_changes_;
+  return all;
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,322 @@
+#include "core/sim/world/invariants/invariants.h"
+
+#include <algorithm>
+
+#include "core/base/endian.h"
+#include "core/base/prng.h"
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr size_t kNumberSize = 8;
+constexpr size_t kPayloadSizeMax = 300;
+constexpr int64_t kFirstTimestamp = 1'700'000'000'000;
+
+std::string at_text(const TopicPartition& partition, Offset offset) {
+  return partition.text() + " at " + std::to_string(offset.value());
+}
+Timestamp time_of(RecordNumber number) {
+  return Timestamp::from_ms(kFirstTimestamp + static_cast<int64_t>(number % 997));
+}
+
+}  // namespace
+
+void Invariants::report_violation(std::string what) {
+  if (violation_.empty()) violation_ = std::move(what);
+}
+
+std::string Invariants::payload(RecordNumber number) const {
+  Prng prng(seed_ ^ (number * 0x9e3779b97f4a7c15));
+  std::string bytes(kNumberSize + prng.below(prng.chance(1, 20) ? kPayloadSizeMax * 10 : kPayloadSizeMax), '\0');
+  prng.fill({reinterpret_cast<uint8_t*>(bytes.data()), bytes.size()});
+  store_be(reinterpret_cast<uint8_t*>(bytes.data()), number);
+  return bytes;
+}
+
+Invariants::Partition& Invariants::partition(const TopicPartition& name) {
+  const auto [at, made] = partitions_.try_emplace(name);
+  if (made) {
+    at->second.name = name;
+    at->second.policy = policies_.at(name.topic);
+  }
+  return at->second;
+}
+
+std::string Invariants::key_of(const TopicPolicy& policy, RecordNumber number) {
+  if (number % 3 == 0 && !policy.compacted) return {};
+  return "k" + std::to_string(number % 17);
+}
+
+std::vector<TopicPartition> Invariants::partitions() const {
+  std::vector<TopicPartition> names;
+  for (const auto& [name, at] : partitions_) {
+    if (!at.gone) names.push_back(name);
+  }
+  return names;
+}
+
+RecordNumber Invariants::write(uint32_t writer, const TopicPartition& name, RecordToAppend& record) {
+  const RecordNumber number = records_.size();
+  const Partition& at = partition(name);
+  records_.push_back({&at.name, writer});
+  key_ = key_of(at.policy, number);
+  value_ = payload(number);
+  record.timestamp = time_of(number);
+  record.key = key_.empty() ? std::nullopt : std::optional(BytesView::of(key_));
+  record.value = BytesView::of(value_);
+  return number;
+}
+
+RecordNumber Invariants::write(uint32_t writer, const std::string& topic, const Choose& choose, RecordToAppend& record,
+                             TopicPartition& chosen) {
+  const std::string key = key_of(policies_.at(topic), records_.size());
+  chosen = {topic, choose(key.empty() ? std::nullopt : std::optional(BytesView::of(key)))};
+  if (!key.empty()) {
+    const PartitionIndex before = chosen_.try_emplace({topic, key}, chosen.partition).first->second;
+    if (before != chosen.partition)
+      report_violation(chosen.text() + ": key " + key + " comes here, and went to partition " + std::to_string(before.value()));
+  }
+  return write(writer, chosen, record);
+}
+
+void Invariants::settle(Partition& at, Offset offset, RecordNumber number, const char* how) {
+  const auto [settled, fresh] = at.settled.try_emplace(offset, number);
+  if (settled->second != number) {
+    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how + " where record " +
+                 std::to_string(settled->second) + " was before");
+  }
+  Record& record = records_[number];
+  // The record may be stored twice if its first copy was deleted before it was acknowledged. The broker then knows
+  // nothing of its writer any more.
+  const bool forgettable = record.status != Status::acknowledged && (at.policy.expires || record.offset < at.asked_start) &&
+                           record.offset < offset;
+  if (record.offset.value() >= 0 && record.offset != offset && !forgettable) {
+    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how +
+                 " here and before at " + std::to_string(record.offset.value()));
+  }
+  record.offset = offset;
+}
+
+void Invariants::delivered(const Delivery& delivery) {
+  Record& record = records_.at(delivery.token);
+  Partition& at = partition(*record.partition);
+  if (delivery.error == ErrorCode::none) {
+    ++acknowledged_;
+    if (delivery.offset.value() >= 0) settle(at, delivery.offset, delivery.token, "acknowledged");
+    record.status = Status::acknowledged;
+    return;
+  }
+  record.status = Status::uncertain;
+  const bool forgotten = delivery.error == ErrorCode::out_of_order_sequence_number ||
+                         delivery.error == ErrorCode::unknown_producer_id ||
+                         delivery.error == ErrorCode::invalid_producer_epoch;
+  const bool may_be_forgotten =
+      (at.kills > 0 && may_have_left(at, record)) || (at.cut && !at.policy.persisted && !at.policy.compacted);
+  if (forgotten && !may_be_forgotten)
+    report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) + " was refused, " +
+          std::string(error_name(delivery.error)) + ", though nothing before it was lost");
+}
+
+// Whether the log may have lost the batches by which it would recognize this record's writer. A log that is loaded
+// knows only writers of batches that it still has. Compaction keeps the last batch of a writer, which need not be the
+// one that it sends again. Retention and deletions take the first batches; as long as an acknowledged batch of the
+// writer is there, so are the later ones that it may send again.
+bool Invariants::may_have_left(const Partition& at, const Record& record) const {
+  if (at.policy.compacted || at.policy.expires) return true;
+  for (auto known = at.settled.rbegin(); known != at.settled.rend() && known->first + 1 >= at.asked_start; ++known) {
+    const Record& other = records_[known->second];
+    if (other.writer == record.writer && other.status == Status::acknowledged) return false;
+  }
+  return at.asked_start > Offset(0);
+}
+
+std::optional<RecordNumber> Invariants::recognize(const Partition& at, const RecordView& record) {
+  const BytesView value = record.value().value_or(BytesView());
+  const std::string where = at_text(at.name, record.offset());
+  if (value.size() < kNumberSize) {
+    report_violation(where + ": a record that nobody wrote");
+    return std::nullopt;
+  }
+  const auto number = load_be<RecordNumber>(value.data());
+  if (number >= records_.size() || *records_[number].partition != at.name) {
+    report_violation(where + ": a record that nobody wrote there");
+    return std::nullopt;
+  }
+  const std::string key = key_of(at.policy, number);
+  const bool same_key = record.has_key() ? record.key()->text() == key && !key.empty() : key.empty();
+  if (value.text() != payload(number) || !same_key || record.timestamp() != time_of(number)) {
+    report_violation(where + ": record " + std::to_string(number) + " was altered");
+    return std::nullopt;
+  }
+  return number;
+}
+
+void Invariants::read(const Fetched& fetched, Content& content) {
+  Partition& at = partition(fetched.partition);
+  const auto done = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
+    ++seen_;
+    if (const auto number = recognize(at, record)) content[record.offset()] = *number;
+  });
+  if (!done.ok())
+    report_violation(fetched.partition.text() + ": a torn batch was served: " + std::string(flaw_sentence(done.error().flaw)));
+}
+
+Invariants::Content Invariants::saw(const Fetched& fetched) {
+  Content content;
+  if (fetched.error != ErrorCode::none) return content;
+  Partition& at = partition(fetched.partition);
+  read(fetched, content);
+  if (fetched.log_start > fetched.position && !content.empty())
+    report_violation(at_text(at.name, fetched.position) + ": a record was served, though the log starts at " +
+          std::to_string(fetched.log_start.value()));
+  for (const auto& [offset, number] : content) {
+    if (offset >= fetched.high_watermark)
+      report_violation(at_text(at.name, offset) + ": a record was served at or above the high watermark");
+    settle(at, offset, number, "read");
+  }
+  return content;
+}
+
+void Invariants::process_was_killed(Instant now, const PartitionFilter& affected) {
+  for (auto& [name, at] : partitions_) {
+    if (!affected(name)) continue;
+    ++at.kills;
+    std::erase_if(at.started, [&](const auto& told) { return told.first + kDeletionKept > now; });
+  }
+}
+
+void Invariants::power_was_cut(Instant now, const PartitionFilter& affected) {
+  process_was_killed(now, affected);
+  for (auto& [name, at] : partitions_) {
+    if (!affected(name)) continue;
+    at.cut = true;
+    if (at.policy.persisted) continue;
+    at.started.clear();  // the record of a deletion may be lost too
+    // A record that was read but not acknowledged may be lost, and stored at another offset when its writer retries.
+    auto& before = at.doubtful.emplace_back();
+    for (const auto& [offset, number] : at.settled) {
+      Record& record = records_[number];
+      before.emplace(offset, Partition::Before{number, record.status == Status::acknowledged});
+      record.offset = Offset(-1);
+      if (record.status == Status::acknowledged) record.status = Status::doubtful;
+    }
+    at.settled.clear();
+  }
+}
+
+void Invariants::asked_to_delete(const TopicPartition& name, Offset end) {
+  Partition& at = partition(name);
+  at.asked_start = std::max(at.asked_start, end);
+}
+
+void Invariants::log_starts_at(const TopicPartition& name, Offset start, Instant now) {
+  partition(name).started.emplace_back(now, start);
+}
+
+Offset Invariants::known_end(const TopicPartition& name) const {
+  const auto at = partitions_.find(name);
+  return at == partitions_.end() || at->second.settled.empty() ? Offset(0) : at->second.settled.rbegin()->first + 1;
+}
+
+uint64_t Invariants::kill_count(const TopicPartition& name) const {
+  const auto at = partitions_.find(name);
+  return at == partitions_.end() ? 0 : at->second.kills;
+}
+
+size_t Invariants::loss_count(const TopicPartition& name) const {
+  const auto at = partitions_.find(name);
+  return at == partitions_.end() ? 0 : at->second.doubtful.size();
+}
+
+void Invariants::topic_is_gone(const std::string& topic) {
+  for (auto& [name, at] : partitions_) at.gone |= name.topic == topic;
+}
+
+namespace {
+
+bool is_at(const Invariants::Content& content, Offset offset, RecordNumber number) {
+  const auto found = content.find(offset);
+  return found != content.end() && found->second == number;
+}
+
+}  // namespace
+
+void Invariants::check_at_the_end(const TopicPartition& name, Offset start, Offset end, const Content& content) {
+  const Partition& at = partition(name);
+  check_start(at, start);
+  check_settled(at, start, end, content);
+  check_cuts(at, start, content);
+  check_order(at, start, end, content);
+}
+
+void Invariants::check_start(const Partition& at, Offset start) {
+  if (start > at.asked_start && !at.policy.expires)
+    report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) + ", though nobody asked for that");
+  for (const auto& [when, told] : at.started) {
+    if (start < told)
+      report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) + ", though everything below " +
+            std::to_string(told.value()) + " was deleted");
+  }
+}
+
+void Invariants::check_settled(const Partition& at, Offset start, Offset end, const Content& content) {
+  std::map<std::string, Offset> newest;  // by key
+  if (at.policy.compacted) {
+    for (const auto& [offset, number] : content) newest[key_of(at.policy, number)] = offset;
+  }
+  for (const auto& [offset, number] : at.settled) {
+    if (offset < start || is_at(content, offset, number)) continue;
+    const bool replaced =
+        at.policy.compacted && !content.contains(offset) && newest[key_of(at.policy, number)] > offset;
+    if (replaced) continue;
+    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was there and is lost" +
+                 (offset >= end ? "; the log ends at " + std::to_string(end.value()) : ""));
+  }
+}
+
+// A power cut may take only the last records of those that were there, so none may survive behind a lost one. Each cut
+// is checked by itself, against what was promised since the one before.
+void Invariants::check_cuts(const Partition& at, Offset start, const Content& content) {
+  for (const auto& before_cut : at.doubtful) {
+    bool lost = false;
+    for (const auto& [offset, record] : before_cut) {
+      if (offset < start) continue;
+      if (!is_at(content, offset, record.number)) lost = true;
+      if (lost && record.acknowledged && is_at(content, offset, record.number))
+        return report_violation(at_text(at.name, offset) + ": record " + std::to_string(record.number) +
+                     " is there, though one before it is lost");
+    }
+  }
+}
+
+void Invariants::check_order(const Partition& at, Offset start, Offset end, const Content& content) {
+  Offset next = start;
+  std::map<uint32_t, RecordNumber> last;  // by writer
+  std::set<RecordNumber> once;
+  for (const auto& [offset, number] : content) {
+    if (offset != next && !at.policy.compacted && !at.policy.transactional)
+      return report_violation(at_text(at.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
+    next = offset + 1;
+    if (!once.insert(number).second)
+      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " is there a second time");
+    const auto [before, first] = last.try_emplace(records_[number].writer, number);
+    if (!first && before->second > number)
+      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " comes behind " +
+                   std::to_string(before->second) + " of the same writer");
+    before->second = number;
+  }
+  // The newest segment is never compacted, so the last record is there in any case.
+  if (next != end && !at.policy.transactional)
+    return report_violation(at.name.text() + ": the records end at " + std::to_string(next.value()) +
+                 ", but the high watermark is " + std::to_string(end.value()));
+  if (start.value() > 0 || at.policy.compacted) return;
+  for (RecordNumber number = 0; number < records_.size(); ++number) {
+    const Record& record = records_[number];
+    if (*record.partition != at.name) continue;
+    if (record.status == Status::acknowledged && record.offset.value() < 0 && !once.contains(number))
+      return report_violation(at.name.text() + ": record " + std::to_string(number) + " was acknowledged, but is nowhere");
+  }
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,68 @@
+#include "core/sim/world/invariants/stored_replica.h"
+
+#include <algorithm>
+
+#include "core/base/crc32c.h"
+#include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr size_t kFileSizeMax = size_t{1} << 30;
+
+// A file may go on behind its segment's end, which the base of the next one says.
+void read_segment(BytesView bytes, Offset end, const std::function<void(const BatchView&)>& visit) {
+  while (!bytes.empty()) {
+    const auto batch = BatchView::first_of(bytes);
+    if (!batch.ok() || batch->base_offset() >= end) return;
+    visit(*batch);
+    bytes = bytes.from(batch->size());
+  }
+}
+
+}  // namespace
+
+void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
+                           const std::function<void(const BatchView&)>& visit) {
+  for (size_t disk = 0; disk < machine.disk_count(); ++disk) {
+    const auto entries = machine.disk(disk).list(partition.text());
+    if (!entries.ok()) continue;  // it is on another disk
+    std::map<Offset, std::string> segments;
+    for (const DirectoryEntry& entry : *entries) {
+      const auto name = parse_offset_file_name(entry.name);
+      if (name.has_value() && name->suffix == kLogSuffix && name->state.empty()) segments[name->base] = entry.name;
+    }
+    for (auto at = segments.begin(); at != segments.end(); ++at) {
+      const auto bytes = read_whole_file(machine.disk(disk), partition.text() + "/" + at->second, kFileSizeMax);
+      if (!bytes.ok()) continue;
+      const auto next = std::next(at);
+      read_segment(bytes->view(), next == segments.end() ? Offset(INT64_MAX) : next->first, visit);
+    }
+  }
+}
+
+StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition) {
+  StoredReplica replica;
+  for_each_stored_batch(machine, partition,
+                        [&](const BatchView& batch) { replica[batch.base_offset()] = crc32c(batch.bytes()); });
+  return replica;
+}
+
+Offset first_difference(const std::vector<StoredReplica>& replicas, Offset start, Offset end) {
+  for (const StoredReplica& replica : replicas) {
+    if (!replica.empty()) start = std::max(start, replica.begin()->first);
+  }
+  for (const StoredReplica& replica : replicas) {
+    auto one = replicas.front().lower_bound(start);
+    auto other = replica.lower_bound(start);
+    for (; one != replicas.front().end() && one->first < end; ++one, ++other) {
+      if (other == replica.end() || *other != *one) return one->first;
+    }
+    if (other != replica.end() && other->first < end) return other->first;
+  }
+  return Offset(-1);
+}
+
+}  // namespace ottla::sim

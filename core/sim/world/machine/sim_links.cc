@@ -1,0 +1,303 @@
+#include "core/sim/world/machine/sim_links.h"
+
+#include <algorithm>
+
+#include "core/raft/message_text.h"
+#include "core/sim/world/machine/sim_machine.h"
+#include "core/wire/registry.h"
+
+namespace ottla::sim {
+namespace {
+
+std::string api_of(int16_t key) { return wire::find_api(key)->name; }
+
+std::string text(const ControllerRequest& request) {
+  struct Texts {
+    std::string operator()(const ForwardedRequest& m) { return api_of(m.api_key) + " of client " + m.client_id; }
+    std::string operator()(const RegisterBroker&) { return "I want to register"; }
+    std::string operator()(const BrokerHeartbeat& m) {
+      return "I live, and have the metadata up to " + std::to_string(m.metadata_end.value()) +
+             (m.wants_shutdown ? ", and want to stop" : "");
+    }
+    std::string operator()(const AllocateProducerIds&) { return "I need producer ids"; }
+    std::string operator()(const AlterPartition& m) {
+      std::string text = "these should be in sync:";
+      for (const AlterPartition::Partition& one : m.partitions) {
+        text += " of " + std::to_string(one.index.value()) + ", epoch " + std::to_string(one.partition_epoch) + ":";
+        for (const AlterPartition::Replica& replica : one.in_sync) text += " " + std::to_string(replica.id.value());
+      }
+      return text;
+    }
+  };
+  return std::visit(Texts(), request.what);
+}
+
+std::string text(const ControllerResponse& response) {
+  return std::string(error_name(response.error)) + " " + response.message;
+}
+
+std::string text(const TransactionCheck& check) {
+  return (check.adds ? "put " : "are ") + std::to_string(check.partitions.size()) + " partition(s)" +
+         (check.adds ? " into " : " in ") + check.id;
+}
+
+std::string text(const MarkersWanted& wanted) {
+  const TransactionMarkers& markers = wanted.markers;
+  return std::string(markers.commit ? "commit" : "abort") + " producer " +
+         std::to_string(markers.producer.producer.value()) + " of epoch " +
+         std::to_string(markers.producer.epoch.value()) + " in " + markers.partitions.front().text() + " and " +
+         std::to_string(markers.partitions.size() - 1) + " more";
+}
+
+std::string text(const TransactionVerdict& verdict) {
+  std::string text = "of the transaction:";
+  for (const ErrorCode error : verdict.errors) text += " " + std::string(error_name(error));
+  return text;
+}
+
+std::string text_of_stream(const ReplicationStream& stream) {
+  return std::to_string(stream.index.value()) + " of " + stream.topic.text().substr(0, 4) + " (" +
+         std::to_string(stream.number.value()) + ")";
+}
+
+std::string text(const ReplicationRequest& message) {
+  std::string text = "send me";
+  for (const ReplicationRequest::Partition& one : message.partitions) {
+    text += " " + text_of_stream(one.stream) + " from " + std::to_string(one.log_end.value()) + " of epoch " +
+            std::to_string(one.last_epoch.value()) + " in " + std::to_string(one.leader_epoch.value());
+  }
+  return text;
+}
+
+std::string text(const ReplicationResponse& message) {
+  constexpr const char* kVerdicts[] = {"goes on", "differs from", "begins anew at", "must wait at", "is behind"};
+  std::string text = "your copy";
+  for (const ReplicationResponse::Partition& one : message.partitions) {
+    text += " " + text_of_stream(one.stream) + " " + kVerdicts[static_cast<size_t>(one.verdict)] + " " +
+            std::to_string(one.there.end_offset.value());
+  }
+  return text;
+}
+
+std::string text(const ReplicationBatches& message) {
+  std::string text = message.account == ReplicationWindow::in_sync ? "batches" : "old batches";
+  for (const ReplicationBatches::Partition& one : message.partitions) {
+    text += " " + text_of_stream(one.stream) + " at " + std::to_string(one.start.value()) + ": " +
+            std::to_string(one.batches.size()) + " bytes, committed " + std::to_string(one.high_watermark.value());
+  }
+  return text;
+}
+
+std::string text(const ReplicationProgress& message) {
+  std::string text = "I have";
+  for (const ReplicationProgress::Partition& one : message.partitions) {
+    text += " " + text_of_stream(one.stream) + " up to " + std::to_string(one.ends.log_end.value()) + ", synced " +
+            std::to_string(one.ends.synced_end.value());
+  }
+  return text;
+}
+
+std::string text_of(const PeerMessage& message) {
+  if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*said);
+  if (const auto* said = std::get_if<ReplicationMessage>(&message.what)) {
+    return std::visit([](const auto& one) { return text(one); }, *said);
+  }
+  const std::string number = "(" + std::to_string(message.question) + ") ";
+  if (const auto* asked = std::get_if<ControllerRequest>(&message.what)) return number + text(*asked);
+  if (const auto* answer = std::get_if<ControllerResponse>(&message.what)) return number + text(*answer);
+  if (const auto* check = std::get_if<TransactionCheck>(&message.what)) return number + text(*check);
+  if (const auto* wanted = std::get_if<MarkersWanted>(&message.what)) return number + text(*wanted);
+  return number + text(std::get<TransactionVerdict>(message.what));
+}
+
+}  // namespace
+
+SimLinks::Pair& SimLinks::pair_of(BrokerId one, BrokerId other) {
+  OTTLA_ASSERT(one != other && machines_.contains(one) && machines_.contains(other), one.value(), other.value());
+  Pair& pair = pairs_[std::minmax(one, other)];
+  pair.ends[0].node = std::min(one, other);
+  pair.ends[1].node = std::max(one, other);
+  return pair;
+}
+
+Duration SimLinks::delay() {
+  const Duration usual = Duration::from_us(prng_.between(20, 500));
+  return slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual;
+}
+
+void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
+  Pair& pair = pair_of(from, envelope.to);
+  End& end = end_of(pair, from);
+  if (end.link == 0 && pair.opens == nullptr) open(pair, end);
+  Instant arrives = clock_.now() + delay();
+  if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
+  end.sent.push_back(
+      {.link = end.link == 0 ? pair.link : end.link, .arrives = arrives, .message = std::move(envelope.message)});
+  if (end.link != 0) deliver_later(pair, end);
+}
+
+void SimLinks::open(Pair& pair, End& from) {
+  const uint64_t link = ++pair.link;
+  pair.opens = &from;
+  pair.opens_since = clock_.now();
+  clock_.after(delay(), [this, &pair, link] { knock(pair, link); });
+}
+
+void SimLinks::knock(Pair& pair, uint64_t link) {
+  if (pair.link != link || pair.opens == nullptr) return;
+  End& from = *pair.opens;
+  End& to = pair.other(from);
+  if (is_cut(from, to) || is_cut(to, from) || !machine(to).has_power()) {
+    if (clock_.now() < pair.opens_since + kOpenPatience) {
+      clock_.after(pause(), [this, &pair, link] { knock(pair, link); });
+      return;
+    }
+    pair.opens = nullptr;
+    forget(from, link);
+    trace_.tell(from.node, to.node, "no link can be opened");
+    give_up_waiting(pair, to);
+    return machine(from).tell([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  }
+  pair.opens = nullptr;
+  if (!machine(to).running() || refusing_.contains(to.node)) {
+    forget(from, link);
+    trace_.tell(from.node, to.node, "the link is refused");
+    give_up_waiting(pair, to);
+    return machine(from).tell([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::process); });
+  }
+  trace_.tell(from.node, to.node, "a link is open");
+  for (End& end : pair.ends) {
+    if (end.link != 0) close(pair, end, false);
+    forget(end, link - 1);
+    end.link = link;
+    const BrokerId peer = pair.other(end).node;
+    machine(end).tell([peer, incarnation = machine(pair.other(end)).broker().incarnation()](Broker& broker) {
+      broker.peer_opened(peer, incarnation);
+    });
+    deliver_later(pair, end);
+  }
+}
+
+// This end waited for the link that the other one could not open.
+void SimLinks::give_up_waiting(Pair& pair, End& end) {
+  if (!forget(end, pair.link)) return;
+  machine(end).tell([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+}
+
+void SimLinks::deliver_later(Pair& pair, End& from) {
+  if (from.sent.empty() || std::exchange(from.delivering, true)) return;
+  clock_.at(from.sent.front().arrives, [this, &pair, &from] {
+    from.delivering = false;
+    deliver(pair, from);
+  });
+}
+
+void SimLinks::deliver(Pair& pair, End& from) {
+  if (from.sent.empty()) return;
+  Letter& letter = from.sent.front();
+  End& to = pair.other(from);
+  if (pair.opens != nullptr && letter.link == pair.link) return;  // it waits for the link that is being opened
+  if (is_cut(from, to) || !machine(to).has_power()) {
+    from.stuck_since = std::min(from.stuck_since, clock_.now());
+    if (clock_.now() < from.stuck_since + kSendPatience) {
+      letter.arrives = clock_.now() + pause();
+      return deliver_later(pair, from);
+    }
+    const uint64_t link = letter.link;
+    from.stuck_since = Instant::never();
+    forget(from, link);
+    if (from.link == link) close(pair, from, false);
+    if (to.link == link) notice_silence(pair, to);
+    return deliver_later(pair, from);
+  }
+  from.stuck_since = Instant::never();
+  if (letter.link != to.link) {  // the process that had this link is gone, or has another one
+    const uint64_t link = letter.link;
+    forget(from, link);
+    if (from.link == link) close(pair, from, true);
+    return deliver_later(pair, from);
+  }
+  std::optional<PeerMessage> message = std::move(letter.message);
+  from.sent.pop_front();
+  if (message.has_value()) {
+    ++delivered_;
+    if (trace_.on()) trace_.tell(from.node, to.node, text_of(*message));
+    machine(to).tell([peer = from.node, said = std::move(*message)](Broker& broker) mutable {
+      broker.peer_message(peer, std::move(said));
+    });
+  } else {
+    close(pair, to, true);
+  }
+  deliver_later(pair, from);
+}
+
+void SimLinks::close(Pair& pair, End& end, bool opens_another) {
+  forget(end, end.link);
+  end.link = 0;
+  if (!machine(end).running()) return;
+  const BrokerId peer = pair.other(end).node;
+  machine(end).tell([peer](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  if (opens_another && pair.opens == nullptr) open(pair, end);
+}
+
+void SimLinks::notice_silence(Pair& pair, End& end) {
+  clock_.after(kSendPatience, [this, &pair, &end, link = end.link] {
+    if (end.link == link) close(pair, end, true);
+  });
+}
+
+bool SimLinks::forget(End& end, uint64_t up_to) {
+  return std::erase_if(end.sent, [&](const Letter& letter) { return letter.link <= up_to; }) > 0;
+}
+
+void SimLinks::cut(BrokerId from, BrokerId to) {
+  trace_.tell(from, to, "nothing arrives any more");
+  cuts_.insert({from, to});
+}
+
+void SimLinks::heal(BrokerId from, BrokerId to) {
+  if (cuts_.erase({from, to}) > 0) trace_.tell(from, to, "everything arrives again");
+}
+
+void SimLinks::refuse(BrokerId node, bool refuses) {
+  trace_.tell(node, refuses ? "refuses new links" : "takes new links again");
+  refuses ? (void)refusing_.insert(node) : (void)refusing_.erase(node);
+}
+
+void SimLinks::mend() {
+  if (cuts_.empty() && refusing_.empty()) return;
+  trace_.tell("all links", "are mended");
+  cuts_.clear();
+  refusing_.clear();
+}
+
+void SimLinks::drop(BrokerId one, BrokerId other) {
+  trace_.tell(one, other, "the link ends");
+  Pair& pair = pair_of(one, other);
+  for (End& end : pair.ends) {
+    if (end.link != 0) close(pair, end, true);
+  }
+}
+
+void SimLinks::process_ended(BrokerId node, bool says_so) {
+  for (auto& [nodes, pair] : pairs_) {
+    if (nodes.first != node && nodes.second != node) continue;
+    End& end = end_of(pair, node);
+    End& other = pair.other(end);
+    if (pair.opens == &end) {
+      pair.opens = nullptr;
+      forget(end, pair.link);
+      give_up_waiting(pair, other);
+    }
+    if (!says_so && other.link != 0 && other.link == end.link) notice_silence(pair, other);
+    if (end.link != 0 && says_so) {
+      Instant arrives = clock_.now() + delay();
+      if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
+      end.sent.push_back({.link = end.link, .arrives = arrives, .message = std::nullopt});
+      deliver_later(pair, end);
+    }
+    end.link = 0;
+  }
+}
+
+}  // namespace ottla::sim

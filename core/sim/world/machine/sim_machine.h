@@ -1,0 +1,162 @@
+// A simulated machine with one broker on it. It is a host, as cluster/node is: it gives the broker time, bytes and
+// finished jobs, and does what the broker asks for. Its disks, its network and its threads are simulated from the seed.
+//
+//   SimMachine machine(clock, seed, options);
+//   machine.start();                 // the process starts
+//   machine.cut_power();             // memory is lost, and some of what was not synced
+//   machine.kill();                  // kill -9: memory is lost, the disk's cache is not
+//   machine.stop();                  // SIGTERM: drains and checkpoints, then the process ends
+//
+// The broker gets a turn some time after something has happened, and then gets all that has happened by then. Bytes
+// that were on their way when the process ended may still arrive, as on a real network.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/broker/broker.h"
+#include "core/sim/seeded_entropy.h"
+#include "core/sim/sim_disk.h"
+#include "core/sim/sim_jobs.h"
+#include "core/sim/sim_log.h"
+#include "core/sim/trace_hash.h"
+#include "core/sim/world/machine/sim_links.h"
+#include "core/sim/world/machine/sim_pipe.h"
+
+namespace ottla::sim {
+
+// The length of a pause that only resume() ends.
+inline constexpr Duration kUntilResumed = Duration::from_s(int64_t{100} * 365 * 24 * 3600);
+inline std::string pause_text(Duration duration) {
+  return duration == kUntilResumed ? "until it is resumed" : "for " + std::to_string(duration.ms()) + " ms";
+}
+
+// A connection between a client and a broker. It lives until both sides have let go of it.
+struct SimLink {
+  SimLink(SimClock& clock, Prng& prng, const SimPipe::Options& options)
+      : up(clock, prng.next(), options), down(clock, prng.next(), options) {}
+  SimPipe up;         // to the broker
+  SimPipe down;       // to the client
+  bool lost = false;  // neither side gets anything any more
+};
+using SimLinkPtr = std::shared_ptr<SimLink>;
+
+class SimMachine {
+ public:
+  struct Options {
+    std::map<std::string, std::string> settings{};  // in addition to those that start() sets
+    SimDiskOptions disk{};
+    size_t disk_count = 1;  // data directories, each on a disk of its own; the metadata log is on the first
+    std::string host = "sim";
+    uint16_t port = 9092;
+    BrokerId node{1};
+    std::optional<std::vector<BrokerId>> voters{};  // as in BrokerOptions
+    size_t metadata_push_max = BrokerOptions().metadata_push_max;
+    size_t replication_window_size = BrokerOptions().replication_window_size;
+    Duration clock_ahead{};  // by how much its monotonic clock differs from the world's
+    // The time between an event and the broker's next turn.
+    Duration turn_least = Duration::from_us(1);
+    Duration turn_most = Duration::from_us(50);
+    const SimTrace* trace = nullptr;  // outlives the machine
+  };
+
+  // `links` lead to other machines, and outlive this one; null if it is alone.
+  SimMachine(SimClock& clock, uint64_t seed, Options options, SimLinks* links = nullptr);
+  ~SimMachine();
+  SimMachine(const SimMachine&) = delete;
+  SimMachine& operator=(const SimMachine&) = delete;
+
+  // Returns false if the broker could not start; trouble() says why.
+  bool start();
+  void kill();
+  void cut_power();
+  // Cuts the power after `change_count` more changes on one disk. on_power_lost is then called, from an event of its
+  // own. Until then the broker may still use the other disks, but nothing that it sends leaves the machine.
+  void cut_power_after(uint64_t change_count, size_t disk = 0);
+  std::function<void()> on_power_lost;
+  void replace_disks();           // by empty ones; the power is cut
+  void stop(Duration drain);      // running() becomes false when it is done
+  void pause(Duration duration);  // the process is stopped and continued; what comes in meanwhile waits
+  void resume();                  // before the time is up
+  // Writes into the node's settings file, which is read at the next start.
+  void write_setting(const std::string& name, const std::string& value) { options_.settings[name] = value; }
+
+  [[nodiscard]] bool running() const { return broker_ != nullptr; }
+  [[nodiscard]] bool has_power() const { return has_power_; }
+  [[nodiscard]] bool stopping() const { return stopping_; }
+  [[nodiscard]] bool ready() const { return broker_ != nullptr && broker_->ready(); }
+  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  Broker& broker() { return *broker_; }
+  SimDisk& disk(size_t index = 0) { return *disks_[index]; }
+  [[nodiscard]] size_t disk_count() const { return disks_.size(); }
+  SimLog& log() { return log_; }
+  SimJobs& jobs() { return jobs_; }
+  SimWallClock& wall() { return wall_; }
+  [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] uint64_t turn_count() const { return turns_; }
+  [[nodiscard]] uint64_t trace_hash() const;
+
+  // A client connects. Returns false if the broker does not listen.
+  bool accept(const SimLinkPtr& link);
+  // Something comes from another node. The broker gets it in its next turn.
+  void tell(std::function<void(Broker&)> news);
+  std::function<void()> on_turn;  // after each turn, while the broker runs
+
+ private:
+  struct Connection {
+    SimLinkPtr link;
+    std::deque<Output> outputs;
+    size_t to_tell = 0;  // bytes sent since the last turn
+    bool reading = true;
+    bool closing = false;
+  };
+
+  void trace(std::string_view what) const {
+    if (options_.trace != nullptr) options_.trace->tell(options_.node, what);
+  }
+  void wake();
+  void turn();
+  void give_bytes();
+  void take_effects();
+  void flush(Connection& connection);
+  void forget(ConnectionId id);
+  void vanish();
+  [[nodiscard]] Instant now() const { return clock_.now() + options_.clock_ahead; }  // as the broker sees it
+  [[nodiscard]] bool power_is_gone();
+
+  SimClock& clock_;
+  SimLinks* links_;
+  Prng prng_;
+  Options options_;
+  SimWallClock wall_;
+  std::vector<std::unique_ptr<SimDisk>> disks_;
+  SimLog log_;
+  SeededEntropy entropy_;
+  std::unique_ptr<SettingValues> settings_;
+  SimJobs jobs_;
+  std::unique_ptr<Broker> broker_;
+  Effects effects_;
+  std::map<ConnectionId, Connection> connections_;
+  std::vector<std::function<void(Broker&)>> news_;
+  std::vector<std::pair<JobId, JobResult>> completed_;
+  std::map<JobId, JobId> job_ids_;  // from our ids to the broker's
+  std::optional<EventId> turn_event_;
+  EventId timer_{};
+  uint64_t next_connection_ = 1;
+  uint64_t turns_ = 0;
+  uint64_t boots_ = 1;
+  Instant asleep_until_;
+  bool has_power_ = true;
+  bool stopping_ = false;
+  bool power_told_ = false;
+  std::string trouble_;
+  TraceHash hash_;
+};
+
+}  // namespace ottla::sim

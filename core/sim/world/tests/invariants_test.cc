@@ -1,0 +1,286 @@
+// Tests the checker itself: it must notice each way to break a promise, and accept what is allowed.
+#include "core/sim/world/invariants/invariants.h"
+
+#include <gtest/gtest.h>
+
+namespace ottla::sim {
+namespace {
+
+const TopicPartition kKept{"kept", PartitionIndex(0)};    // persisted
+const TopicPartition kLoose{"loose", PartitionIndex(0)};  // replicated
+const TopicPartition kShort{"short", PartitionIndex(0)};  // expires
+const TopicPartition kKeyed{"keyed", PartitionIndex(0)};  // compacted
+constexpr Instant kEarly = Instant::from_ns(0);
+constexpr Instant kLate = kEarly + Invariants::kDeletionKept;
+
+class InvariantsTest : public testing::Test {
+ protected:
+  InvariantsTest() {
+    invariants_.add_topic("kept", {.persisted = true});
+    invariants_.add_topic("loose", {.persisted = false});
+    invariants_.add_topic("short", {.expires = true});
+    invariants_.add_topic("keyed", {.compacted = true});
+  }
+  struct Written {
+    RecordNumber number;
+    std::string key;
+    std::string value;
+    Timestamp timestamp;
+  };
+  Written write(const TopicPartition& partition, uint32_t writer = 0) {
+    RecordToAppend record;
+    const RecordNumber number = invariants_.write(writer, partition, record);
+    return {number, record.key ? std::string(record.key->text()) : "", std::string(record.value->text()),
+            record.timestamp};
+  }
+  void acknowledge(const Written& record, int64_t offset) {
+    invariants_.delivered({.token = record.number, .error = ErrorCode::none, .offset = Offset(offset)});
+  }
+  Fetched fetched(const TopicPartition& partition, int64_t base, const std::vector<Written>& records) {
+    BatchBuilder builder;
+    BytesBuffer out;
+    builder.start({.base_offset = Offset(base)}, out);
+    for (const Written& record : records) {
+      RecordToAppend append{.timestamp = record.timestamp, .value = BytesView::of(record.value)};
+      if (!record.key.empty()) append.key = BytesView::of(record.key);
+      builder.append(append);
+    }
+    builder.finish();
+    return {.partition = partition,
+            .position = Offset(base),
+            .high_watermark = Offset(base + static_cast<int64_t>(records.size())),
+            .records = out.freeze()};
+  }
+  // The first broken promise, if the log starts at `start` and has `content`.
+  std::string end(const TopicPartition& partition, int64_t start, const Invariants::Content& content) {
+    const Offset last = content.empty() ? Offset(start) : content.rbegin()->first + 1;
+    invariants_.check_at_the_end(partition, Offset(start), last, content);
+    return invariants_.violation();
+  }
+  std::string end(const TopicPartition& partition, const Invariants::Content& content) {
+    invariants_.check_at_the_end(partition, Offset(0), Offset(static_cast<int64_t>(content.size())), content);
+    return invariants_.violation();
+  }
+
+  Invariants invariants_{1};
+};
+
+TEST_F(InvariantsTest, accept_a_log_that_has_everything) {
+  const Written a = write(kKept);
+  const Written b = write(kKept);
+  acknowledge(a, 0);
+  acknowledge(b, 1);
+  invariants_.saw(fetched(kKept, 0, {a, b}));
+  invariants_.power_was_cut(Instant());
+  EXPECT_EQ(end(kKept, {{Offset(0), a.number}, {Offset(1), b.number}}), "");
+  EXPECT_EQ(invariants_.acknowledged_count(), 2U);
+  EXPECT_EQ(invariants_.seen_count(), 2U);
+}
+
+TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged) {
+  const Written a = write(kKept);
+  acknowledge(a, 0);
+  EXPECT_NE(end(kKept, {}).find("is lost"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_lost_record_that_was_read) {
+  const Written a = write(kKept);
+  invariants_.saw(fetched(kKept, 0, {a}));
+  invariants_.power_was_cut(Instant());
+  EXPECT_NE(end(kKept, {}).find("is lost"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_another_record_at_the_same_offset) {
+  const Written a = write(kKept);
+  const Written b = write(kKept);
+  acknowledge(a, 0);
+  invariants_.saw(fetched(kKept, 0, {b}));
+  EXPECT_NE(invariants_.violation().find("was read where"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_record_at_two_offsets) {
+  const Written a = write(kKept);
+  acknowledge(a, 0);
+  invariants_.saw(fetched(kKept, 5, {a}));
+  EXPECT_NE(invariants_.violation().find("and before at 0"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_record_that_is_stored_twice) {
+  const Written a = write(kKept);
+  EXPECT_NE(end(kKept, {{Offset(0), a.number}, {Offset(1), a.number}}).find("a second time"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_records_out_of_order) {
+  const Written a = write(kKept);
+  const Written b = write(kKept);
+  EXPECT_NE(end(kKept, {{Offset(0), b.number}, {Offset(1), a.number}}).find("behind"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_gap) {
+  const Written a = write(kKept);
+  const Written b = write(kKept);
+  EXPECT_NE(end(kKept, {{Offset(0), a.number}, {Offset(2), b.number}}).find("a gap"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_an_altered_record) {
+  Written a = write(kKept);
+  a.value.back() = static_cast<char>(a.value.back() ^ 1);
+  invariants_.saw(fetched(kKept, 0, {a}));
+  EXPECT_NE(invariants_.violation().find("altered"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_record_of_another_partition) {
+  const Written a = write(kLoose);
+  invariants_.saw(fetched(kKept, 0, {a}));
+  EXPECT_NE(invariants_.violation().find("nobody wrote there"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_torn_batch) {
+  const Written a = write(kKept);
+  Fetched torn = fetched(kKept, 0, {a});
+  BytesBuffer bytes;
+  bytes.append(torn.records.view());
+  bytes.data()[bytes.size() - 1] ^= 1;
+  torn.records = bytes.freeze();
+  invariants_.saw(torn);
+  EXPECT_NE(invariants_.violation().find("torn"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_records_served_above_the_high_watermark) {
+  const Written a = write(kKept);
+  Fetched early = fetched(kKept, 0, {a});
+  early.high_watermark = Offset(0);
+  invariants_.saw(early);
+  EXPECT_NE(invariants_.violation().find("high watermark"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, allow_a_power_cut_to_take_the_last_unsynced_records) {
+  const Written a = write(kLoose);
+  const Written b = write(kLoose);
+  const Written c = write(kLoose);
+  acknowledge(a, 0);
+  acknowledge(b, 1);
+  invariants_.power_was_cut(Instant());
+  acknowledge(c, 1);
+  EXPECT_EQ(end(kLoose, {{Offset(0), a.number}, {Offset(1), c.number}}), "");
+}
+
+TEST_F(InvariantsTest, notice_a_power_cut_that_took_records_from_the_middle) {
+  const Written a = write(kLoose);
+  const Written b = write(kLoose);
+  const Written c = write(kLoose, 1);
+  acknowledge(a, 0);
+  acknowledge(b, 1);
+  invariants_.power_was_cut(Instant());
+  EXPECT_NE(end(kLoose, {{Offset(0), c.number}, {Offset(1), b.number}}).find("one before it is lost"),
+            std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_unsynced_records_that_were_lost_without_a_power_cut) {
+  const Written a = write(kLoose);
+  acknowledge(a, 0);
+  EXPECT_NE(end(kLoose, {}).find("is lost"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_broker_that_forgot_a_producer) {
+  const Written a = write(kKept);
+  invariants_.delivered({.token = a.number, .error = ErrorCode::out_of_order_sequence_number});
+  EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
+}
+
+// Its batches were deleted before they were acknowledged, and then the process was killed.
+TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_deleted) {
+  for (const TopicPartition& partition : {kShort, kKept}) {
+    acknowledge(write(partition), 0);
+    const Written lost = write(partition);
+    if (partition == kKept) invariants_.asked_to_delete(kKept, Offset(2));
+    invariants_.process_was_killed(kEarly);
+    invariants_.delivered({.token = lost.number, .error = ErrorCode::out_of_order_sequence_number});
+    EXPECT_EQ(invariants_.violation(), "") << partition.text();
+  }
+}
+
+TEST_F(InvariantsTest, notice_a_forgotten_producer_whose_last_batches_are_there) {
+  acknowledge(write(kKept), 0);
+  const Written refused = write(kKept);
+  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.process_was_killed(kEarly);
+  invariants_.delivered({.token = refused.number, .error = ErrorCode::out_of_order_sequence_number});
+  EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_records_that_were_deleted_without_a_request) {
+  const Written a = write(kKept);
+  const Written b = write(kKept);
+  acknowledge(a, 0);
+  acknowledge(b, 1);
+  invariants_.asked_to_delete(kKept, Offset(1));
+  EXPECT_EQ(end(kKept, 1, {{Offset(1), b.number}}), "");
+  EXPECT_NE(end(kKept, 2, {}).find("nobody asked"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
+  const Written a = write(kKept);
+  acknowledge(a, 0);
+  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.log_starts_at(kKept, Offset(1), kEarly);
+  invariants_.process_was_killed(kLate);
+  EXPECT_NE(end(kKept, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, allow_a_kill_to_undo_a_young_deletion) {
+  const Written a = write(kKept);
+  acknowledge(a, 0);
+  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.log_starts_at(kKept, Offset(1), kEarly + Duration::from_ns(1));
+  invariants_.process_was_killed(kLate);
+  EXPECT_EQ(end(kKept, 0, {{Offset(0), a.number}}), "");
+}
+
+TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {
+  const Written a = write(kKept);
+  Fetched deleted = fetched(kKept, 0, {a});
+  deleted.log_start = Offset(1);
+  invariants_.saw(deleted);
+  EXPECT_NE(invariants_.violation().find("the log starts at 1"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, allow_retention_to_take_only_the_first_records) {
+  const Written a = write(kShort);
+  const Written b = write(kShort);
+  const Written c = write(kShort);
+  acknowledge(a, 0);
+  acknowledge(b, 1);
+  acknowledge(c, 2);
+  EXPECT_EQ(end(kShort, 1, {{Offset(1), b.number}, {Offset(2), c.number}}), "");
+  EXPECT_NE(end(kShort, 0, {{Offset(0), a.number}, {Offset(2), c.number}}).find("is lost"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, allow_compaction_to_take_a_record_with_a_newer_one_of_its_key) {
+  const Written first = write(kKeyed);
+  for (int i = 1; i < 17; ++i) write(kKeyed);  // keys repeat after seventeen
+  const Written again = write(kKeyed);
+  ASSERT_EQ(first.key, again.key);
+  ASSERT_NE(first.key, "");
+  acknowledge(first, 0);
+  acknowledge(again, 5);
+  EXPECT_EQ(end(kKeyed, 0, {{Offset(5), again.number}}), "");
+}
+
+TEST_F(InvariantsTest, notice_compaction_that_took_the_newest_record_of_a_key) {
+  const Written first = write(kKeyed);
+  const Written other = write(kKeyed);
+  ASSERT_NE(first.key, other.key);
+  acknowledge(first, 0);
+  acknowledge(other, 5);
+  EXPECT_NE(end(kKeyed, 0, {{Offset(5), other.number}}).find("is lost"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged_without_an_offset) {
+  const Written a = write(kKept);
+  acknowledge(a, -1);
+  EXPECT_NE(end(kKept, {}).find("nowhere"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace ottla::sim

@@ -1,0 +1,97 @@
+#include "core/sim/world/workloads/workloads.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "core/sim/world/tests/seeds_testing.h"
+
+namespace ottla::sim {
+namespace {
+
+constexpr uint64_t kManySeeds = 1'000;
+
+// Lives without these prove less than they say.
+constexpr const char* kMustHappen[] = {
+    "elections",
+    "truncations",
+    "snapshots sent",
+    "changes of voters",
+    "voters changed by people",
+    "one-way cuts",
+    "disks lost",
+    "disks with records lost",
+    "disks replaced in turn",
+    "topics created",
+    "deletions",
+    "changes of in-sync sets",
+    "changes of leaders",
+    "moves of copies",
+    "zombies' commits refused",
+    "commits looked for at other nodes",
+    "transactions of offsets",
+    "changes of a group's protocol",
+    "own members' commits",
+    "own members that stayed away",
+    "coordinators' partitions compacted",
+    "late requests refused",
+    "empty transactions",
+    "new producer ids",
+};
+
+uint64_t from_environment(const char* name, uint64_t otherwise) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+// `make sim` sets other seeds by OTTLA_SEEDS and OTTLA_FIRST_SEED. OTTLA_TRACE=1 prints all that happens.
+// OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
+TEST(Simulation, violates_no_invariant_in_any_seed) {
+  const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
+  const uint64_t count = from_environment("OTTLA_SEEDS", kManySeeds);
+  const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
+  const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
+  RunOutcome all;
+  const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
+  uint64_t lived = 0;
+  for (uint64_t seed = first; lived < count && !HasFailure(); ++seed) {
+    const RunProfile& kind = profile_of(seed);
+    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor, .trace = trace};
+    if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
+    ++lived;
+    const RunOutcome one = kind.live(seed, options);
+    SCOPED_TRACE("To live it again: " + kind.command(seed) + "\nor in Python: " + kind.python(seed));
+    EXPECT_EQ(one.violation, "") << "The end of its story:\n" << one.diagnostics;
+    EXPECT_GE(one.operations, 500U);
+    EXPECT_GE(one.faults(), 2U);
+    all.add(one);
+  }
+  std::printf("%lu lives: %s\n", static_cast<unsigned long>(lived), all.text().c_str());
+  if (count < kManySeeds || only_disks || HasFailure()) return;
+  for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
+}
+
+// All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
+TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
+  constexpr uint64_t kSeed = 8660;
+  const RunProfile& kind = profile_of(kSeed);
+  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .replication_factor = kind.replication_factor}).violation, "");
+}
+
+TEST(Simulation, is_a_function_of_its_seed) {
+  for (const RunProfile& kind : run_profiles()) {
+    SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
+                 std::to_string(kind.replication_factor) + " copies");
+    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor};
+    for (uint64_t seed = 1; seed <= 3; ++seed) {
+      const RunOutcome once = kind.live(seed, options);
+      const RunOutcome again = kind.live(seed, options);
+      EXPECT_EQ(once.trace_hash, again.trace_hash) << "seed " << seed << ": " << once.text() << "\n" << again.text();
+    }
+    EXPECT_NE(kind.live(1, options).trace_hash, kind.live(2, options).trace_hash);
+  }
+}
+
+}  // namespace
+}  // namespace ottla::sim

@@ -1,0 +1,122 @@
+#include "core/sim/world/workloads/assignor.h"
+
+#include <algorithm>
+
+#include "core/wire/internal_records.h"
+#include "core/wire/records/consumer_protocol.h"
+
+namespace ottla::sim {
+
+namespace {
+
+using Subscription = wire::ConsumerProtocolSubscription;
+using Assignment = wire::ConsumerProtocolAssignment;
+constexpr wire::Version kVersion = 2;  // the first version with generations, which tell old claims from new ones
+
+template <wire::WireMessage M>
+std::string written(const M& record) {
+  BytesBuffer out;
+  wire::write_record_prefix(wire::message_of<M>(), kVersion, out);
+  const auto encoded = wire::encode(record, kVersion, out);
+  OTTLA_ASSERT(encoded.ok());
+  return std::string(out.view().text());
+}
+
+template <wire::WireMessage M>
+M read(std::string_view bytes, wire::Arena& arena) {
+  M record;
+  const auto opened = wire::open_record(wire::message_of<M>(), BytesView::of(bytes));
+  OTTLA_ASSERT(opened.ok());
+  const auto decoded = wire::decode(opened.value().body, opened.value().version, arena, record);
+  OTTLA_ASSERT(decoded.ok());
+  return record;
+}
+
+template <class Topic>
+std::span<Topic> topics_of(const PartitionSet& partitions, wire::Arena& arena) {
+  const auto topics = arena.array<Topic>(partitions.size());
+  size_t count = 0;
+  for (const TopicPartition& partition : partitions) {
+    const auto index = arena.array<int32_t>(1);
+    index[0] = partition.partition.value();
+    topics[count].topic = std::string_view(partition.topic);
+    topics[count++].partitions = index;
+  }
+  return topics;
+}
+
+template <class Topics>
+PartitionSet partitions_of(const Topics& topics) {
+  PartitionSet partitions;
+  for (const auto& topic : topics) {
+    for (const int32_t index : topic.partitions)
+      partitions.insert({std::string(topic.topic.view()), PartitionIndex(index)});
+  }
+  return partitions;
+}
+
+}  // namespace
+
+std::string encode(const MemberSubscription& wish) {
+  wire::Arena arena;
+  const auto names = arena.array<wire::String>(wish.topics.size());
+  for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(wish.topics[i]);
+  Subscription said;
+  said.topics = names;
+  said.owned_partitions = topics_of<Subscription::TopicPartitions>(wish.owned, arena);
+  said.generation_id = wish.generation;
+  return written(said);
+}
+
+MemberSubscription decode_subscription(std::string_view bytes) {
+  wire::Arena arena;
+  const auto said = read<Subscription>(bytes, arena);
+  MemberSubscription wish{.topics = {}, .owned = partitions_of(said.owned_partitions), .generation = said.generation_id};
+  for (const wire::String& topic : said.topics) wish.topics.emplace_back(topic.view());
+  return wish;
+}
+
+std::string encode(const PartitionSet& assignment) {
+  wire::Arena arena;
+  Assignment said;
+  said.assigned_partitions = topics_of<Assignment::TopicPartitions>(assignment, arena);
+  return written(said);
+}
+
+PartitionSet decode_assignment(std::string_view bytes) {
+  if (bytes.empty()) return {};  // the leader did not know this member
+  wire::Arena arena;
+  return partitions_of(read<Assignment>(bytes, arena).assigned_partitions);
+}
+
+std::map<std::string, PartitionSet> assign_partitions(const std::map<std::string, MemberSubscription>& members,
+                                              const std::map<std::string, int32_t>& partition_counts) {
+  std::map<TopicPartition, std::pair<int32_t, std::string>> holders;  // by the newest claim
+  size_t partition_count = 0;
+  for (const auto& [topic, count] : partition_counts) partition_count += static_cast<size_t>(count);
+  for (const auto& [id, wish] : members) {
+    for (const TopicPartition& partition : wish.owned) {
+      const auto at = holders.try_emplace(partition, wish.generation, id).first;
+      if (at->second.first < wish.generation) at->second = {wish.generation, id};
+    }
+  }
+  const size_t share = (partition_count + members.size() - 1) / members.size();
+  std::map<std::string, PartitionSet> shares;
+  for (const auto& [id, wish] : members) shares[id];
+  for (const auto& [partition, holder] : holders) {
+    PartitionSet& kept = shares[holder.second];
+    if (kept.size() < share) kept.insert(partition);
+  }
+  for (const auto& [topic, count] : partition_counts) {
+    for (int32_t index = 0; index < count; ++index) {
+      const TopicPartition partition{topic, PartitionIndex(index)};
+      if (holders.contains(partition)) continue;
+      std::min_element(shares.begin(), shares.end(), [](const auto& a, const auto& b) {
+        return a.second.size() < b.second.size();
+      })->second.insert(partition);
+    }
+  }
+  return shares;
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,32 @@
+// A life of three or five nodes in which clients only create and delete topics, through any of the nodes. No partition
+// has records, so a machine may lose its disk.
+#pragma once
+
+#include <list>
+#include <optional>
+
+#include "core/sim/world/workloads/simulation_run.h"
+#include "core/sim/world/workloads/topic_admin_client.h"
+#include "core/sim/world/workloads/voter_admin_client.h"
+
+namespace ottla::sim {
+
+class ClusterWorkload : public SimulationRun {
+ public:
+  ClusterWorkload(uint64_t seed, const RunOptions& options);
+
+ private:
+  void begin() override;
+  [[nodiscard]] uint64_t operations() const override;
+  void rest() override;
+  void check() override;
+  void tell(RunOutcome& outcome) const override;
+  [[nodiscard]] Duration calm_max() const override { return Duration::from_ms(1'500); }
+  // Where people change the voters there may be two, and these bear no such loss.
+  [[nodiscard]] bool spares_a_disk() const override { return !voter_admin_.has_value(); }
+
+  std::list<TopicAdminClient> topic_admins_;
+  std::optional<VoterAdminClient> voter_admin_;  // in every second life
+};
+
+}  // namespace ottla::sim

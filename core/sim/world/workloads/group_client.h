@@ -1,0 +1,90 @@
+// A program that reads as a member of a group with the client of core/client, as people use it. GroupMember makes its
+// own requests instead, and so tries more than a correct client does.
+//
+// What such a group promises is checked by HandledRecords:
+//
+//   * while a member has a partition, it gets all its records, in order and once;
+//   * whoever gets the partition next begins at or above everything that was committed, so nothing comes again without a
+//     reason, and at or below the first record that nobody has handled, so nothing is lost.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/sim/world/workloads/record_clients.h"
+
+namespace ottla::sim {
+
+// The partitions must not have gaps between their offsets.
+class HandledRecords {
+ public:
+  HandledRecords(Invariants& invariants, std::string group) : invariants_(invariants), group_(std::move(group)) {}
+
+  // A member gets records. `before` is the last one that it got since it got the partition.
+  void given(const TopicPartition& partition, std::optional<Offset> before, const std::vector<int64_t>& offsets);
+  void handled(const TopicPartition& partition, Offset offset);
+  // A commit of everything below `end` was acknowledged.
+  void committed(const TopicPartition& partition, Offset end);
+  // Everything below it is handled.
+  [[nodiscard]] Offset end(const TopicPartition& partition) { return places_[partition].end; }
+  [[nodiscard]] const std::string& group() const { return group_; }
+
+ private:
+  struct Place {
+    Offset end{0};
+    std::set<Offset> ahead;  // handled, but not everything before them
+    Offset committed{0};
+  };
+  Invariants& invariants_;
+  const std::string group_;
+  std::map<TopicPartition, Place> places_;
+};
+
+class GroupClient {
+ public:
+  GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number, GroupConsumerOptions options);
+
+  [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged commits
+  [[nodiscard]] uint64_t absence_count() const { return absences_; }
+  // It starts, if it does not run, and stays.
+  void rest() { resting_ = true; }
+  [[nodiscard]] const std::string& group() const { return handled_.group(); }
+
+ private:
+  // What it has got of a partition since it has it.
+  struct Work {
+    uint64_t tenure = 0;
+    std::optional<Offset> last;
+    std::vector<Offset> in_hand;
+  };
+  void act();
+  bool live_on();
+  void take();
+  void work();
+  void commit();
+
+  World& world_;
+  Invariants& invariants_;
+  HandledRecords& handled_;
+  const uint32_t number_;
+  GroupConsumerOptions options_;
+  Prng prng_;
+  SimClient& client_;
+  GroupConsumer* consumer_ = nullptr;
+  std::map<TopicPartition, Work> work_;
+  DecompressionScratch scratch_;
+  Instant away_until_;
+  uint64_t processes_ = 0;
+  bool leaving_ = false;
+  bool resting_ = false;
+  bool committing_ = false;
+  uint64_t operations_ = 0;
+  uint64_t absences_ = 0;
+  PeriodicTask task_;
+};
+
+}  // namespace ottla::sim

@@ -1,0 +1,39 @@
+#include "core/sim/world/workloads/group_requests.h"
+
+namespace ottla::sim {
+
+void describe_commit(const Credentials& as, const TopicPartition& partition, Offset offset,
+                     wire::OffsetCommitRequest& request, wire::Arena& arena) {
+  const auto topics = only_topic<wire::OffsetCommitRequest::Topic>(arena, partition.topic);
+  const auto partitions = arena.array<wire::OffsetCommitRequest::Partition>(1);
+  partitions[0].partition_index = partition.partition.value();
+  partitions[0].committed_offset = offset.value();
+  topics[0].partitions = partitions;
+  request.group_id = arena.copy(as.group);
+  request.member_id = arena.copy(as.member);
+  request.generation_id_or_member_epoch = as.epoch;
+  if (as.instance) request.group_instance_id = arena.copy(*as.instance);
+  request.topics = topics;
+}
+
+void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
+                     wire::Arena& arena) {
+  const auto topics = only_topic<wire::OffsetFetchRequest::Topic>(arena, partition.topic);
+  const auto indexes = arena.array<int32_t>(1);
+  indexes[0] = partition.partition.value();
+  topics[0].partition_indexes = indexes;
+  const auto groups = arena.array<wire::OffsetFetchRequest::Group>(1);
+  groups[0].group_id = arena.copy(group);
+  groups[0].topics = topics;
+  request.groups = groups;
+  request.require_stable = true;
+}
+
+std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& told) {
+  const auto& group = told.groups[0];
+  if (group.error_code != 0) return {error_from_wire(group.error_code), Offset(-1)};
+  const auto& partition = group.topics[0].partitions[0];
+  return {error_from_wire(partition.error_code), Offset(partition.committed_offset)};
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,38 @@
+// Fills in requests about one partition of a group, and reads their answers.
+#pragma once
+
+#include <span>
+#include <string>
+#include <utility>
+
+#include "core/sim/world/invariants/group_invariants.h"
+#include "core/wire/arena.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/09_offset_fetch.h"
+
+namespace ottla::sim {
+
+inline constexpr wire::Version kOffsetsByName = 9;  // the last version of both that names topics instead of their ids
+
+// The only topic of a request, with its name filled in.
+template <class Topic>
+std::span<Topic> only_topic(wire::Arena& arena, const std::string& name) {
+  const auto topics = arena.array<Topic>(1);
+  if constexpr (requires { topics[0].name; }) {
+    topics[0].name = arena.copy(name);
+  } else {
+    topics[0].topic = arena.copy(name);
+  }
+  return topics;
+}
+
+void describe_commit(const Credentials& as, const TopicPartition& partition, Offset offset,
+                     wire::OffsetCommitRequest& request, wire::Arena& arena);
+
+// Asks for the committed offset, but not while an open transaction may change it.
+void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
+                     wire::Arena& arena);
+// The offset is -1 if none is committed.
+std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& told);
+
+}  // namespace ottla::sim

@@ -1,0 +1,194 @@
+#include "core/sim/world/workloads/group_workload.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "core/model/topic_name.h"
+#include "core/sim/world/workloads/classic_member.h"
+#include "core/sim/world/workloads/consumer_member.h"
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr Duration kRebalance = Duration::from_s(10);
+constexpr const char* kSession = "group.consumer.session.timeout.ms";
+
+WorldOptions with_groups(WorldOptions options, Prng& prng) {
+  auto& settings = options.machine.settings;
+  const auto some = [&](const char* name, int64_t least, int64_t most) {
+    settings[name] = std::to_string(prng.between(least, most));
+  };
+  settings["group.min.session.timeout.ms"] = "0";
+  settings["group.consumer.min.session.timeout.ms"] = "1";
+  settings["group.consumer.min.heartbeat.interval.ms"] = "1";
+  some(kSession, 1'000, 3'000);
+  some("group.consumer.heartbeat.interval.ms", 100, 400);
+  some("group.initial.rebalance.delay.ms", 0, 200);
+  some("offsets.topic.num.partitions", 1, 3);
+  settings["transaction.state.log.num.partitions"] = "1";
+  return options;
+}
+
+}  // namespace
+
+GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, options,
+           [seed] {
+             Prng prng(seed ^ 0x6709);
+             WorldOptions world = with_groups(world_options(prng), prng);
+             if (prng.chance(2, 3)) compact_often(world, prng);
+             return world;
+           }()),
+      groups_(invariants_) {}
+
+void GroupWorkload::begin() {
+  const std::map<std::string, std::string> persisted = {{"ottla.durability", "persisted"}};
+  make_topics({{.name = "many",
+                .partition_count = static_cast<int32_t>(prng_.between(2, 12)),
+                .policy = {},
+                .settings = persisted},
+               {.name = "few", .partition_count = 2, .policy = {}, .settings = persisted}});
+  if (!violation()) make_coordinators();
+  if (violation()) return;
+  writers_.emplace_back(world_, invariants_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
+  const size_t group_count = 1 + prng_.below(3);
+  // Fifty members that come and go hardly ever share out their partitions, and accidents of several machines make that
+  // even rarer.
+  const size_t member_count = !is_cluster() && prng_.chance(1, 12) ? 50 : 4 + prng_.below(10);
+  for (size_t group = 0; group < group_count; ++group) {
+    add_group("g" + std::to_string(group), std::max<size_t>(2, member_count / group_count));
+  }
+  add_own_group();
+  zombie_.emplace(world_, invariants_, groups_, partitions_);
+  txn_committer_.emplace(world_, invariants_, "exact", partitions_.front());
+  if (is_cluster()) probe_.emplace(world_, invariants_, partitions_.front());
+}
+
+Duration GroupWorkload::session() const {
+  const std::string& session_ms = world_.options().machine.settings.at(kSession);
+  int64_t ms = 0;
+  std::from_chars(session_ms.data(), session_ms.data() + session_ms.size(), ms);
+  return Duration::from_ms(ms);
+}
+
+void GroupWorkload::add_group(const std::string& name, size_t member_count) {
+  names_.push_back(name);
+  GroupMember::Options options{.group = name, .topics = {"many", "few"}, .rebalance = kRebalance};
+  options.session = session();
+  enum class Kind : uint8_t { classic, consumer, mixed };
+  const Kind kind = static_cast<Kind>(prng_.below(3));
+  options.mixed = kind == Kind::mixed;
+  options.cooperative = prng_.chance(1, 2);
+  for (size_t i = 0; i < member_count; ++i) {
+    const auto number = static_cast<uint32_t>(members_.size());
+    options.instance.reset();
+    if (prng_.chance(1, 4)) options.instance = "static-" + std::to_string(number);
+    if (kind == Kind::classic || (kind == Kind::mixed && prng_.chance(1, 2))) {
+      members_.push_back(std::make_unique<ClassicMember>(world_, invariants_, groups_, number, options));
+    } else {
+      members_.push_back(std::make_unique<ConsumerMember>(world_, invariants_, groups_, number, options));
+    }
+  }
+}
+
+// A group whose members use the client of core/client. Each speaks the protocol that it likes.
+void GroupWorkload::add_own_group() {
+  handled_.emplace(invariants_, "own");
+  GroupConsumerOptions options{.member = {.group = "own", .id = {}, .topics = {"many", "few"}}};
+  options.member.session_timeout = session();
+  options.member.heartbeat_interval = Duration::from_ms(150);
+  options.member.rebalance_timeout = kRebalance;
+  options.commit_interval = Duration::from_ms(prng_.between(20, 1'000));
+  options.absence_max = Duration::from_s(prng_.between(2, 5));
+  // All have the same assignors. A coordinator that starts knows only the one that was used last, and refuses members
+  // that lack it, as in Kafka.
+  options.member.assignors = {ClassicAssignor::cooperative_sticky};
+  if (prng_.chance(1, 2)) options.member.assignors.insert(options.member.assignors.begin(), ClassicAssignor::range);
+  const uint64_t speaks = prng_.below(3);  // 2: some this, some that
+  for (uint32_t number = 0, count = 2 + static_cast<uint32_t>(prng_.below(4)); number < count; ++number) {
+    options.member.classic = speaks == 1 || (speaks == 2 && prng_.chance(1, 2));
+    clients_.push_back(std::make_unique<GroupClient>(world_, invariants_, *handled_, number, options));
+  }
+}
+
+bool GroupWorkload::have_handled_all() {
+  return std::ranges::all_of(partitions_, [&](const TopicPartition& partition) {
+    return handled_->end(partition) >= invariants_.known_end(partition);
+  });
+}
+
+uint64_t GroupWorkload::operations() const {
+  uint64_t sum = txn_committer_ ? txn_committer_->operation_count() : 0;
+  for (const auto& member : members_) sum += member->operation_count();
+  for (const auto& client : clients_) sum += client->operation_count();
+  return sum;
+}
+
+void GroupWorkload::rest() {
+  for (VerifiableProducer& writer : writers_) writer.rest();
+  for (const auto& member : members_) member->rest();
+  for (const auto& client : clients_) client->rest();
+  txn_committer_->rest();
+  if (probe_) probe_->rest();
+  settle();
+  wait([&] { return txn_committer_->idle() && writers_.front().idle(); }, "not everything is answered");
+}
+
+// Waits until all members are there, and each partition has one reader.
+void GroupWorkload::settle() {
+  if (violation()) return;
+  std::string what;
+  const auto settled = [&] {
+    for (const std::string& name : names_) {
+      what = unsettled(name);
+      if (!what.empty()) return false;
+    }
+    return true;
+  };
+  const Instant begun = world_.clock().now();
+  if (!wait([&] { return settled() || world_.clock().now() - begun > kSettled; }, "the groups do not settle")) return;
+  if (!settled()) invariants_.report_violation("a group does not settle: " + what);
+}
+
+std::string GroupWorkload::unsettled(const std::string& group) const {
+  PartitionSet shared;
+  for (const auto& member : members_) {
+    if (member->group() != group) continue;
+    if (!member->settled()) return member->text();
+    shared.merge(member->owned());
+  }
+  for (const TopicPartition& partition : partitions_) {
+    if (!shared.contains(partition)) return partition.text() + " has no reader in " + group;
+  }
+  return {};
+}
+
+void GroupWorkload::check() {
+  compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionsTopic);
+  settle();
+  // A group that only seemed to have settled changes again within this time.
+  if (!violation()) world_.run(Duration::from_ms(500));
+  settle();
+  wait([&] { return have_handled_all(); }, "the own client's group does not get all records");
+}
+
+void GroupWorkload::tell(RunOutcome& outcome) const {
+  outcome.done["processes of members"] = members_.size();
+  for (const auto& member : members_) {
+    outcome.done["processes of members"] += member->process_count();
+    outcome.done["changes of a group's protocol"] += member->protocol_change_count();
+  }
+  outcome.done["coordinators' partitions compacted"] = compacted_;
+  for (const auto& client : clients_) {
+    outcome.done["own members' commits"] += client->operation_count();
+    outcome.done["own members that stayed away"] += client->absence_count();
+  }
+  if (zombie_) outcome.done["zombies' commits refused"] = zombie_->refused_count();
+  if (probe_) outcome.done["commits looked for at other nodes"] = probe_->commit_count();
+  if (txn_committer_) outcome.done["transactions of offsets"] = txn_committer_->operation_count();
+}
+
+RunOutcome run_group_workload(uint64_t seed, const RunOptions& options) { return GroupWorkload(seed, options).run(); }
+
+}  // namespace ottla::sim

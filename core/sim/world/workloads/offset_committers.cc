@@ -1,0 +1,232 @@
+#include "core/sim/world/workloads/offset_committers.h"
+
+#include "core/sim/world/workloads/group_requests.h"
+#include "core/wire/messages/22_init_producer_id.h"
+#include "core/wire/messages/26_end_txn.h"
+#include "core/wire/messages/28_txn_offset_commit.h"
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr Duration kPatience = Duration::from_s(10);
+// From this version of TxnOffsetCommit on, the coordinator adds the group's partition to the transaction.
+constexpr wire::Version kAddsItself = 5;
+
+}  // namespace
+
+ZombieCommitter::ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups,
+                         std::vector<TopicPartition> partitions)
+    : invariants_(invariants),
+      groups_(groups),
+      partitions_(std::move(partitions)),
+      prng_(world.prng().fork()),
+      client_(world.add_client("zombie")),
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(200), [this] { act(); }) {}
+
+void ZombieCommitter::act() {
+  const auto as = groups_.any_that_is_over(prng_);
+  if (!as) return;
+  client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+      kPatience,
+      [this, as, partition = prng_.pick(std::span(partitions_))](wire::OffsetCommitRequest& request, wire::Arena& arena,
+                                                                 wire::Version) {
+        Credentials sent = *as;
+        // The member may have got this epoch again while the request waited for a coordinator, and the commit would
+        // count.
+        if (!groups_.has_over(sent)) sent.member = "nobody";
+        describe_commit(sent, partition, Offset(0), request, arena);
+      },
+      [this, as](ErrorCode error, const wire::OffsetCommitResponse& response) {
+        if (error != ErrorCode::none) return;
+        const ErrorCode refusal = error_from_wire(response.topics[0].partitions[0].error_code);
+        if (is_retriable(refusal)) return client_.client().admin().look_again();
+        if (refusal != ErrorCode::none) {
+          ++refused_;
+          return;
+        }
+        if (!groups_.has_over(*as)) return;  // the member has got this epoch again
+        invariants_.report_violation("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
+                        std::to_string(as->epoch));
+      },
+      kOffsetsByName, CoordinatorKey::of_group(as->group));
+  client_.changed();
+}
+
+StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition)
+    : invariants_(invariants),
+      partition_(std::move(partition)),
+      node_count_(static_cast<int32_t>(world.machine_count())),
+      prng_(world.prng().fork()),
+      writer_(world.add_client("roaming writer")),
+      reader_(world.add_client("roaming reader")),
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
+
+void StaleCoordinatorProbe::act() {
+  const Credentials as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
+  const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
+  writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+      Duration::from_s(1),
+      [this, as](wire::OffsetCommitRequest& request, wire::Arena& arena, wire::Version) {
+        describe_commit(as, partition_, Offset(1), request, arena);
+      },
+      [this, as, at](ErrorCode error, const wire::OffsetCommitResponse& response) {
+        if (error != ErrorCode::none || response.topics[0].partitions[0].error_code != 0) return;
+        ++commits_;
+        for (int32_t other = 1; other <= node_count_; ++other) {
+          if (other != at.value()) look_up(as.group, BrokerId(other));
+        }
+      },
+      kOffsetsByName, at);
+  writer_.changed();
+}
+
+void StaleCoordinatorProbe::look_up(const std::string& group, BrokerId at) {
+  reader_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+      Duration::from_s(1),
+      [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
+        describe_lookup(group, partition_, request, arena);
+      },
+      [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& told) {
+        if (error != ErrorCode::none) return;
+        const auto [refused, offset] = read_lookup(told);
+        if (refused != ErrorCode::none || offset == Offset(1)) return;
+        invariants_.report_violation(group + ": the committed offset regressed to " + std::to_string(offset.value()) + " at node " +
+                        std::to_string(at.value()));
+      },
+      kOffsetsByName, at);
+  reader_.changed();
+}
+
+TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
+    : invariants_(invariants),
+      name_(std::move(name)),
+      partition_(std::move(partition)),
+      prng_(world.prng().fork()),
+      client_(world.add_client(name_)),
+      task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {}
+
+template <class Request, class Response>
+void TxnOffsetCommitter::ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
+                     std::function<void(ErrorCode, const Response&)> done, wire::Version highest) {
+  asking_ = true;
+  client_.client().admin().call<Request, Response>(
+      kPatience,
+      [build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+      [this, done = std::move(done)](ErrorCode error, const Response& response) {
+        asking_ = false;
+        done(error, response);
+      },
+      highest, std::move(to));
+  client_.changed();
+}
+
+void TxnOffsetCommitter::act() {
+  if (asking_) return;
+  switch (step_) {
+    case Step::begins: return begin();
+    case Step::stages: return resting_ ? void(step_ = Step::rests) : stage();
+    case Step::looks:
+    case Step::waits: return look_up();
+    case Step::ends: return end();
+    case Step::rests: return;
+  }
+}
+
+// The coordinator aborts an open transaction first. If its commit was asked for, that may have come before the abort.
+void TxnOffsetCommitter::begin() {
+  client_.client().admin().look_again();  // something may have failed because a coordinator was looked for elsewhere
+  ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+      CoordinatorKey::of_transactions(name_),
+      [this](wire::InitProducerIdRequest& request, wire::Arena&) {
+        request.transactional_id = std::string_view(name_);
+        request.transaction_timeout_ms = 60'000;
+      },
+      [this](ErrorCode error, const wire::InitProducerIdResponse& told) {
+        if (error != ErrorCode::none || told.error_code != 0) return;
+        producer_ = told.producer_id;
+        epoch_ = told.producer_epoch;
+        step_ = Step::looks;
+      });
+}
+
+void TxnOffsetCommitter::stage() {
+  staged_ = Offset(prng_.between(0, 1'000'000));
+  ask<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
+      CoordinatorKey::of_group(name_),
+      [this](wire::TxnOffsetCommitRequest& request, wire::Arena& arena) {
+        const auto topics = only_topic<wire::TxnOffsetCommitRequest::Topic>(arena, partition_.topic);
+        const auto partitions = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
+        partitions[0].partition_index = partition_.partition.value();
+        partitions[0].committed_offset = staged_.value();
+        topics[0].partitions = partitions;
+        request.transactional_id = std::string_view(name_);
+        request.group_id = std::string_view(name_);
+        request.producer_id = producer_;
+        request.producer_epoch = epoch_;
+        request.topics = topics;
+      },
+      [this](ErrorCode error, const wire::TxnOffsetCommitResponse& told) {
+        const bool done = error == ErrorCode::none && told.topics[0].partitions[0].error_code == 0;
+        step_ = done ? Step::waits : Step::begins;
+      },
+      kAddsItself);
+}
+
+void TxnOffsetCommitter::look_up() {
+  ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+      CoordinatorKey::of_group(name_),
+      [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
+        describe_lookup(name_, partition_, request, arena);
+      },
+      [this](ErrorCode error, const wire::OffsetFetchResponse& told) {
+        if (error != ErrorCode::none) return;
+        const auto [refused, offset] = read_lookup(told);
+        found(refused, offset);
+      },
+      kOffsetsByName);
+}
+
+void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
+  const std::string where = partition_.text() + " of " + name_;
+  if (step_ == Step::waits) {
+    if (error == ErrorCode::none)
+      invariants_.report_violation(where + ": a lookup found a stable offset while a transaction may change it");
+    if (error == ErrorCode::unstable_offset_commit) {
+      step_ = Step::ends;
+    } else {
+      client_.client().admin().look_again();  // another broker coordinates the group by now
+    }
+    return;
+  }
+  if (error != ErrorCode::none) return client_.client().admin().look_again();  // or some markers are to be written
+  if (!possible_.contains(offset))
+    invariants_.report_violation(where + ": the committed offset is " + std::to_string(offset.value()) +
+                    ", not what was committed, " + std::to_string(possible_.begin()->value()));
+  possible_ = {offset};
+  step_ = Step::stages;
+}
+
+void TxnOffsetCommitter::end() {
+  const bool commits = prng_.chance(2, 3);
+  if (commits) possible_.insert(staged_);
+  ask<wire::EndTxnRequest, wire::EndTxnResponse>(
+      CoordinatorKey::of_transactions(name_),
+      [this, commits](wire::EndTxnRequest& request, wire::Arena&) {
+        request.transactional_id = std::string_view(name_);
+        request.producer_id = producer_;
+        request.producer_epoch = epoch_;
+        request.committed = commits;
+      },
+      [this, commits](ErrorCode error, const wire::EndTxnResponse& told) {
+        step_ = Step::begins;  // if this failed, a lookup after a new start shows what became of it
+        if (error != ErrorCode::none || told.error_code != 0) return;
+        ++operations_;
+        if (commits) possible_ = {staged_};
+        producer_ = told.producer_id;
+        epoch_ = told.producer_epoch;
+        step_ = Step::looks;
+      });
+}
+
+}  // namespace ottla::sim

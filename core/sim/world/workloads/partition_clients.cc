@@ -1,0 +1,108 @@
+#include "core/sim/world/workloads/partition_clients.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "core/wire/messages/45_alter_partition_reassignments.h"
+
+namespace ottla::sim {
+
+ListOffsetsClient::ListOffsetsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions)
+    : invariants_(invariants),
+      partitions_(std::move(partitions)),
+      prng_(world.prng().fork()),
+      client_(world.add_client("end-asker")),
+      task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(20), [this] { act(); }) {}
+
+void ListOffsetsClient::act() {
+  if (asking_) return;
+  asking_ = true;
+  const TopicPartition& partition = prng_.pick(std::span(partitions_));
+  client_.client().admin().list_offset(
+      partition, kOffsetLatest, Duration::from_s(10),
+      [this, partition, losses = invariants_.loss_count(partition)](const OffsetOutcome& outcome) {
+        asking_ = false;
+        if (outcome.error != ErrorCode::none) return;
+        answered(partition, {.end = outcome.offset, .epoch = outcome.epoch, .losses = losses});
+      });
+  client_.changed();
+}
+
+// There is one question at a time, so this one was asked when the last answer had come.
+void ListOffsetsClient::answered(const TopicPartition& partition, const Told& now) {
+  Told& before = told_[partition];
+  if (now.epoch < before.epoch || now.losses != invariants_.loss_count(partition)) return;
+  if (now.end < before.end && now.losses == before.losses) {
+    invariants_.report_violation(partition.text() + ": the end fell from " + std::to_string(before.end.value()) + " to " +
+                    std::to_string(now.end.value()));
+  }
+  before = now;
+}
+
+ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor)
+    : invariants_(invariants),
+      partitions_(std::move(partitions)),
+      replication_factor_(replication_factor),
+      machine_count_(world.machine_count()),
+      prng_(world.prng().fork()),
+      client_(world.add_client("mover")),
+      task_(world, prng_.fork(), Duration::from_ms(10), Duration::from_ms(500), [this] { act(); }) {}
+
+void ReassignmentClient::act() {
+  using Request = wire::AlterPartitionReassignmentsRequest;
+  using Response = wire::AlterPartitionReassignmentsResponse;
+  client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
+  if (asking_) return;
+  asking_ = true;
+  const TopicPartition partition = prng_.pick(std::span(partitions_));
+  wanted_.erase(partition);
+  std::vector<int32_t> replicas;  // none: the partition's move is taken back
+  if (!prng_.chance(1, 5)) {
+    std::vector<int32_t> all(machine_count_);
+    std::iota(all.begin(), all.end(), 1);
+    while (replicas.size() < replication_factor_) {
+      const size_t at = prng_.below(all.size());
+      replicas.push_back(all[at]);
+      all.erase(all.begin() + static_cast<std::ptrdiff_t>(at));
+    }
+  }
+  client_.client().admin().call<Request, Response>(
+      Duration::from_s(20),
+      [partition, replicas](Request& request, wire::Arena& arena, wire::Version) {
+        const auto topics = arena.array<Request::Topic>(1);
+        const auto partitions = arena.array<Request::Partition>(1);
+        partitions[0].partition_index = partition.partition.value();
+        partitions[0].replicas = wire::null;
+        if (!replicas.empty()) {
+          const auto ids = arena.array<int32_t>(replicas.size());
+          std::ranges::copy(replicas, ids.begin());
+          partitions[0].replicas = ids;
+        }
+        topics[0].name = std::string_view(partition.topic);
+        topics[0].partitions = partitions;
+        request.topics = topics;
+      },
+      [this, partition, replicas](ErrorCode error, const Response& response) {
+        asking_ = false;
+        if (error == ErrorCode::none) error = error_from_wire(response.error_code);
+        if (error == ErrorCode::none) error = error_from_wire(response.responses[0].partitions[0].error_code);
+        answered(partition, replicas, error);
+      });
+  client_.changed();
+}
+
+void ReassignmentClient::answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error) {
+  if (error == ErrorCode::none) {
+    ++reassignments_;
+    if (!replicas.empty() && !uncertain_.contains(partition)) {
+      for (const int32_t id : replicas) wanted_[partition].emplace_back(id);
+    }
+    return;
+  }
+  if (error == ErrorCode::no_reassignment_in_progress) return;
+  uncertain_.insert(partition);
+  if (is_retriable(error) || is_local(error)) return;
+  invariants_.report_violation(partition.text() + " could not be moved: " + std::string(error_name(error)));
+}
+
+}  // namespace ottla::sim

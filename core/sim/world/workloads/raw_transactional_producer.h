@@ -1,0 +1,185 @@
+// A producer that writes in transactions: a process with a transactional id. It writes to several partitions, commits
+// or aborts, crashes at any moment and starts again. A producer with an input partition reads it, writes one record for
+// each record that it read, and commits its place in the input in the same transaction.
+//
+//   raw_transactional_producer.cc   the process: how it starts, what it asks, how it crashes
+//   transaction_work.cc    what it does in a transaction
+//   transaction_ghost.cc   late requests of its former processes
+//
+// What every producer is promised: if it made no mistake, it never hears a fatal error. So it does all that a correct
+// client may do. It begins the next transaction while markers of the last one are written, aborts an empty one, gives
+// up waiting for an answer and aborts, and asks for a new epoch afterwards. Any refusal then breaks the promise, unless
+// the transaction had a short timeout.
+//
+// The late requests come from a client of their own. They are made to fit as well as possible, and must be refused.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/sim/world/workloads/record_clients.h"
+#include "core/sim/world/invariants/transaction_invariants.h"
+#include "core/sim/world/workloads/transaction_requests.h"
+#include "core/state_machine/coordinator_shard.h"
+
+namespace ottla::sim {
+
+class RawTransactionalProducer {
+ public:
+  struct Options {
+    uint32_t number = 0;
+    bool v2 = false;  // speaks v2: a write adds its partition, and every transaction has an epoch of its own
+    // The coordinator aborts a transaction that is open for longer. With `may_time_out` that can happen at any time.
+    // Without it the timeout is so long that it never happens.
+    Duration timeout = {};
+    bool may_time_out = false;
+    std::optional<TopicPartition> input = {};
+    std::vector<TopicPartition> output = {};
+  };
+  static std::string transactional_id(uint32_t number) { return "transactions-" + std::to_string(number); }
+
+  RawTransactionalProducer(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options);
+
+  // Requests that were answered without an error.
+  [[nodiscard]] uint64_t operation_count() const { return operations_; }
+  [[nodiscard]] uint64_t late_count() const { return late_; }       // late requests that were answered
+  [[nodiscard]] uint64_t empty_count() const { return empty_; }     // empty transactions that were aborted
+  [[nodiscard]] uint64_t new_id_count() const { return new_ids_; }  // ends after which it had a new producer id
+  // It begins no more transactions. It ends the open one, or crashes and leaves that to the timeout.
+  void rest();
+  [[nodiscard]] bool idle() const { return !process_ || (resting_ && ready_ && !transaction_); }
+
+ private:
+  // All that is needed to write as this producer would.
+  struct Identity {
+    ProducerIdAndEpoch producer;
+    std::map<TopicPartition, Sequence> sequences = {};
+  };
+  struct Batch {
+    TopicPartition partition;
+    std::vector<std::optional<Offset>> inputs;  // for each record the input that it is made of, if any
+  };
+  using Then = std::function<void()>;
+
+  // Repeats a request until it is answered with success or a fatal error; read(response) returns the answer's error.
+  // Answers to requests of an earlier process are ignored.
+  template <class Request, class Response>
+  void ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
+           std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then);
+  template <class Request, class Response>
+  void ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
+           std::function<void(const Response&)> look = nullptr);
+  void refused(const char* what, ErrorCode error);
+  [[nodiscard]] TransactionRequestFields words() const { return {.id = id_, .producer = identity_.producer, .group = id_}; }
+
+  void act();
+  void look();
+  void start();
+  void crash();
+  void crash_for_a_while();
+  void find_coordinator(int8_t type, Then then);
+  void find_identity(std::optional<ProducerIdAndEpoch> known, Then then);
+  void become(const ProducerIdAndEpoch& producer);
+  void retire_last_identity();
+  void find_input();
+  void ready();
+
+  // transaction_work.cc
+  void begin();
+  void go_on();
+  void join(const TopicPartition& partition, Then then);
+  void write(const Batch& batch);
+  void stage(Offset input_end);
+  void end(bool commit);
+  void ended(bool commit);
+  void give_up();
+  // A batch with `count` new records of `writer`, as that producer would send it next. written(index, number) is called
+  // for each record.
+  [[nodiscard]] std::string batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
+                                     uint32_t writer, const std::function<void(size_t, RecordNumber)>& written);
+
+  // transaction_ghost.cc
+  void send_zombie_request();
+  template <class Request, class Response>
+  void send_late(const char* what, TransactionRequestFields words, wire::Version highest, bool may_succeed = false);
+
+  World& world_;
+  Invariants& invariants_;
+  TransactionInvariants& transactions_;
+  Options options_;
+  std::string id_;
+  Prng prng_;
+  SimClient& client_;
+  SimClient& zombie_;
+  Fetcher* fetcher_ = nullptr;
+
+  uint64_t process_count_ = 0;
+  bool process_ = false;  // it runs, or is about to start
+  bool ready_ = false;    // it knows its identity and its place in the input
+  bool resting_ = false;
+  Identity identity_;
+  std::optional<Identity> last_identity_;  // records of it may still be taken
+  std::deque<Identity> former_;            // nothing of these may be taken any more
+  Offset input_{0};                        // the offset that its group has committed
+  std::deque<Offset> inputs_;              // read from there on, and not processed yet
+
+  std::optional<TransactionNumber> transaction_;
+  std::deque<Batch> batches_;  // still to be written
+  std::optional<Offset> to_stage_;
+  std::set<TopicPartition> joined_;
+  bool group_joined_ = false;
+  bool touched_ = false;  // the coordinator may have the transaction as open
+  bool writing_ = false;  // a batch or an offset is on its way
+  bool gave_up_ = false;  // a batch or an offset may still arrive after the abort
+
+  uint64_t operations_ = 0;
+  uint64_t late_ = 0;
+  uint64_t empty_ = 0;
+  uint64_t new_ids_ = 0;
+  PeriodicTask task_;
+};
+
+template <class Request, class Response>
+void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
+                           std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then) {
+  client_.client().admin().call<Request, Response>(
+      Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+      [=, this, process = process_count_](ErrorCode error, const Response& response) {
+        if (process != process_count_) return;
+        if (error == ErrorCode::none) error = read(response);
+        if (error == ErrorCode::none) {
+          ++operations_;
+          return then();
+        }
+        if (!is_retriable(error)) return refused(what, error);
+        client_.client().admin().look_again();
+        if (is_local(error) && prng_.chance(1, 4)) return crash_for_a_while();  // what cut the connection ended it too
+        if (writing_ && prng_.chance(1, 4)) return give_up();
+        world_.clock().after(Duration::from_ms(prng_.between(1, 20)), [=, this] {
+          if (process == process_count_) ask<Request, Response>(what, to, build, read, highest, then);
+        });
+      },
+      highest, to);
+  client_.changed();
+}
+
+template <class Request, class Response>
+void RawTransactionalProducer::ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
+                           std::function<void(const Response&)> look) {
+  ClientTarget to = words.target<Request>();
+  ask<Request, Response>(
+      what, std::move(to),
+      [words = std::move(words)](Request& request, wire::Arena& arena) { words.fill(request, arena); },
+      [look = std::move(look)](const Response& response) {
+        const ErrorCode error = error_of(response);
+        if (error == ErrorCode::none && look) look(response);
+        return error;
+      },
+      highest, std::move(then));
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,289 @@
+#include "core/sim/world/workloads/record_clients.h"
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr size_t kOpenMax = 200;  // groups of records that a writer may wait for
+
+}  // namespace
+
+PeriodicTask::PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act)
+    : clock_(world.clock()), prng_(prng), least_(least), most_(most), act_(std::move(act)) {
+  plan();
+}
+
+void PeriodicTask::plan() {
+  next_ = clock_.after(Duration::from_ns(prng_.between(least_.ns(), most_.ns())), [this] {
+    plan();
+    act_();
+  });
+}
+
+VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
+                         const ProducerOptions& options, Duration pause_max)
+    : clock_(world.clock()),
+      invariants_(invariants),
+      number_(number),
+      partitions_(std::move(partitions)),
+      prng_(world.prng().fork()),
+      options_(options),
+      client_(world.add_client("writer-" + std::to_string(number))),
+      producer_(&client_.client().add_producer(options)),
+      task_(world, prng_.fork(), Duration::from_us(200), pause_max, [this] { act(); }) {
+  client_.on_turn = [this] { look(); };
+}
+
+void VerifiableProducer::act() {
+  if (groups_.size() >= kOpenMax || clock_.now() < quiet_until_) return;
+  if (prng_.chance(1, 100)) quiet_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
+  // Now and then the writer starts again, as a new producer that the broker does not know.
+  if (producer_->idle() && groups_.empty() && prng_.chance(1, 8)) producer_ = &client_.client().add_producer(options_);
+  const TopicPartition& partition = prng_.pick(std::span(partitions_));
+  const ClientTopic* topic = partitioner_ ? client_.client().metadata().find(partition.topic) : nullptr;
+  if (partitioner_ && (topic == nullptr || topic->partitions.empty())) return;
+  const size_t count = 1 + prng_.below(prng_.chance(1, 10) ? 20 : 4);
+  Group group{0, count};
+  RecordNumber first = 0;
+  for (size_t i = 0; i < count; ++i) {
+    group.last = append(partition, topic);
+    if (i == 0) first = group.last;
+  }
+  groups_.emplace(first, group);
+  client_.changed();
+}
+
+void VerifiableProducer::let_client_choose() {
+  partitioner_.emplace(options_.partitioning, options_.batch_size);
+  client_.client().metadata().want(partitions_.front().topic);
+}
+
+RecordNumber VerifiableProducer::append(const TopicPartition& partition, const ClientTopic* topic) {
+  RecordToAppend record;
+  RecordNumber number = 0;
+  TopicPartition chosen = partition;
+  if (topic == nullptr) {
+    number = invariants_.write(number_, partition, record);
+  } else {
+    const auto choose = [&](std::optional<BytesView> key) {
+      return partitioner_->choose(topic->partitions, key, 100, prng_);
+    };
+    number = invariants_.write(number_, partition.topic, choose, record, chosen);
+  }
+  const ErrorCode error = producer_->append(chosen, record, number);
+  OTTLA_ASSERT(error == ErrorCode::none);
+  return number;
+}
+
+void VerifiableProducer::look() {
+  producer_->take_deliveries(deliveries_);
+  for (const Delivery& delivery : deliveries_) {
+    invariants_.delivered(delivery);
+    auto at = groups_.upper_bound(delivery.token);
+    OTTLA_ASSERT(at != groups_.begin());
+    --at;
+    at->second.failed |= delivery.error != ErrorCode::none;
+    if (--at->second.left > 0) continue;
+    if (!at->second.failed) ++operations_;
+    groups_.erase(at);
+  }
+}
+
+VerifiableConsumer::VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+                         const FetcherOptions& options)
+    : invariants_(invariants),
+      partitions_(std::move(partitions)),
+      prng_(world.prng().fork()),
+      client_(world.add_client("reader")),
+      fetcher_(client_.client().add_fetcher(options)),
+      task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(400), [this] { act(); }) {
+  client_.on_turn = [this] { look(); };
+  for (const TopicPartition& partition : partitions_) fetcher_.assign(partition, Offset(0));
+  client_.changed();
+}
+
+void VerifiableConsumer::act() {
+  const TopicPartition& partition = prng_.pick(std::span(partitions_));
+  const auto position = fetcher_.position(partition);
+  if (!position || position->value() == 0) return;
+  const int64_t back =
+      prng_.chance(1, 20) ? position->value() : prng_.between(0, std::min<int64_t>(position->value(), 30));
+  fetcher_.assign(partition, *position - back);
+  client_.changed();
+}
+
+void VerifiableConsumer::look() {
+  Fetched fetched;
+  while (fetcher_.take(fetched)) {
+    const Invariants::Content content = invariants_.saw(fetched);
+    if (on_seen) on_seen(fetched.partition, content);
+  }
+}
+
+TopicLifecycleClient::TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number)
+    : invariants_(invariants),
+      number_(number),
+      prng_(world.prng().fork()),
+      client_(world.add_client("topics")),
+      may_be_fenced_(world.machine_count() > 1),
+      task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(60), [this] { act(); }) {
+  client_.on_turn = [this] { look(); };
+}
+
+void TopicLifecycleClient::act() {
+  if (state_ == State::resting && !resting_) create();
+}
+
+void TopicLifecycleClient::create() {
+  state_ = State::creating;
+  topic_ = "short-" + std::to_string(topics_++);
+  partition_count_ = static_cast<int32_t>(1 + prng_.below(3));
+  const bool persisted = prng_.chance(1, 2);
+  invariants_.add_topic(topic_, {.persisted = persisted});
+  NewTopic topic{.name = topic_, .partition_count = partition_count_, .settings = {}};
+  topic.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
+  client_.client().admin().create_topic(std::move(topic), Duration::from_s(10), [this](const TopicOutcome& outcome) {
+    // An earlier attempt may have created the topic although its answer said "retry": a controller whose log has
+    // trouble does not know what becomes of its records. The topic exists now, and that counts as the same promise.
+    const bool made_before = outcome.error == ErrorCode::topic_already_exists && outcome.attempts > 1;
+    if (outcome.error == ErrorCode::none || made_before) {
+      ++operations_;
+      ++created_;
+      there_.insert(topic_);
+      return use();
+    }
+    // Unless the topic was refused, nobody knows whether it exists.
+    state_ = State::resting;
+    const bool all_are_fenced = may_be_fenced_ && outcome.error == ErrorCode::invalid_replication_factor;
+    if (!is_retriable(outcome.error) && !is_local(outcome.error) && !all_are_fenced)
+      invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
+                      outcome.message);
+  });
+  client_.changed();
+}
+
+// Writes to every partition right after the creation, with several batches in flight.
+void TopicLifecycleClient::use() {
+  state_ = State::using_it;
+  producer_ = &client_.client().add_producer({.batch_size = 400});
+  for (int32_t index = 0; index < partition_count_; ++index) {
+    for (int i = 0; i < 6; ++i) {
+      const TopicPartition partition{topic_, PartitionIndex(index)};
+      RecordToAppend record;
+      const RecordNumber number = invariants_.write(number_, partition, record);
+      const ErrorCode error = producer_->append(partition, record, number);
+      OTTLA_ASSERT(error == ErrorCode::none);
+    }
+  }
+  client_.changed();
+}
+
+void TopicLifecycleClient::look() {
+  if (producer_ == nullptr) return;
+  producer_->take_deliveries(deliveries_);
+  for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
+  if (state_ == State::using_it && producer_->idle()) {
+    ++operations_;
+    if (prng_.chance(1, 3)) {
+      state_ = State::resting;  // the topic stays, and is checked in the end
+    } else {
+      remove();
+    }
+  }
+}
+
+void TopicLifecycleClient::remove() {
+  state_ = State::deleting;
+  there_.erase(topic_);
+  client_.client().metadata().forget(topic_);
+  client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
+    state_ = State::resting;
+    invariants_.topic_is_gone(topic_);
+    if (outcome.error != ErrorCode::none) return;  // nobody knows whether it exists
+    ++operations_;
+    gone_.insert(topic_);
+  });
+  client_.changed();
+}
+
+DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk)
+    : world_(world),
+      invariants_(invariants),
+      partitions_(std::move(partitions)),
+      sound_disk_(sound_disk),
+      prng_(world.prng().fork()),
+      client_(world.add_client("eraser")),
+      task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
+
+void DeleteRecordsClient::act() {
+  if (asking_) return;
+  const TopicPartition& partition = prng_.pick(std::span(partitions_));
+  const Offset end = invariants_.known_end(partition);
+  if (end == Offset(0)) return;
+  const Offset asked(prng_.between(0, end.value()));
+  invariants_.asked_to_delete(partition, asked);
+  asking_ = true;
+  asked_in_ = invariants_.kill_count(partition);
+  losses_ = invariants_.loss_count(partition);
+  client_.client().admin().delete_records(
+      partition, asked, Duration::from_s(10),
+      [this, partition, asked](const OffsetOutcome& outcome) { answered(partition, asked, outcome); });
+  client_.changed();
+}
+
+void DeleteRecordsClient::answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome) {
+  asking_ = false;
+  if (outcome.error == ErrorCode::none) {
+    ++deletions_;
+    if (outcome.offset < asked) invariants_.report_violation(partition.text() + ": fewer records were deleted than was asked for");
+    // The process that answered may have ended already, and the deletion with it.
+    const bool of_this_process = asked_in_ == invariants_.kill_count(partition);
+    if (sound_disk_ && of_this_process) invariants_.log_starts_at(partition, outcome.offset, world_.clock().now());
+    return;
+  }
+  // A power cut may have taken the last records since, and other records may have come before this answer.
+  if (outcome.error == ErrorCode::offset_out_of_range && invariants_.loss_count(partition) != losses_) return;
+  if (is_retriable(outcome.error) || is_local(outcome.error)) return;
+  invariants_.report_violation(partition.text() + ": deleting up to " + std::to_string(asked.value()) + " was refused, " +
+                  std::string(error_name(outcome.error)));
+}
+
+WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
+                        Duration at_most, bool committed_only) {
+  WholePartition whole;
+  ClientAdmin& admin = client.client().admin();
+  std::optional<OffsetOutcome> first;
+  std::optional<OffsetOutcome> last;
+  admin.list_offset(partition, kOffsetEarliest, at_most, [&](const OffsetOutcome& outcome) { first = outcome; });
+  admin.list_offset(partition, kOffsetLatest, at_most, [&](const OffsetOutcome& outcome) { last = outcome; });
+  client.changed();
+  world.run_until([&] { return first && last; }, at_most + Duration::from_s(30));
+  OTTLA_ASSERT(first && last);  // a client answers every call in time
+  for (const auto& outcome : {*first, *last}) {
+    if (outcome.error == ErrorCode::none) continue;
+    whole.trouble = "its offsets cannot be looked up: " + std::string(error_name(outcome.error));
+    return whole;
+  }
+  whole.start = first->offset;
+  whole.end = last->offset;
+  Fetcher& fetcher = client.client().add_fetcher({.committed_only = committed_only, .reset = std::nullopt});
+  bool done = whole.start == whole.end;
+  client.on_turn = [&] {
+    Fetched fetched;
+    while (fetcher.take(fetched)) {
+      if (fetched.error != ErrorCode::none) whole.trouble = error_name(fetched.error);
+      invariants.read(fetched, whole.content);
+    }
+    done |= fetcher.position(partition) >= whole.end;
+  };
+  fetcher.assign(partition, whole.start);
+  client.changed();
+  world.run_until([&] { return done || !whole.trouble.empty(); }, at_most);
+  if (!done && whole.trouble.empty())
+    whole.trouble = "no records come from offset " + std::to_string(fetcher.position(partition)->value()) + " on";
+  client.on_turn = nullptr;
+  fetcher.remove(partition);
+  return whole;
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,180 @@
+// Agents that live in a world. They write, read, create and delete topics, and delete records. Each has a client of its
+// own, acts at random moments, and reports to Promises what it was promised.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/client/partitioner.h"
+#include "core/sim/world/invariants/invariants.h"
+#include "core/sim/world/world.h"
+
+namespace ottla::sim {
+
+// Repeats an action, with random pauses, until it is stopped.
+class PeriodicTask {
+ public:
+  PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act);
+  ~PeriodicTask() { stop(); }
+  PeriodicTask(const PeriodicTask&) = delete;
+  PeriodicTask& operator=(const PeriodicTask&) = delete;
+  void stop() { clock_.cancel(next_); }
+
+ private:
+  void plan();
+
+  SimClock& clock_;
+  Prng prng_;
+  Duration least_;
+  Duration most_;
+  std::function<void()> act_;
+  EventId next_{};
+};
+
+class VerifiableProducer {
+ public:
+  // Writes to one of the partitions each time, after `pause_max` at most.
+  VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
+              const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
+  // From now on the client chooses the partition of each record. All partitions must be those of one topic.
+  void let_client_choose();
+
+  // Groups of records that were acknowledged completely.
+  [[nodiscard]] uint64_t operation_count() const { return operations_; }
+  [[nodiscard]] bool idle() const { return producer_->idle(); }
+  void rest() { task_.stop(); }
+  SimClient& client() { return client_; }
+
+ private:
+  struct Group {
+    RecordNumber last;
+    size_t left;
+    bool failed = false;
+  };
+  void act();
+  void look();
+  RecordNumber append(const TopicPartition& partition, const ClientTopic* topic);
+
+  const SimClock& clock_;
+  Invariants& invariants_;
+  uint32_t number_;
+  std::vector<TopicPartition> partitions_;
+  Prng prng_;
+  ProducerOptions options_;
+  Instant quiet_until_;  // so that partitions also fail while nobody writes
+  SimClient& client_;
+  Producer* producer_;
+  std::vector<Delivery> deliveries_;
+  std::map<RecordNumber, Group> groups_;  // by their first record
+  std::optional<Partitioner> partitioner_;
+  uint64_t operations_ = 0;
+  PeriodicTask task_;
+};
+
+class VerifiableConsumer {
+ public:
+  VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, const FetcherOptions& options);
+  // Called with everything that was read, in addition to Promises.
+  std::function<void(const TopicPartition&, const Invariants::Content&)> on_seen;
+  void rest() { task_.stop(); }
+  SimClient& client() { return client_; }
+  [[nodiscard]] bool reads(const TopicPartition& partition) const { return fetcher_.position(partition).has_value(); }
+  [[nodiscard]] bool has_read(const TopicPartition& partition, Offset end) const {
+    return fetcher_.position(partition) >= end;
+  }
+
+ private:
+  void act();  // goes back to an earlier offset now and then
+  void look();
+
+  Invariants& invariants_;
+  std::vector<TopicPartition> partitions_;
+  Prng prng_;
+  SimClient& client_;
+  Fetcher& fetcher_;
+  PeriodicTask task_;
+};
+
+// Creates a topic, writes to it at once, deletes it in two of three cases, and begins again.
+class TopicLifecycleClient {
+ public:
+  TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number);
+
+  [[nodiscard]] uint64_t operation_count() const { return operations_; }
+  [[nodiscard]] bool idle() const { return state_ == State::resting; }
+  void rest() { resting_ = true; }
+  SimClient& client() { return client_; }
+  // Topics that must exist, and topics that must not.
+  [[nodiscard]] const std::set<std::string>& there() const { return there_; }
+  [[nodiscard]] const std::set<std::string>& gone() const { return gone_; }
+  [[nodiscard]] uint64_t created_count() const { return created_; }
+
+ private:
+  enum class State : uint8_t { resting, creating, using_it, deleting };
+  void act();
+  void create();
+  void use();
+  void remove();
+  void look();
+
+  Invariants& invariants_;
+  uint32_t number_;
+  Prng prng_;
+  SimClient& client_;
+  bool may_be_fenced_;  // every broker of several, for a moment
+  State state_ = State::resting;
+  bool resting_ = false;
+  std::string topic_;
+  int32_t partition_count_ = 1;
+  Producer* producer_ = nullptr;
+  std::vector<Delivery> deliveries_;
+  std::set<std::string> there_;
+  std::set<std::string> gone_;
+  uint64_t operations_ = 0;
+  uint64_t created_ = 0;
+  uint64_t topics_ = 0;
+  PeriodicTask task_;
+};
+
+// Deletes the first records of partitions, one request at a time.
+class DeleteRecordsClient {
+ public:
+  // With a sound disk an acknowledged deletion outlives the process once it has a certain age.
+  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk);
+
+  [[nodiscard]] uint64_t deletion_count() const { return deletions_; }
+  [[nodiscard]] bool idle() const { return !asking_; }
+  void rest() { task_.stop(); }
+
+ private:
+  void act();
+  void answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome);
+
+  World& world_;
+  Invariants& invariants_;
+  std::vector<TopicPartition> partitions_;
+  bool sound_disk_;
+  Prng prng_;
+  SimClient& client_;
+  bool asking_ = false;
+  uint64_t asked_in_ = 0;  // the broker's process that was asked, by number
+  size_t losses_ = 0;      // of the partition, when it was asked
+  uint64_t deletions_ = 0;
+  PeriodicTask task_;
+};
+
+// A partition from its start to its high watermark.
+struct WholePartition {
+  std::string trouble;  // why it could not be read; empty if it was
+  Offset start;
+  Offset end;
+  Invariants::Content content;
+};
+// With `committed_only` it is read as a reader of committed records gets it; not reaching the high watermark is trouble
+// then.
+WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
+                        Duration at_most, bool committed_only = false);
+
+}  // namespace ottla::sim

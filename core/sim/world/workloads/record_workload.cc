@@ -1,0 +1,132 @@
+#include "core/sim/world/workloads/record_workload.h"
+
+#include <algorithm>
+
+namespace ottla::sim {
+
+namespace {
+
+constexpr const char* kPersisted = "persisted";
+constexpr const char* kReplicated = "replicated";
+constexpr const char* kRetentionCheck = "log.retention.check.interval.ms";
+
+}  // namespace
+
+RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
+    : SimulationRun(seed, options, [seed] {
+        Prng prng(seed ^ 0x11fe);
+        WorldOptions world = world_options(prng);
+        if (prng.chance(1, 3)) {
+          world.machine.settings[kRetentionCheck] = std::to_string(prng.between(50, 500));
+          world.machine.settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
+        }
+        return world;
+      }()) {
+  upkeep_ = world_.options().machine.settings.contains(kRetentionCheck);
+}
+
+uint64_t RecordWorkload::operations() const {
+  uint64_t sum = 0;
+  for (const VerifiableProducer& writer : writers_) sum += writer.operation_count();
+  for (const TopicLifecycleClient& topic_client : topic_clients_) sum += topic_client.operation_count();
+  return sum;
+}
+
+void RecordWorkload::tell(RunOutcome& outcome) const {
+  for (const TopicLifecycleClient& topic_client : topic_clients_) outcome.done["topics created"] += topic_client.created_count();
+  for (const DeleteRecordsClient& deleter : deleters_) outcome.done["deletions"] += deleter.deletion_count();
+  if (reassigner_.has_value()) outcome.done["moves of copies"] += reassigner_->reassignment_count();
+}
+
+// Every life has a topic of each durability. With upkeep there is also one that is compacted, and one whose records
+// expire. All records have timestamps within a second of the world's beginning, so closed segments expire soon.
+std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
+  std::vector<Standing> topics = {
+      {.name = kPersisted, .policy = {}, .settings = {{"ottla.durability", "persisted"}}},
+      {.name = kReplicated, .policy = {.persisted = false}, .settings = {{"ottla.durability", "replicated"}}}};
+  if (!upkeep_) return topics;
+  const std::string segment_ms = std::to_string(prng_.between(20, 300));
+  const std::map<std::string, std::string> both = {
+      {"ottla.durability", "persisted"},
+      {"segment.ms", segment_ms},
+      {"file.delete.delay.ms", std::to_string(prng_.between(0, 100))},
+  };
+  topics.push_back({.name = kCompacted, .partition_count = 2, .policy = {.compacted = true}, .settings = both});
+  topics.back().settings["cleanup.policy"] = "compact";
+  topics.back().settings["min.cleanable.dirty.ratio"] = "0.01";
+  topics.push_back({.name = kExpiring, .partition_count = 2, .policy = {.expires = true}, .settings = both});
+  topics.back().settings["retention.ms"] = std::to_string(prng_.between(1, 1000));
+  return topics;
+}
+
+void RecordWorkload::begin() {
+  make_topics(standing_topics());
+  if (violation()) return;
+  const std::vector<TopicPartition> persisted = partitions_of(kPersisted);
+  const std::vector<TopicPartition> replicated = partitions_of(kReplicated);
+  uint32_t number = 0;
+  ProducerOptions plain{.batch_size = size_t{1} << prng_.between(8, 13)};
+  ProducerOptions patient = plain;
+  patient.linger = Duration::from_ms(prng_.between(1, 10));
+  patient.compression = static_cast<CompressionType>(prng_.below(kCompressionTypeCount));
+  ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
+  simple.idempotent = false;
+  simple.retries = false;
+  const bool reassigns = is_cluster() && prng_.chance(1, 2);
+  simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns ? 1 : -1;  // a leader may lose what only it has
+  writers_.emplace_back(world_, invariants_, number++, persisted, plain).let_client_choose();
+  writers_.emplace_back(world_, invariants_, number++, replicated, patient);
+  writers_.emplace_back(world_, invariants_, number++, partitions_, simple);
+  FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
+  options.wait_max = Duration::from_ms(prng_.between(1, 500));
+  options.sessions = prng_.chance(2, 3);
+  readers_.emplace_back(world_, invariants_, persisted, options);
+  options.sessions = prng_.chance(2, 3);
+  if (prng_.chance(1, 2)) {
+    options.bytes_min = 2000;  // often more than there is, so that the broker waits for the whole wait_max
+    options.wait_max = Duration::from_ms(prng_.between(1, 20));
+  }
+  options.rack = "rack-2";  // on several machines it reads from followers, too
+  readers_.emplace_back(world_, invariants_, partitions_, options);
+  topic_clients_.emplace_back(world_, invariants_, number++);
+  list_offsets_client_.emplace(world_, invariants_, partitions_);
+  if (reassigns) {
+    std::vector<TopicPartition> reassignable = partitions_;
+    // An only copy may go to a machine whose power has just ended. What that takes from a replicated one nobody can
+    // tell.
+    if (options_.replication_factor == 1) std::erase_if(reassignable, [](const auto& one) { return one.topic == kReplicated; });
+    reassigner_.emplace(world_, invariants_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
+  }
+  if (upkeep_) {
+    std::vector<TopicPartition> kept = partitions_of(kCompacted);
+    for (const TopicPartition& partition : partitions_of(kExpiring)) kept.push_back(partition);
+    writers_.emplace_back(world_, invariants_, number++, kept, plain);
+    readers_.emplace_back(world_, invariants_, kept, options);
+    // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
+    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
+  }
+}
+
+void RecordWorkload::rest() {
+  for (VerifiableProducer& writer : writers_) writer.rest();
+  for (VerifiableConsumer& reader : readers_) reader.rest();
+  for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.rest();
+  for (DeleteRecordsClient& deleter : deleters_) deleter.rest();
+  if (reassigner_.has_value()) reassigner_->rest();
+  wait(
+      [&] {
+        const auto idle = [](const auto& each) { return each.idle(); };
+        return std::all_of(writers_.begin(), writers_.end(), idle) &&
+               std::all_of(topic_clients_.begin(), topic_clients_.end(), idle) &&
+               std::all_of(deleters_.begin(), deleters_.end(), idle) && (!reassigner_.has_value() || reassigner_->idle());
+      },
+      "not everything is answered");
+  // In some lives upkeep comes to an end, and deletions become old enough to outlive a kill.
+  if (upkeep_ && prng_.chance(1, 2) && !violation()) {
+    world_.run(prng_.chance(1, 2) ? Invariants::kDeletionKept + Duration::from_s(1) : Duration::from_ms(300));
+  }
+}
+
+RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { return RecordWorkload(seed, options).run(); }
+
+}  // namespace ottla::sim

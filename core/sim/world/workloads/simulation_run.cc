@@ -1,0 +1,330 @@
+#include "core/sim/world/workloads/workloads.h"
+
+#include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
+#include "core/sim/world/workloads/simulation_run.h"
+#include "core/wire/messages/10_find_coordinator.h"
+
+namespace ottla::sim {
+
+WorldOptions SimulationRun::world_options(Prng& prng) {
+  WorldOptions options;
+  options.network.split_one_in = static_cast<uint32_t>(1 + prng.below(12));
+  options.network.slow_one_in = prng.chance(1, 2) ? 100 : 0;
+  options.network.capacity = size_t{1} << prng.between(11, 17);
+  options.machine.disk.would_block_per_mille = prng.chance(1, 3) ? static_cast<uint32_t>(prng.below(300)) : 0;
+  options.machine.disk.write_back_per_mille = static_cast<uint32_t>(prng.below(100));
+  options.machine.disk.history_max = 64;
+  options.machine.settings["metadata.log.max.record.bytes.between.snapshots"] =
+      std::to_string(1 << prng.between(10, 16));
+  // By the records' time, of which each has a millisecond. So a producer's batches under way may lie in several
+  // segments.
+  if (prng.chance(1, 2)) {
+    options.machine.settings["log.roll.ms"] =
+        std::to_string(prng.chance(1, 3) ? prng.between(1, 30) : prng.between(100, 3000));
+  }
+  if (prng.chance(1, 4)) options.machine.settings["ottla.log.idle.ms"] = std::to_string(prng.between(20, 2000));
+  if (prng.chance(1, 3)) options.machine.disk_count = static_cast<size_t>(prng.between(2, 3));
+  return options;
+}
+
+// Tombstones are kept for longer than a coordinator takes to read its log. One that reads a value must still find the
+// tombstone behind it.
+void SimulationRun::compact_often(WorldOptions& world, Prng& prng) {
+  auto& settings = world.machine.settings;
+  settings["log.roll.ms"] = std::to_string(prng.between(50, 500));
+  settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
+  settings["log.cleaner.min.cleanable.ratio"] = "0.01";
+  settings["log.cleaner.delete.retention.ms"] = std::to_string(prng.between(2'000, 5'000));
+  settings["log.segment.delete.delay.ms"] = std::to_string(prng.between(0, 100));
+}
+
+namespace {
+
+// In every second life each batch of the metadata goes in a message of its own. In every third one a follower takes
+// only a few batches at a time.
+WorldOptions with(WorldOptions world, const RunOptions& life, uint64_t seed) {
+  world.trace = life.trace;
+  for (const auto& [name, value] : life.settings) world.machine.settings[name] = value;
+  if (life.machine_count <= 1) return world;
+  world.machine_count = life.machine_count;
+  if (seed % 2 == 0) world.machine.metadata_push_max = 1;
+  if (seed % 3 == 0) world.machine.replication_window_size = size_t{100} << (seed % 7);
+  const std::string replication_factor = std::to_string(life.replication_factor);
+  world.machine.settings["default.replication.factor"] = replication_factor;
+  world.machine.settings["offsets.topic.replication.factor"] = replication_factor;
+  world.machine.settings["transaction.state.log.replication.factor"] = replication_factor;
+  if (life.replication_factor > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterMonitor::kMinIsr);
+  return world;
+}
+
+bool has_bad_disk(uint64_t seed, const RunOptions& options) {
+  return options.replication_factor > 1 && options.machine_count >= 3 && seed % 5 < 2;
+}
+
+}  // namespace
+
+bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options) {
+  return has_bad_disk(seed, options) && seed % 5 == 1;
+}
+
+SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOptions world)
+    : options_(options),
+      prng_(seed),
+      world_(prng_.next(), with(std::move(world), options, seed)),
+      invariants_(seed),
+      monitor_(world_, invariants_),
+      has_bad_disk_(has_bad_disk(seed, options)),
+      replaces_disks_(replaces_disks_in_turn(seed, options)),
+      machines_(world_.machine_count()) {
+  disk_trouble_ = options_.disk_trouble && prng_.chance(1, 4);
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    machine.log().set_least(LogLevel::info);
+    machine.on_power_lost = [this, node] {
+      if (world_.machine(node).running()) power_cut(node);
+    };
+    if (is_cluster()) machine.on_turn = [this, node] { look(node); };
+  }
+}
+
+bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
+  if (violation()) return false;
+  const bool came = world_.run_until(
+      [&] {
+        for (size_t node = 0; node < world_.machine_count(); ++node) {
+          if (world_.machine(node).running() && world_.machine(node).broker().failed().has_value()) give_up(node);
+        }
+        return done() || violation();
+      },
+      kPatience);
+  check_answers();
+  if (!came) invariants_.report_violation(std::string("stuck: ") + what);
+  return !violation();
+}
+
+bool SimulationRun::all_run() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    if (!world_.machine(node).running()) return false;
+  }
+  return true;
+}
+
+std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic) const {
+  std::vector<TopicPartition> partitions;
+  for (const TopicPartition& partition : partitions_) {
+    if (partition.topic == topic) partitions.push_back(partition);
+  }
+  return partitions;
+}
+
+void SimulationRun::make_topics(const std::vector<Standing>& topics) {
+  SimClient& client = world_.add_client("founder");
+  size_t made = 0;
+  for (const Standing& standing : topics) {
+    invariants_.add_topic(standing.name, standing.policy);
+    NewTopic topic{.name = standing.name, .partition_count = standing.partition_count, .settings = standing.settings};
+    client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
+      ++made;
+      if (outcome.error != ErrorCode::none)
+        invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " + outcome.message);
+    });
+    for (int32_t index = 0; index < standing.partition_count; ++index) {
+      partitions_.push_back({standing.name, PartitionIndex(index)});
+    }
+  }
+  client.changed();
+  wait([&] { return made == topics.size(); }, "the first topics are not created");
+}
+
+void SimulationRun::make_coordinators() {
+  SimClient& client = world_.add_client("usher");
+  for (const int8_t type : {int8_t{0}, int8_t{1}}) {
+    const bool found = ask_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+        client,
+        [type](wire::FindCoordinatorRequest& request, wire::Arena& arena) {
+          const auto keys = arena.array<wire::String>(1);
+          keys[0] = "any";
+          request.coordinator_keys = keys;
+          request.key_type = type;
+        },
+        [](const wire::FindCoordinatorResponse& response) { return response.coordinators[0].error_code == 0; },
+        "there is no coordinator");
+    if (!found) return;
+  }
+  keeper_.emplace(world_, prng_.fork(), Duration::from_ms(200), Duration::from_ms(2'000), [this] {
+    for (size_t node = 0; node < world_.machine_count(); ++node) look_after_coordinators(node);
+  });
+}
+
+uint64_t SimulationRun::compacted_count(std::string_view topic) {
+  uint64_t count = 0;
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    for (size_t i = 0; i < machine.disk_count(); ++i) {
+      const auto file = read_whole_file(machine.disk(i), kCleanerFile, 1 << 20);
+      if (!file.ok()) continue;  // nothing on this disk was compacted yet
+      const auto lines = decode_offset_checkpoint(file.value().view());
+      if (!lines.ok()) continue;
+      for (const OffsetCheckpointLine& line : lines.value()) {
+        if (line.partition.topic == topic && line.offset > Offset(0)) ++count;
+      }
+    }
+  }
+  return count;
+}
+
+void SimulationRun::befall() {
+  for (uint32_t fault = 1; fault <= options_.fault_count && !violation(); ++fault) {
+    const uint64_t due = options_.acknowledged_min * fault / (options_.fault_count + 1);
+    const size_t node = some_machine();
+    SimMachine& machine = world_.machine(node);
+    if (!wait([&] { return operations() >= due && machine.running(); }, "operations stopped")) return;
+    // Some faults hit a broker that has just started.
+    if (prng_.chance(1, 2)) world_.run(Duration::from_us(prng_.between(0, 20'000)));
+    if (machine.running()) suffer(static_cast<Fault>(prng_.below(4)), node);
+    if (prng_.chance(1, 4) && !violation()) {
+      world_.run_until([&] { return machine.running() || violation(); }, kPatience);
+      world_.run(Duration::from_us(prng_.between(0, 5'000)));
+      if (machine.running() && !violation()) {
+        suffer(prng_.chance(1, 2) ? Fault::power_cut_in_a_change : Fault::kill, node);
+      }
+    }
+  }
+  if (replaces_disks_ && spares_a_disk()) {
+    // The other faults go on meanwhile, and may keep the ISRs from ever being full.
+    const Instant end = world_.clock().now() + Duration::from_s(15);
+    wait([&] { return disks_lost_ == kDisksInTurn || world_.clock().now() >= end; }, "time does not pass");
+  }
+  wait([&] { return operations() >= options_.acknowledged_min && all_run(); }, "operations stopped");
+}
+
+// Ends all faults but the last one of run().
+void SimulationRun::calm() {
+  accidents_.reset();
+  nuisances_.reset();
+  world_.links().mend();
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    for (size_t i = 0; i < machine.disk_count(); ++i) {
+      machine.disk(i).faults().clear();
+      machine.disk(i).set_capacity(SimDiskOptions().capacity);
+    }
+    // A partition whose disk failed twice in a row stays offline until the process ends.
+    if (syncs_failed(node)) suffer(Fault::power_cut, node);
+  }
+}
+
+RunOutcome SimulationRun::run() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    if (!world_.machine(node).start()) invariants_.report_violation("the broker does not start: " + world_.machine(node).trouble());
+  }
+  // A topic with several copies is refused until as many brokers are there.
+  if (options_.replication_factor > 1) wait([&] { return monitor_.disagreement().empty(); }, "not all brokers are ready");
+  if (!violation()) begin();
+  if (!violation()) {
+    // Several machines have accidents in addition.
+    const Duration longest = Duration::from_ms(is_cluster() ? 1'500 : 500);
+    nuisances_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { nuisance(); });
+    if (is_cluster()) {
+      accidents_.emplace(world_, prng_.fork(), Duration::from_ms(5), calm_max(), [this] { accident(); });
+    }
+    befall();
+  }
+  if (!violation()) {
+    calm();
+    rest();
+  }
+  // Some may have been restarted for the sake of a lost coordinator.
+  if (!violation() && wait([&] { return all_run(); }, "a broker does not run")) end_well();
+  finish();
+  return outcome_;
+}
+
+// The last fault hits one machine, or all at once.
+void SimulationRun::end_well() {
+  const size_t victim = some_machine();
+  const bool hits_all = is_cluster() && prng_.chance(1, 2);
+  const uint64_t fault = prng_.below(4);
+  for (size_t node = 0; node < world_.machine_count() && !violation(); ++node) {
+    if ((node != victim && !hits_all) || !world_.machine(node).running()) continue;
+    switch (fault) {
+      case 0: suffer(Fault::power_cut, node); break;
+      case 1: suffer(Fault::kill, node); break;
+      case 2: suffer(Fault::stop, node); break;
+      default: break;
+    }
+  }
+  std::string why;
+  bool is_well =
+      wait([&] { return (why = monitor_.disagreement()).empty(); }, "not all brokers are ready after the last start");
+  // The only copy of a partition may have been on a disk that is lost.
+  if (is_well && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
+    is_well = wait([&] { return (why = monitor_.unhealthy_partition()).empty(); }, "a copy does not catch up");
+  }
+  if (is_well) {
+    check();
+  } else {
+    outcome_.diagnostics = why + "\n";
+  }
+  check_answers();
+}
+
+void SimulationRun::finish() {
+  outcome_.violation = invariants_.violation();
+  outcome_.operations = operations();
+  outcome_.records = invariants_.acknowledged_count();
+  outcome_.seen = invariants_.seen_count();
+  tell(outcome_);
+  for (size_t node = 0; node < world_.machine_count(); ++node) outcome_.turns += world_.machine(node).turn_count();
+  if (is_cluster()) {
+    for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
+  }
+  outcome_.time = world_.clock().now() - Instant();
+  TraceHash hash;
+  hash.add(world_.trace_hash());
+  hash.add(invariants_.seen_count());
+  hash.add(outcome_.violation);
+  outcome_.trace_hash = hash.value();
+  if (!violation()) return;
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    if (is_cluster()) outcome_.diagnostics += "--- node " + std::to_string(node + 1) + "\n";
+    outcome_.diagnostics += machine.log().text();
+    for (size_t i = 0; i < machine.disk_count(); ++i) outcome_.diagnostics += machine.disk(i).history();
+    outcome_.diagnostics += std::string("the broker is ") +
+                      (machine.running() ? machine.ready() ? "ready" : "not ready" : "not running") + ", " +
+                      std::to_string(machine.jobs().running_count()) + " jobs run\n";
+  }
+  outcome_.diagnostics += outcome_.text() + "\n";
+}
+
+void SimulationRun::check_answers() {
+  for (SimClient& each : world_.clients()) {
+    if (each.client().network().nonsense_count() > 0)
+      invariants_.report_violation("a client got an answer that it had not asked for");
+  }
+}
+
+void RunOutcome::add(const RunOutcome& other) {
+  for (const auto count : {&RunOutcome::operations, &RunOutcome::records, &RunOutcome::seen,
+                           &RunOutcome::power_cuts, &RunOutcome::kills, &RunOutcome::stops, &RunOutcome::drops,
+                           &RunOutcome::disk_full, &RunOutcome::failed_syncs, &RunOutcome::turns})
+    this->*count += other.*count;
+  for (const auto& [what, count] : other.done) done[what] += count;
+  time = time + other.time;
+}
+
+std::string RunOutcome::text() const {
+  const auto counted = [](uint64_t count, const std::string& what) {
+    return std::to_string(count) + " " + what + ", ";
+  };
+  std::string text =
+      counted(operations, "operations acknowledged") + counted(records, "records") + counted(seen, "read");
+  for (const auto& [what, count] : done) text += counted(count, what);
+  return text + counted(power_cuts, "power cuts") + counted(kills, "kills") + counted(stops, "stops") +
+         counted(drops, "drops of connections") + counted(disk_full, "full disks") +
+         counted(failed_syncs, "failing syncs") + counted(turns, "turns") + std::to_string(time.s()) + " s";
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,90 @@
+#include "core/sim/world/workloads/topic_admin_client.h"
+
+#include "core/wire/messages/03_metadata.h"
+#include "core/wire/messages/19_create_topics.h"
+
+namespace ottla::sim {
+namespace {
+
+constexpr Duration kTimeout = Duration::from_s(20);
+constexpr size_t kTopicsMax = 8;
+
+}  // namespace
+
+TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number)
+    : invariants_(invariants),
+      name_("keeper-" + std::to_string(number)),
+      prng_(world.prng().fork()),
+      client_(world.add_client(name_, {world.addresses()[number % world.machine_count()]})),
+      task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}
+
+void TopicAdminClient::act() {
+  if (asking_) return;
+  if (wish_ == Wish::none) {
+    if (resting_) return;
+    if (topics_.size() >= kTopicsMax || (!topics_.empty() && prng_.chance(1, 3))) {
+      wish_ = Wish::deletion;
+      topic_ = topics_.front();
+      topics_.pop_front();
+      invariants_.asks_to_delete(topic_);
+    } else {
+      wish_ = Wish::creation;
+      topic_ = name_ + "-" + std::to_string(made_++);
+    }
+  }
+  asking_ = true;
+  connections_ = client_.connection_count();
+  const auto done = [this](const TopicOutcome& outcome) { answered(outcome.error); };
+  if (wish_ == Wish::creation) {
+    client_.client().admin().create_topic({.name = topic_, .partition_count = 1}, kTimeout, done);
+  } else {
+    client_.client().admin().delete_topic(topic_, kTimeout, done);
+  }
+  client_.changed();
+}
+
+void TopicAdminClient::answered(ErrorCode error) {
+  asking_ = false;
+  // Nothing has happened, so it asks again. Without a live broker no topic can be created.
+  if (error == ErrorCode::not_controller || error == ErrorCode::invalid_replication_factor) return;
+  const Wish wish = std::exchange(wish_, Wish::none);
+  // Nobody knows what became of the request, so nothing is promised about the topic.
+  if (error == ErrorCode::request_timed_out || is_local(error)) return;
+  if (error != ErrorCode::none) {
+    return invariants_.report_violation(std::string(wish == Wish::creation ? "the creation" : "the deletion") + " of topic " +
+                           topic_ + " was refused: " + std::string(error_name(error)));
+  }
+  ++operations_;
+  if (wish == Wish::creation) {
+    topics_.push_back(topic_);
+    invariants_.created(topic_);
+    look_up();
+  } else {
+    invariants_.deleted(topic_);
+  }
+}
+
+// The node that has answered the creation must know the topic.
+void TopicAdminClient::look_up() {
+  using Request = wire::MetadataRequest;
+  using Response = wire::MetadataResponse;
+  asking_ = true;
+  client_.client().admin().call<Request, Response>(
+      kTimeout,
+      [this](Request& request, wire::Arena& arena, wire::Version) {
+        const auto topics = arena.array<Request::Topic>(1);
+        topics[0].name = std::string_view(topic_);
+        request.topics = topics;
+        request.allow_auto_topic_creation = false;
+      },
+      [this](ErrorCode error, const Response& response) {
+        asking_ = false;
+        if (error != ErrorCode::none || client_.connection_count() != connections_) return;  // it may have died since
+        if (static_cast<ErrorCode>(response.topics[0].error_code) != ErrorCode::unknown_topic_or_partition) return;
+        invariants_.report_violation("topic " + topic_ + " is unknown to the node that has created it");
+      },
+      wire::kVersionLast, client_.asked(wire::message_of<wire::CreateTopicsRequest>().key).last);
+  client_.changed();
+}
+
+}  // namespace ottla::sim

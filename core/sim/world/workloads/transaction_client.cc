@@ -1,0 +1,89 @@
+#include "core/sim/world/workloads/transaction_client.h"
+
+#include <string>
+#include <utility>
+
+namespace ottla::sim {
+
+TransactionClient::TransactionClient(World& world, Invariants& invariants, TransactionInvariants& transactions,
+                                     uint32_t number, std::vector<TopicPartition> output)
+    : world_(world),
+      invariants_(invariants),
+      transactions_(transactions),
+      number_(number),
+      output_(std::move(output)),
+      prng_(world.prng().fork()),
+      client_(world.add_client("transaction-client-" + std::to_string(number))),
+      task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
+  client_.on_turn = [this] { look(); };
+  start();
+}
+
+void TransactionClient::start() {
+  producer_ = &client_.client().add_producer(
+      {.batch_size = 512,
+       .linger = Duration::from_ms(prng_.between(0, 3)),
+       .transactions = ClientTransactions::Options{.id = "transaction-client-" + std::to_string(number_),
+                                                   .timeout = Duration::from_s(900)}});
+  client_.changed();
+}
+
+// A new process takes over. What the old one has sent may still arrive.
+void TransactionClient::crash() {
+  if (transaction_) transactions_.abandoned(*transaction_);
+  transaction_.reset();
+  ending_ = false;
+  client_.client().remove(*producer_);
+  start();
+}
+
+void TransactionClient::act() {
+  if (producer_->refusal() != ErrorCode::none) {
+    return invariants_.report_violation("a client that made no mistake cannot write in transactions any more: " +
+                           std::string(error_name(producer_->refusal())));
+  }
+  if (!resting_ && prng_.chance(1, 200)) return crash();
+  if (ending_ || !producer_->is_ready()) return;
+  if (transaction_ && (resting_ || prng_.chance(1, 3))) return end(prng_.chance(3, 4));
+  if (!resting_) write();
+}
+
+void TransactionClient::write() {
+  if (!transaction_) {
+    const ErrorCode error = producer_->begin_transaction();
+    OTTLA_ASSERT(error == ErrorCode::none);
+    transaction_ = transactions_.begin(number_, Offset(0));
+  }
+  for (uint64_t left = 1 + prng_.below(5); left > 0; --left) {
+    const TopicPartition& partition = prng_.pick(std::span(output_));
+    RecordToAppend record;
+    const RecordNumber number = invariants_.write(number_, partition, record);
+    transactions_.writes(*transaction_, number, std::nullopt);
+    if (producer_->append(partition, record, number) != ErrorCode::none) return end(false);
+  }
+  client_.changed();
+}
+
+void TransactionClient::end(bool commit) {
+  ending_ = true;
+  if (commit) transactions_.asks_to_commit(*transaction_);
+  producer_->end_transaction(commit, {}, Instant::never(), [this, commit, which = *transaction_](ErrorCode error) {
+    if (transaction_ == which) ended(commit, error);
+  });
+  client_.changed();
+}
+
+void TransactionClient::ended(bool commit, ErrorCode error) {
+  if (commit && error != ErrorCode::none) return end(false);  // a record was not stored in time
+  ending_ = false;
+  if (error != ErrorCode::none) return;  // act() tells of it
+  transactions_.ended(*std::exchange(transaction_, std::nullopt), commit);
+  ++operations_;
+}
+
+void TransactionClient::look() {
+  producer_->take_deliveries(deliveries_);
+  for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
+}
+
+}  // namespace ottla::sim

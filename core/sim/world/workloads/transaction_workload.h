@@ -1,0 +1,37 @@
+// A life of transactions: producers of both versions of the protocol, and readers of all records and of committed ones.
+#pragma once
+
+#include <list>
+
+#include "core/sim/world/workloads/simulation_run.h"
+#include "core/sim/world/workloads/raw_transactional_producer.h"
+#include "core/sim/world/workloads/transaction_client.h"
+
+namespace ottla::sim {
+
+class TransactionWorkload : public SimulationRun {
+ public:
+  TransactionWorkload(uint64_t seed, const RunOptions& options);
+
+ private:
+  void begin() override;
+  [[nodiscard]] uint64_t operations() const override;
+  void rest() override;
+  void check() override;
+  void tell(RunOutcome& outcome) const override;
+
+  void choose_version(int16_t version);
+  void use_up_epochs(const std::string& id);
+  void add_producers(bool v2);
+  void add_readers();
+
+  SimClient& administrator_;
+  TransactionInvariants transactions_;
+  std::list<VerifiableProducer> writers_;  // write what the producers read
+  std::list<RawTransactionalProducer> producers_;
+  std::list<TransactionClient> clients_;
+  std::list<VerifiableConsumer> readers_;
+  uint64_t compacted_ = 0;  // partitions of the coordinators' topics
+};
+
+}  // namespace ottla::sim

@@ -1,0 +1,123 @@
+#include "core/sim/world/workloads/voter_admin_client.h"
+
+#include "core/model/topic_name.h"
+#include "core/wire/messages/55_describe_quorum.h"
+#include "core/wire/messages/80_add_raft_voter.h"
+#include "core/wire/messages/81_remove_raft_voter.h"
+
+namespace ottla::sim {
+namespace {
+
+constexpr Duration kTimeout = Duration::from_s(20);
+constexpr Duration kQuiet = Duration::from_s(10);
+constexpr size_t kVotersMin = 2;
+
+}  // namespace
+
+VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
+    : world_(world),
+      invariants_(invariants),
+      prng_(world.prng().fork()),
+      client_(world.add_client("voter-keeper")),
+      task_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
+
+void VoterAdminClient::act() {
+  client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
+  if (asking_ || resting_ || world_.clock().now() < quiet_until_) return;
+  look([this] {
+    const bool may_remove = voters_.size() > kVotersMin;
+    const bool adds = !observers_.empty() && (!may_remove || prng_.chance(1, 2));
+    if (!adds && !may_remove) return;
+    const std::vector<Voter>& from = adds ? observers_ : voters_;
+    change(from[prng_.below(from.size())], adds);
+  });
+}
+
+// Asks who votes, and calls `then` if there was an answer.
+void VoterAdminClient::look(const std::function<void()>& then) {
+  using Request = wire::DescribeQuorumRequest;
+  using Response = wire::DescribeQuorumResponse;
+  asking_ = true;
+  client_.client().admin().call<Request, Response>(
+      kTimeout,
+      [](Request& request, wire::Arena& arena, wire::Version) {
+        const auto topics = arena.array<Request::Topic>(1);
+        topics[0].topic_name = std::string_view(kMetadataTopic);
+        topics[0].partitions = std::span(arena.make<Request::Partition>(), 1);
+        request.topics = topics;
+      },
+      [this, then](ErrorCode error, const Response& response) {
+        asking_ = false;
+        if (error != ErrorCode::none || response.error_code != 0) return;
+        const auto& quorum = response.topics[0].partitions[0];
+        const auto list = [](const auto& states) {
+          std::vector<Voter> nodes;
+          for (const auto& state : states) {
+            nodes.push_back({.id = BrokerId(state.replica_id), .directory = state.replica_directory_id});
+          }
+          return nodes;
+        };
+        voters_ = list(quorum.current_voters);
+        observers_ = list(quorum.observers);
+        then();
+      });
+  client_.changed();
+}
+
+void VoterAdminClient::change(const Voter& voter, bool adds) {
+  asking_ = true;
+  acknowledged_.erase(voter.id);
+  const auto build = [voter](auto& request, wire::Arena&, wire::Version) {
+    request.cluster_id = wire::null;
+    request.voter_id = voter.id.value();
+    request.voter_directory_id = voter.directory;
+  };
+  const auto done = [this, voter, adds](ErrorCode error, const auto& response) {
+    asking_ = false;
+    answered(voter, adds, error == ErrorCode::none ? error_from_wire(response.error_code) : error);
+  };
+  ClientAdmin& admin = client_.client().admin();
+  if (adds) {
+    admin.call<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>(
+        kTimeout,
+        [build](wire::AddRaftVoterRequest& request, wire::Arena& arena, wire::Version version) {
+          build(request, arena, version);
+          request.timeout_ms = static_cast<int32_t>(kTimeout.ms());
+        },
+        done);
+  } else {
+    admin.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kTimeout, build, done);
+  }
+  client_.changed();
+}
+
+void VoterAdminClient::answered(const Voter& voter, bool adds, ErrorCode error) {
+  if (error == ErrorCode::none) {
+    ++changes_;
+    acknowledged_[voter.id] = adds;
+    return;
+  }
+  if (error == ErrorCode::not_controller) return;  // nothing has happened
+  quiet_until_ = world_.clock().now() + kQuiet;
+  if (error == ErrorCode::request_timed_out || is_local(error)) return;
+  // The answer about who votes may have come from a leader that was replaced already.
+  if (error == ErrorCode::duplicate_voter || error == ErrorCode::voter_not_found) return;
+  invariants_.report_violation("node " + std::to_string(voter.id.value()) + " could not be " + (adds ? "added to" : "removed from") +
+                  " the voters: " + std::string(error_name(error)));
+}
+
+bool VoterAdminClient::check() {
+  if (asking_ || checked_) return checked_;
+  look([this] {
+    checked_ = true;
+    for (const auto& [id, votes] : acknowledged_) {
+      const bool found = std::ranges::any_of(voters_, [&, node = id](const Voter& voter) { return voter.id == node; });
+      if (found == votes) continue;
+      invariants_.report_violation("node " + std::to_string(id.value()) + (votes ? " was added to" : " was removed from") +
+                      " the voters, and that does not hold");
+    }
+  });
+  return false;
+}
+
+}  // namespace ottla::sim
