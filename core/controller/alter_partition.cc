@@ -37,9 +37,9 @@ ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Par
   if (partition->partition_epoch != asked.partition_epoch) return ErrorCode::invalid_update_version;
 
   std::vector<BrokerId> members;
-  for (const AlterPartition::Replica& replica : asked.in_sync) {
+  for (const AlterPartition::Replica& replica : asked.isr) {
     if (!partition->has_replica(replica.id)) return ErrorCode::invalid_request;
-    const bool is_there = contains(partition->in_sync(), replica.id);
+    const bool is_there = contains(partition->isr(), replica.id);
     if (!is_there && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
     members.push_back(replica.id);
   }

@@ -55,7 +55,7 @@ struct BrokerHeartbeat {
   Offset metadata_end;  // the end of its image
   bool wants_fence = false;
   bool wants_shutdown = false;
-  std::vector<ReplicaLogInfo> remains{};  // of partitions that nobody may lead any more
+  std::vector<ReplicaLogInfo> log_infos{};  // of partitions that nobody may lead any more
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;
@@ -75,7 +75,7 @@ struct AlterPartition {
     PartitionIndex index;
     LeaderEpoch leader_epoch;
     int32_t partition_epoch = -1;
-    std::vector<Replica> in_sync;
+    std::vector<Replica> isr;
     bool on_disk = false;  // all of them have what was acknowledged on their disks
   };
   BrokerId id = kNoBroker;

@@ -18,7 +18,7 @@ void begin_move(Operation& operation, Placement& placement, const TopicImage& to
     if (contains(wanted, id)) continue;
     // One that was still to come would count as if it had always been there, and hold producers back. But it stays if
     // it may have what the others have lost.
-    const bool may_lead = contains(partition.in_sync(), id) || contains(partition.eligible(), id);
+    const bool may_lead = contains(partition.isr(), id) || contains(partition.elr(), id);
     if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
       take_away(decided.now(), id);
       continue;
@@ -37,7 +37,7 @@ void begin_move(Operation& operation, Placement& placement, const TopicImage& to
 
 void end_move(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const auto is_in_sync = [&](BrokerId id) { return contains(partition.in_sync(), id); };
+  const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
   if (!is_moving(partition) || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
   Assignment after;
   for (const BrokerId id : partition.replicas()) {

@@ -15,16 +15,16 @@ using What = PartitionEvent::What;
 // While the only copy moves, or others are added to it, nobody else counts before it has joined.
 bool has_one_copy(const PartitionImage& partition) {
   if (partition.replicas().size() == 1) return true;
-  const std::span<const BrokerId> in_sync = partition.in_sync();
+  const std::span<const BrokerId> in_sync = partition.isr();
   const bool is_alone = in_sync.size() == 1 && !contains(partition.adding(), in_sync.front()) &&
-                        partition.eligible().empty() && partition.last_known_elr().empty();
+                        partition.elr().empty() && partition.last_known_elr().empty();
   return is_alone && partition.replicas().size() - partition.adding().size() == 1;
 }
 
 // The only copy stays where it is, and in sync. It waits for its broker.
 std::optional<PartitionChange> change_single(const PartitionImage& partition, PartitionEvent event) {
   const BrokerId broker = event.broker.id;
-  const bool is_here = contains(partition.in_sync(), broker);
+  const bool is_here = contains(partition.isr(), broker);
   const auto led_by = [](BrokerId leader) {
     return PartitionChange{.leader = leader, .in_sync = {}, .eligible = {}, .last_leader = {}};
   };
@@ -76,8 +76,8 @@ DecidedPartition::DecidedPartition(const PartitionImage& partition, const LiveBr
   for (const BrokerId id : partition.replicas()) {
     const auto found = std::ranges::lower_bound(live, id, {}, &LiveBroker::id);
     copies_.push_back({.broker = id,
-                       .in_sync = contains(partition.in_sync(), id),
-                       .eligible = contains(partition.eligible(), id),
+                       .in_sync = contains(partition.isr(), id),
+                       .eligible = contains(partition.elr(), id),
                        .available = found != live.end() && found->id == id && has_copy(partition, *found)});
   }
   now_ = {.copies = copies_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
@@ -112,8 +112,8 @@ std::optional<PartitionChange> DecidedPartition::change() const {
   std::vector<BrokerId> last_leader;
   if (now_.leader == kNoBroker && now_.last_leader != kNoBroker) last_leader.push_back(now_.last_leader);
   PartitionChange change{.leader = {},
-                         .in_sync = changed(before_.in_sync(), std::move(in_sync)),
-                         .eligible = changed(before_.eligible(), std::move(eligible)),
+                         .in_sync = changed(before_.isr(), std::move(in_sync)),
+                         .eligible = changed(before_.elr(), std::move(eligible)),
                          .last_leader = changed(before_.last_known_elr(), std::move(last_leader))};
   if (now_.new_epoch) change.leader = now_.leader;
   if (!is_clean_) change.recovering = true;
@@ -127,17 +127,17 @@ ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, c
   // A new controller gives no records up while a broker that has them all may only be slow to speak.
   const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
   return {.needed = effective_min_isr(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
-          .may_lose = promise.may_lose_records && std::ranges::none_of(partition.in_sync(), is_awaited) &&
-                      std::ranges::none_of(partition.eligible(), is_awaited)};
+          .may_lose = promise.may_lose_records && std::ranges::none_of(partition.isr(), is_awaited) &&
+                      std::ranges::none_of(partition.elr(), is_awaited)};
 }
 
-std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
-                                      ElectionPolicy promise, PartitionEvent event) {
+std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live, ElectionPolicy promise,
+                                      PartitionEvent event) {
   const BrokerId broker = event.broker.id;
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_one_copy(partition) && !is_election) return change_single(partition, event);
-  const bool has_part = partition.leader == broker || contains(partition.in_sync(), broker) ||
-                        contains(partition.eligible(), broker) || contains(partition.last_known_elr(), broker);
+  const bool has_part = partition.leader == broker || contains(partition.isr(), broker) ||
+                        contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !has_part) return std::nullopt;
 
   DecidedPartition decided(partition, live, promise.needed);
@@ -178,12 +178,12 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 // for good.
 void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;
-  if (partition.in_sync().size() >= effective_min_isr(promise.min_in_sync, partition.replicas().size(), 0)) return;
+  if (partition.isr().size() >= effective_min_isr(promise.min_in_sync, partition.replicas().size(), 0)) return;
   ReplicaSets sets = *partition.sets;
   for (const BrokerId id : partition.replicas()) {
-    if (!contains(partition.in_sync(), id)) sets.brokers.push_back(id);
+    if (!contains(partition.isr(), id)) sets.brokers.push_back(id);
   }
-  std::fill(sets.list_ends.begin() + ReplicaSets::eligible, sets.list_ends.end(),
+  std::fill(sets.list_ends.begin() + ReplicaSets::elr, sets.list_ends.end(),
             static_cast<uint16_t>(sets.brokers.size()));
   partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
 }
@@ -232,7 +232,7 @@ void change_promise(Operation& operation, const TopicImage& topic, const Durabil
     if (partition.replicas().size() == 1) continue;
     DecidedPartition decided(partition, {}, 1);
     update_min_isr(decided.now(),
-                 effective_min_isr(now.min_in_sync, partition.replicas().size(), partition.adding().size()));
+                   effective_min_isr(now.min_in_sync, partition.replicas().size(), partition.adding().size()));
     if (!now.persisted) {
       become_replicated(decided.now());
     } else if (!before.persisted) {

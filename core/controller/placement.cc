@@ -199,7 +199,7 @@ std::optional<PartitionImage> Placement::new_partition(std::span<const BrokerId>
     if (is_active(image_, broker)) sets.brokers.push_back(broker);
   }
   if (sets.brokers.size() == replicas.size()) return std::nullopt;
-  for (size_t list = ReplicaSets::in_sync; list < ReplicaSets::kListCount; ++list) {
+  for (size_t list = ReplicaSets::isr; list < ReplicaSets::kListCount; ++list) {
     sets.list_ends[list] = static_cast<uint16_t>(sets.brokers.size());
   }
   PartitionImage partition;

@@ -107,7 +107,7 @@ BrokerId ControllerRuntime::hear(const ControllerRequest& request, const Decisio
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.heard(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
-  sessions_.remains().heard(heartbeat.id, heartbeat.epoch, heartbeat.remains, sessions_.clock());
+  sessions_.remains().heard(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
   if (heartbeat.wants_shutdown && decision.wrote) sessions_.hands_over(heartbeat.id, decision.until);
   return heartbeat.id;
 }

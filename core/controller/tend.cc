@@ -74,7 +74,7 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
 bool replace_directories(Operation& operation, Placement& placement, const LiveBrokers& live, const TopicImage& topic,
                          PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  if (partition.in_sync().size() == partition.replicas().size()) return false;
+  if (partition.isr().size() == partition.replicas().size()) return false;
   const auto list = [](std::span<const BrokerId> ids) { return std::vector<BrokerId>(ids.begin(), ids.end()); };
   Assignment now{.replicas = list(partition.replicas()),
                  .adding = list(partition.adding()),
@@ -106,7 +106,8 @@ void tend(Operation& operation, bool balances) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];
       if (partition.leader == kNoBroker) {
-        if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition)) recover(operation, live, topic, index);
+        if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
+          recover(operation, live, topic, index);
       } else if (replace_directories(operation, placement, live, topic, index)) {
         // What else there is to do for it has its turn next time.
       } else if (is_moving(partition)) {

@@ -103,10 +103,10 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
   }
   ReplicaSets sets;
   append_list(sets, ReplicaSets::replicas, record.replicas);
-  append_list(sets, ReplicaSets::in_sync, record.isr);
+  append_list(sets, ReplicaSets::isr, record.isr);
   append_list(sets, ReplicaSets::adding, record.adding_replicas);
   append_list(sets, ReplicaSets::removing, record.removing_replicas);
-  append_list(sets, ReplicaSets::eligible, record.eligible_leader_replicas.or_empty());
+  append_list(sets, ReplicaSets::elr, record.eligible_leader_replicas.or_empty());
   append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr.or_empty());
   sets.directories.assign(record.directories.begin(), record.directories.end());
   if (!fits(sets)) return refuse("too many replicas");
@@ -136,10 +136,10 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
   PartitionImage& partition = topic->now->partitions[index];
   ReplicaSets sets;
   append_list(sets, ReplicaSets::replicas, record.replicas, partition.replicas());
-  append_list(sets, ReplicaSets::in_sync, record.isr, partition.in_sync());
+  append_list(sets, ReplicaSets::isr, record.isr, partition.isr());
   append_list(sets, ReplicaSets::adding, record.adding_replicas, partition.adding());
   append_list(sets, ReplicaSets::removing, record.removing_replicas, partition.removing());
-  append_list(sets, ReplicaSets::eligible, record.eligible_leader_replicas, partition.eligible());
+  append_list(sets, ReplicaSets::elr, record.eligible_leader_replicas, partition.elr());
   append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr, partition.last_known_elr());
   if (record.directories) {
     sets.directories.assign(record.directories->begin(), record.directories->end());
@@ -184,7 +184,7 @@ MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
     for (size_t index = 0; index < there->now->partitions.size(); ++index) {
       const PartitionImage& partition = there->now->partitions[index];
       if (partition.sets == nullptr) continue;
-      if (partition.eligible().empty() && partition.last_known_elr().empty()) continue;
+      if (partition.elr().empty() && partition.last_known_elr().empty()) continue;
       wire::PartitionChangeRecord change;
       change.topic_id = id;
       change.partition_id = static_cast<int32_t>(index);

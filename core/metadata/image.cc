@@ -80,7 +80,7 @@ std::string credential_key(int8_t mechanism, std::string_view user) {
   return std::string(kCredentialKeys) + std::to_string(mechanism) + " " + std::string(user);
 }
 
-BytesView MetadataImage::carried(std::string_view key) const {
+BytesView MetadataImage::opaque_record(std::string_view key) const {
   const CarriedPtr* found = carried_.find(key);
   return found == nullptr ? BytesView() : (*found)->record.view();
 }

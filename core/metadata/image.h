@@ -34,7 +34,7 @@ inline constexpr Uuid kLostDirectory{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 
 
 // The brokers of a partition. Many partitions of a cluster have the same ones, so they share one object.
 struct ReplicaSets {
-  enum List : uint8_t { replicas, in_sync, adding, removing, eligible, last_known_elr };
+  enum List : uint8_t { replicas, isr, adding, removing, elr, last_known_elr };
   static constexpr size_t kListCount = 6;
 
   std::vector<BrokerId> brokers;                 // all lists, one after another
@@ -52,16 +52,14 @@ struct ReplicaSets {
 class PartitionImage {
  public:
   [[nodiscard]] std::span<const BrokerId> replicas() const { return sets->list(ReplicaSets::replicas); }
-  [[nodiscard]] std::span<const BrokerId> in_sync() const { return sets->list(ReplicaSets::in_sync); }
+  [[nodiscard]] std::span<const BrokerId> isr() const { return sets->list(ReplicaSets::isr); }
   // The directories of the replicas, in the same order; may be empty.
   [[nodiscard]] std::span<const Uuid> directories() const { return sets->directories; }
   // Usually empty: the changes of a running reassignment, and Kafka's eligible leader replicas.
   [[nodiscard]] std::span<const BrokerId> adding() const { return sets->list(ReplicaSets::adding); }
   [[nodiscard]] std::span<const BrokerId> removing() const { return sets->list(ReplicaSets::removing); }
-  [[nodiscard]] std::span<const BrokerId> eligible() const { return sets->list(ReplicaSets::eligible); }
-  [[nodiscard]] std::span<const BrokerId> last_known_elr() const {
-    return sets->list(ReplicaSets::last_known_elr);
-  }
+  [[nodiscard]] std::span<const BrokerId> elr() const { return sets->list(ReplicaSets::elr); }
+  [[nodiscard]] std::span<const BrokerId> last_known_elr() const { return sets->list(ReplicaSets::last_known_elr); }
   [[nodiscard]] bool has_replica(BrokerId broker) const;
   // The directory in which the broker keeps the partition; nothing when the broker has no replica or did not say.
   [[nodiscard]] std::optional<Uuid> directory_of(BrokerId broker) const;
@@ -79,7 +77,8 @@ class PartitionImage {
 struct TopicImage {
   std::string name;
   TopicId id;
-  bool default_replication_factor = false;  // nobody said how many copies there should be, so it may get more when nodes come
+  bool default_replication_factor =
+      false;  // nobody said how many copies there should be, so it may get more when nodes come
   // By index, without gaps.
   std::vector<PartitionImage> partitions;
   [[nodiscard]] const PartitionImage* find(PartitionIndex index) const;
@@ -205,7 +204,7 @@ class MetadataImage {
         &keys);
   }
   // One of them; empty if there is none.
-  [[nodiscard]] BytesView carried(std::string_view key) const;
+  [[nodiscard]] BytesView opaque_record(std::string_view key) const;
 
   [[nodiscard]] std::string dump() const;  // for tests and people; equal images give equal texts
 

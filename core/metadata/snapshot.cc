@@ -68,10 +68,10 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
 
 void add_partition(const TopicId& topic, PartitionIndex index, const PartitionImage& partition, RecordList& records) {
   const Numbers replicas(partition.replicas());
-  const Numbers in_sync(partition.in_sync());
+  const Numbers in_sync(partition.isr());
   const Numbers adding(partition.adding());
   const Numbers removing(partition.removing());
-  const Numbers eligible(partition.eligible());
+  const Numbers eligible(partition.elr());
   const Numbers last_known(partition.last_known_elr());
   wire::PartitionRecord record;
   record.partition_id = index.value();

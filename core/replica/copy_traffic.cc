@@ -29,7 +29,7 @@ void ReplicationTraffic::hear(BrokerId from, const ReplicationRequest& asked) {
   for (const ReplicationRequest::Partition& one : asked.partitions) {
     Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
     if (replica == nullptr || !replica->ready() || replica->leading_ == nullptr) {
-      peer.answers.partitions.push_back({.stream = one.stream, .there = {}, .log_start = {}});
+      peer.answers.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
       continue;
     }
     peer.answers.partitions.push_back(replica->leading_->open(from, asked.broker_epoch, one, replica->log()));
@@ -119,7 +119,8 @@ Instant ReplicationTraffic::next_deadline() const {
 }
 
 // Each partition that waits sends a piece, round after round, until the window is full or nobody waits.
-void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
+void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
+                                      std::vector<ReplicationEnvelope>& out) {
   using What = Leading::Piece::What;
   Account& account = peer.accounts[static_cast<size_t>(which)];
   if (account.due > context_.now) return;
@@ -138,7 +139,8 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
     Replica* replica = replicas_.find(waiting[next]);
     Leading::Piece piece;
     if (replica != nullptr && replica->leading_ != nullptr) piece = replica->next_piece(to, which, piece_size);
-    if (piece.what == What::stream_end) out.push_back({.to = to, .message = ReplicationResponse{.partitions = {piece.end}}});
+    if (piece.what == What::stream_end)
+      out.push_back({.to = to, .message = ReplicationResponse{.partitions = {piece.end}}});
     if (piece.what != What::batches) {
       waiting[next] = waiting.back();  // the last one has not had its turn either
       waiting.pop_back();

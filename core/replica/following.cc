@@ -27,8 +27,8 @@ void Following::ask_later(Instant now) {
   pause_ = std::min(pause_ * 2, kPauseMax);
 }
 
-std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, StreamNumber number, int32_t partition_epoch,
-                                                              Instant now) {
+std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, StreamNumber number,
+                                                                     int32_t partition_epoch, Instant now) {
   if (is_open_ || now < ask_at_) return std::nullopt;
   // This node may have led in an epoch in which it wrote nothing. Nobody else knows that epoch.
   if (!is_planted(ReplicaBug::empty_epoch_kept) && !log.truncate_to(log.log_end()).ok()) {
@@ -40,11 +40,11 @@ std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, S
   question_ = told_question_ = 0;
   ask_at_ = now + kAnswerWait;
   return ReplicationRequest::Partition{.stream = {.topic = topic_, .index = index_, .number = number},
-                                .leader_epoch = epoch_,
-                                .partition_epoch = partition_epoch,
-                                .log_start = begins_within_.value_or(log.log_start()),
-                                .log_end = next_offset(log),
-                                .last_epoch = log.epochs().latest()};
+                                       .leader_epoch = epoch_,
+                                       .partition_epoch = partition_epoch,
+                                       .log_start = begins_within_.value_or(log.log_start()),
+                                       .log_end = next_offset(log),
+                                       .last_epoch = log.epochs().latest()};
 }
 
 void Following::answered(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
@@ -65,7 +65,7 @@ void Following::answered(const ReplicationResponse::Partition& answer, Log& log,
 }
 
 void Following::cut(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
-  const Offset end = truncation_point(log.log_end(), answer.there, log.epoch_end(answer.there.epoch));
+  const Offset end = truncation_point(log.log_end(), answer.epoch_end, log.epoch_end(answer.epoch_end.epoch));
   if (is_planted(ReplicaBug::empty_epoch_kept) && end == log.log_end()) return ask_after(now, kPauseMin);
   const auto cut = end < log.log_start() ? log.restart_at(answer.log_start) : log.truncate_to(end);
   ask_after(now, cut.ok() ? Duration() : kTroublePause);

@@ -36,7 +36,7 @@ void Leading::take_image(const PartitionImage& image, int64_t min_in_sync) {
   if (asked_.has_value() && image.partition_epoch > asked_->partition_epoch) forget_request();
   std::vector<Follower> followers;
   std::vector<KnownReplica> known(1, known_.empty() ? KnownReplica() : known_.front());
-  const auto is_in_sync = [&](BrokerId id) { return std::ranges::find(image.in_sync(), id) != image.in_sync().end(); };
+  const auto is_in_sync = [&](BrokerId id) { return std::ranges::find(image.isr(), id) != image.isr().end(); };
   known.front().in_sync = is_in_sync(self_);
   for (const BrokerId id : image.replicas()) {
     if (id == self_) continue;
@@ -45,7 +45,7 @@ void Leading::take_image(const PartitionImage& image, int64_t min_in_sync) {
     if (is_new_epoch) replica.ends = ends_in_new_epoch(replica.ends);
     replica.in_sync = is_in_sync(id);
     followers.push_back(before == nullptr || is_new_epoch ? Follower{.id = id} : *before);
-    followers.back().has_all = replica.in_sync || std::ranges::find(image.eligible(), id) != image.eligible().end();
+    followers.back().has_all = replica.in_sync || std::ranges::find(image.elr(), id) != image.elr().end();
     known.push_back(replica);
   }
   followers_ = std::move(followers);
@@ -88,9 +88,9 @@ Leading::Follower* Leading::find(BrokerId follower) {
   return found == followers_.end() ? nullptr : &*found;
 }
 
-ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
-                                    const Log& log) {
-  ReplicationResponse::Partition answer{.stream = asked.stream, .there = {}, .log_start = log.log_start()};
+ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_epoch,
+                                             const ReplicationRequest::Partition& asked, const Log& log) {
+  ReplicationResponse::Partition answer{.stream = asked.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
   // A follower that knows a newer version of the partition may have left the in-sync set by it.
   const bool is_known = asked.leader_epoch == leader_epoch_ && asked.partition_epoch <= partition_epoch_;
@@ -108,12 +108,12 @@ ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_e
   // An empty log has no epoch to compare. If its start comes from a deletion that a power cut has taken from this log,
   // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
-  answer.there = log.epoch_end(asked.last_epoch);
+  answer.epoch_end = log.epoch_end(asked.last_epoch);
   if (begins_anew(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
       (!is_empty && !one->has_all && asked.log_end < log.forgotten_end() &&
        !is_planted(ReplicaBug::tombstones_missed))) {
     answer.verdict = Verdict::begins_anew;
-  } else if (!is_empty && (answer.there.epoch != asked.last_epoch || answer.there.end_offset < asked.log_end)) {
+  } else if (!is_empty && (answer.epoch_end.epoch != asked.last_epoch || answer.epoch_end.end_offset < asked.log_end)) {
     answer.verdict = Verdict::diverges;
   } else {
     answer.verdict = Verdict::goes_on;
@@ -185,7 +185,7 @@ Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, 
   const auto end_stream = [&](Verdict why) {
     one->stream = {};
     piece.what = What::stream_end;
-    piece.end = {.stream = stream, .verdict = why, .there = {}, .log_start = own.log_start};
+    piece.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = own.log_start};
     return piece;
   };
   if (one->sent_end < own.log_start || misses_some(*one, log)) return end_stream(Verdict::later_start);

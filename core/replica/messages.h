@@ -61,7 +61,7 @@ struct ReplicationResponse {
   struct Partition {
     ReplicationStream stream;
     Verdict verdict = Verdict::not_yet;
-    EpochEnd there;  // where the follower's last epoch ends in the leader's log
+    EpochEnd epoch_end;  // where the follower's last epoch ends in the leader's log
     Offset log_start;
   };
   std::vector<Partition> partitions;
@@ -94,7 +94,8 @@ struct ReplicationProgress {
   std::array<uint64_t, kReplicationWindowCount> taken{};  // bytes since the link was opened
 };
 
-using ReplicationMessage = std::variant<ReplicationRequest, ReplicationResponse, ReplicationBatches, ReplicationProgress>;
+using ReplicationMessage =
+    std::variant<ReplicationRequest, ReplicationResponse, ReplicationBatches, ReplicationProgress>;
 
 struct ReplicationEnvelope {
   BrokerId to = kNoBroker;

@@ -24,8 +24,8 @@ inline bool has_more(const ReplicaLogInfo& a, const ReplicaLogInfo& b) {
 
 // Whether nobody may lead the partition any more. A single copy waits for its broker instead.
 inline bool needs_unclean_recovery(const PartitionImage& partition) {
-  return partition.leader == kNoBroker && partition.replicas().size() > 1 && partition.in_sync().empty() &&
-         partition.eligible().empty();
+  return partition.leader == kNoBroker && partition.replicas().size() > 1 && partition.isr().empty() &&
+         partition.elr().empty();
 }
 
 }  // namespace ottla

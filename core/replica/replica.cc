@@ -111,7 +111,7 @@ void Replica::take_image(const PartitionImage& image, const TopicSettings& setti
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
   min_in_sync_ = settings.min_in_sync;
-  in_sync_ = std::ranges::find(image.in_sync(), context_.self) != image.in_sync().end();
+  in_sync_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
   take_copies(image, is_new_epoch);
   take_settings(settings);
   begin_epoch();

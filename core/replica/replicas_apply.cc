@@ -200,15 +200,16 @@ TopicSettingsPtr ReplicaManager::settings_of(const TopicImage& topic) {
 
 void ReplicaManager::apply_settings(const MetadataDelta& delta) {
   const bool first = default_settings_ == nullptr;
-  const bool of_node = std::any_of(delta.configs().begin(), delta.configs().end(),
-                                   [](const ConfigResource& one) { return one.type == ConfigResource::Type::broker; });
-  if (first || of_node) {
+  const bool node_changed = std::any_of(delta.configs().begin(), delta.configs().end(), [](const ConfigResource& one) {
+    return one.type == ConfigResource::Type::broker;
+  });
+  if (first || node_changed) {
     default_settings_ = topic_settings(topic_values(nullptr, *options_.node, options_.profile, sink_), *options_.node,
                                        options_.ephemeral);
     settings_.clear();
   }
   if (first) return;
-  if (of_node) {
+  if (node_changed) {
     image_->for_each_topic([&](const TopicImage& topic) {
       take_topic_settings(topic);
       return true;

@@ -26,7 +26,7 @@ class Brokers : public testing::Test {
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
   HeartbeatResult beat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
-                      std::optional<Offset> end = std::nullopt) {
+                       std::optional<Offset> end = std::nullopt) {
     const auto response =
         cluster.ask({BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
@@ -111,7 +111,7 @@ TEST_F(Brokers, a_restarted_broker_leads_its_partitions_in_a_new_epoch) {
   for (size_t index = 0; index < 3; ++index) {
     EXPECT_EQ(partition("a", index).leader, BrokerId(1));
     EXPECT_EQ(partition("a", index).leader_epoch, LeaderEpoch(1));
-    EXPECT_EQ(partition("a", index).in_sync().size(), 1U);
+    EXPECT_EQ(partition("a", index).isr().size(), 1U);
   }
   EXPECT_EQ(epoch, cluster.image().end().value() - 1);  // all in one batch, the registration last
   EXPECT_FALSE(beat(1, epoch).fenced);
@@ -151,7 +151,7 @@ TEST_F(Brokers, with_a_new_disk_copy_again_what_another_one_leads) {
     EXPECT_EQ(partition("a", index).leader, BrokerId(2));
     EXPECT_EQ(partition("a", index).directory_of(BrokerId(1)), changed.directories[0]);
     EXPECT_EQ(partition("a", index).directory_of(BrokerId(2)), (Uuid{{2, 2}}));
-    EXPECT_TRUE(partition("a", index).eligible().empty());
+    EXPECT_TRUE(partition("a", index).elr().empty());
   }
 }
 
@@ -163,7 +163,7 @@ TEST_F(Brokers, that_come_back_lead_what_may_lose_records) {
   beat(2, second, true);
   beat(1, first, true);
   EXPECT_EQ(partition("a").leader, kNoBroker);
-  EXPECT_EQ(partition("a").in_sync().size() + partition("a").eligible().size(), 1U);
+  EXPECT_EQ(partition("a").isr().size() + partition("a").elr().size(), 1U);
   beat(2, second);
   cluster.pass(Duration::from_s(1));
   EXPECT_EQ(partition("a").leader, BrokerId(2));
@@ -220,10 +220,10 @@ TEST_F(Brokers, a_fenced_broker_loses_its_leaderships) {
   EXPECT_TRUE(beat(1, first, true).fenced);
   for (size_t index = 0; index < 2; ++index) {
     EXPECT_EQ(partition("shared", index).leader, BrokerId(2));
-    EXPECT_EQ(partition("shared", index).in_sync().size(), 1U);
+    EXPECT_EQ(partition("shared", index).isr().size(), 1U);
     const PartitionImage& lone = partition("alone", index);
     EXPECT_EQ(lone.leader, lone.replicas()[0] == BrokerId(1) ? kNoBroker : BrokerId(2));
-    EXPECT_EQ(lone.in_sync().size(), 1U);
+    EXPECT_EQ(lone.isr().size(), 1U);
   }
   EXPECT_FALSE(beat(1, first).fenced);
   for (size_t index = 0; index < 2; ++index) {
@@ -397,7 +397,7 @@ TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in
   two.value = "2";
   beat(3, epochs[3], true);
   create("enough", 1, 3, std::span(&two, 1));
-  EXPECT_TRUE(partition("enough").eligible().empty());
+  EXPECT_TRUE(partition("enough").elr().empty());
   beat(2, epochs[2], true);
   create("t", 1, 3, std::span(&two, 1));
   beat(1, epochs[1], true);
@@ -472,18 +472,18 @@ TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
                                   .index = PartitionIndex(0),
                                   .leader_epoch = partition("a").leader_epoch,
                                   .partition_epoch = partition_epoch,
-                                  .in_sync = std::move(members)});
+                                  .isr = std::move(members)});
     const ControllerResponse response = cluster.ask({std::move(request)});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<AlterPartitionResult>(response.what).errors.at(0);
   };
   EXPECT_EQ(ask(0, {{leader}}), ErrorCode::none);
-  EXPECT_EQ(partition("a").in_sync().size(), 1U);
+  EXPECT_EQ(partition("a").isr().size(), 1U);
   EXPECT_EQ(ask(0, {{leader}}), ErrorCode::invalid_update_version);                         // the request came twice
   EXPECT_EQ(ask(1, {{leader}, {other, others_epoch - 1}}), ErrorCode::ineligible_replica);  // it has started again
   EXPECT_EQ(ask(1, {{other, others_epoch}}), ErrorCode::eligible_leaders_not_available);
   EXPECT_EQ(ask(1, {{leader}, {other, others_epoch}}), ErrorCode::none);
-  EXPECT_EQ(partition("a").in_sync().size(), 2U);
+  EXPECT_EQ(partition("a").isr().size(), 2U);
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(0));
 }
 

@@ -51,7 +51,7 @@ TEST_F(CreateTopics, every_version_creates_a_topic) {
     EXPECT_EQ(topic->partitions.size(), 2U);
     EXPECT_EQ(topic->partitions[1].leader, BrokerId(1));
     EXPECT_EQ(topic->partitions[1].leader_epoch, LeaderEpoch(0));
-    EXPECT_EQ(topic->partitions[1].in_sync().size(), 1U);
+    EXPECT_EQ(topic->partitions[1].isr().size(), 1U);
     EXPECT_EQ(topic->partitions[1].directory_of(BrokerId(1)), cluster.image().find_broker(BrokerId(1))->directories[0]);
     if (version >= 7) {
       EXPECT_EQ(response.topics[0].topic_id, topic->id);
@@ -240,7 +240,7 @@ TEST_F(Assignments, are_used_unchanged) {
   EXPECT_EQ(topic->partitions[0].leader, BrokerId(2));
   EXPECT_EQ(topic->partitions[1].replicas()[0], BrokerId(3));
   EXPECT_EQ(topic->partitions[1].replicas()[1], BrokerId(1));
-  EXPECT_EQ(topic->partitions[1].in_sync().size(), 2U);
+  EXPECT_EQ(topic->partitions[1].isr().size(), 2U);
 }
 
 TEST_F(Assignments, impossible_ones_are_refused) {
@@ -264,7 +264,7 @@ TEST_F(Assignments, fenced_brokers_become_replicas_that_are_not_in_sync) {
   const PartitionImage& partition = cluster.image().find_topic("assigned")->partitions[0];
   EXPECT_EQ(partition.leader, BrokerId(1));
   EXPECT_EQ(partition.replicas().size(), 2U);
-  EXPECT_EQ(partition.in_sync().size(), 1U);
+  EXPECT_EQ(partition.isr().size(), 1U);
 }
 
 // Such a topic gets more copies when more nodes come. Kafka's tools skip the note.
@@ -332,7 +332,7 @@ TEST(Placement, takes_fenced_brokers_last_and_never_as_leaders) {
   ASSERT_EQ(create("three", 3), ErrorCode::none);
   for (const PartitionImage& partition : cluster.image().find_topic("three")->partitions) {
     EXPECT_NE(partition.leader, BrokerId(3));
-    EXPECT_EQ(partition.in_sync().size(), 2U);
+    EXPECT_EQ(partition.isr().size(), 2U);
   }
   EXPECT_EQ(create("four", 4), ErrorCode::invalid_replication_factor);
 }

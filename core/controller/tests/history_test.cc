@@ -174,10 +174,10 @@ TEST(ControllerHistory, every_leader_is_an_unfenced_replica_in_sync) {
       image.for_each_topic([&](const TopicImage& topic) {
         for (const PartitionImage& partition : topic.partitions) {
           // Somebody leads, or is waited for.
-          EXPECT_FALSE(partition.in_sync().empty() && partition.last_known_elr().empty());
-          for (const BrokerId broker : partition.in_sync()) EXPECT_TRUE(partition.has_replica(broker));
+          EXPECT_FALSE(partition.isr().empty() && partition.last_known_elr().empty());
+          for (const BrokerId broker : partition.isr()) EXPECT_TRUE(partition.has_replica(broker));
           if (partition.leader == kNoBroker) continue;
-          const auto in_sync = partition.in_sync();
+          const auto in_sync = partition.isr();
           EXPECT_NE(std::find(in_sync.begin(), in_sync.end(), partition.leader), in_sync.end());
           EXPECT_NE(image.find_broker(partition.leader), nullptr);
         }

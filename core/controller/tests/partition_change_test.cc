@@ -76,10 +76,10 @@ PartitionImage partition_of(const Row& row) {
     sets.list_ends[which] = static_cast<uint16_t>(sets.brokers.size());
   };
   add({1, 2, 3}, ReplicaSets::replicas);
-  add(row.in_sync, ReplicaSets::in_sync);
+  add(row.in_sync, ReplicaSets::isr);
   add({}, ReplicaSets::adding);
   add({}, ReplicaSets::removing);
-  add(row.eligible, ReplicaSets::eligible);
+  add(row.eligible, ReplicaSets::elr);
   add(row.last_leader, ReplicaSets::last_known_elr);
   PartitionImage partition;
   partition.leader = BrokerId(row.leader);
@@ -231,7 +231,7 @@ TEST(PartitionChange, keeps_its_leader_in_sync) {
             const auto changed = change(partition, living, {.needed = 2}, {what, {BrokerId(broker)}});
             if (!changed) continue;
             const std::vector<BrokerId> after =
-                changed->in_sync.value_or(std::vector(partition.in_sync().begin(), partition.in_sync().end()));
+                changed->in_sync.value_or(std::vector(partition.isr().begin(), partition.isr().end()));
             const BrokerId leads = changed->leader.value_or(partition.leader);
             EXPECT_TRUE(leads == kNoBroker || std::ranges::find(after, leads) != after.end()) << text(changed);
             EXPECT_TRUE(leads != kNoBroker || changed->last_leader.has_value()) << text(changed);

@@ -79,7 +79,7 @@ class Promises : public testing::Test {
   void make_topic_with_eligible(std::string_view name, const std::optional<std::string>& min = std::nullopt) {
     make_topic(name, 3, "min.insync.replicas", min);
     const PartitionImage& made = partition(name);
-    std::vector<BrokerId> members(made.in_sync().begin(), made.in_sync().end());
+    std::vector<BrokerId> members(made.isr().begin(), made.isr().end());
     std::erase(members, made.leader);
     members.insert(members.begin(), made.leader);
     for (size_t left = 2; left > 0; --left) {
@@ -88,8 +88,8 @@ class Promises : public testing::Test {
                                   .index = PartitionIndex(0),
                                   .leader_epoch = partition(name).leader_epoch,
                                   .partition_epoch = partition(name).partition_epoch,
-                                  .in_sync = {}});
-      for (size_t at = 0; at < left; ++at) asked.partitions[0].in_sync.push_back({members[at], -1});
+                                  .isr = {}});
+      for (size_t at = 0; at < left; ++at) asked.partitions[0].isr.push_back({members[at], -1});
       const ControllerResponse response = cluster.ask({asked});
       ASSERT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
     }
@@ -105,12 +105,12 @@ class Promises : public testing::Test {
                                 .index = PartitionIndex(0),
                                 .leader_epoch = now.leader_epoch,
                                 .partition_epoch = partition_epoch,
-                                .in_sync = {},
+                                .isr = {},
                                 .on_disk = true});
-    for (const BrokerId member : now.in_sync()) asked.partitions[0].in_sync.push_back({member, -1});
+    for (const BrokerId member : now.isr()) asked.partitions[0].isr.push_back({member, -1});
     return std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors[0];
   }
-  [[nodiscard]] size_t eligible_count(std::string_view topic) const { return partition(topic).eligible().size(); }
+  [[nodiscard]] size_t eligible_count(std::string_view topic) const { return partition(topic).elr().size(); }
 
   TestCluster cluster;
   std::string message;

@@ -50,10 +50,10 @@ class AfterADisaster : public testing::Test {
                                 .index = PartitionIndex(0),
                                 .leader_epoch = partition().leader_epoch,
                                 .partition_epoch = partition().partition_epoch,
-                                .in_sync = {{leader, -1}}});
+                                .isr = {{leader, -1}}});
     for (int32_t id = 1; id <= 3; ++id) {
       if (BrokerId(id) == leader) continue;
-      if (behind != 0) asked.partitions[0].in_sync.push_back({BrokerId(id), -1});
+      if (behind != 0) asked.partitions[0].isr.push_back({BrokerId(id), -1});
       if (behind == 0) behind = id;
     }
     ASSERT_EQ(std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors, std::vector{ErrorCode::none});
@@ -66,11 +66,11 @@ class AfterADisaster : public testing::Test {
       for (const auto& [id, epoch] : epochs) {
         BrokerHeartbeat beat{.id = BrokerId(id), .epoch = epoch, .metadata_end = cluster.image().end()};
         if (const auto log = logs.find(id); log != logs.end() && needs_unclean_recovery(partition())) {
-          beat.remains.push_back({.topic = cluster.image().find_topic("t")->id,
-                                  .index = PartitionIndex(0),
-                                  .leader_epoch = partition().leader_epoch,
-                                  .last_epoch = LeaderEpoch(log->second.first),
-                                  .log_end = Offset(log->second.second)});
+          beat.log_infos.push_back({.topic = cluster.image().find_topic("t")->id,
+                                    .index = PartitionIndex(0),
+                                    .leader_epoch = partition().leader_epoch,
+                                    .last_epoch = LeaderEpoch(log->second.first),
+                                    .log_end = Offset(log->second.second)});
         }
         ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
       }

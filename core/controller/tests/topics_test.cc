@@ -224,7 +224,7 @@ TEST_F(Topics, a_preferred_leader_is_not_elected_without_need_or_while_it_is_awa
   ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
   for (const PartitionImage& partition : cluster.image().find_topic("a")->partitions) {
     EXPECT_EQ(partition.leader, BrokerId(1));
-    EXPECT_EQ(partition.in_sync().size(), 1U);
+    EXPECT_EQ(partition.isr().size(), 1U);
   }
   const int32_t index = preferred == BrokerId(2) ? 0 : 1;
   EXPECT_EQ(elect(index), ErrorCode::preferred_leader_not_available);
@@ -239,7 +239,7 @@ TEST_F(Topics, get_more_copies_when_brokers_come_unless_somebody_named_a_number)
   for (const PartitionImage& partition : cluster.image().find_topic("any")->partitions) {
     EXPECT_EQ(partition.replicas().size(), 3U);
     EXPECT_EQ(partition.adding().size(), 2U);
-    EXPECT_EQ(partition.in_sync().size(), 1U);
+    EXPECT_EQ(partition.isr().size(), 1U);
     EXPECT_EQ(partition.leader, BrokerId(1));
   }
   EXPECT_EQ(cluster.image().find_topic("one")->partitions[0].replicas().size(), 1U);
@@ -334,9 +334,9 @@ class Moves : public Topics {
                                            .index = PartitionIndex(0),
                                            .leader_epoch = partition().leader_epoch,
                                            .partition_epoch = partition().partition_epoch,
-                                           .in_sync = {}}}};
+                                           .isr = {}}}};
     for (const BrokerId id : partition().replicas()) {
-      request.partitions[0].in_sync.push_back({id, cluster.image().find_broker(id)->epoch});
+      request.partitions[0].isr.push_back({id, cluster.image().find_broker(id)->epoch});
     }
     EXPECT_EQ(cluster.ask({.what = std::move(request)}).error, ErrorCode::none);
     cluster.pass(Duration::from_s(1));

@@ -51,7 +51,7 @@ std::vector<int32_t> numbers(const std::vector<BrokerId>& brokers) {
 PartitionImage random_partition(Prng& prng) {
   ReplicaSets sets;
   for (size_t list = 0; list < ReplicaSets::kListCount; ++list) {
-    const bool common = list <= ReplicaSets::in_sync;
+    const bool common = list <= ReplicaSets::isr;
     if (common || prng.chance(1, 6)) {
       for (const BrokerId broker : random_brokers(prng, 3)) sets.brokers.push_back(broker);
     }

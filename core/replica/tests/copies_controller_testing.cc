@@ -36,9 +36,9 @@ void CopiesWorld::commit(RecordList records) {
     const PartitionImage& old = partition(*before, index);
     const PartitionImage& now = partition(*latest_, index);
     elections += old.leader_epoch == now.leader_epoch ? 0 : 1;
-    in_sync_changes += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
-    for (const BrokerId member : now.in_sync()) {
-      if (!contains(old.in_sync(), member)) look_at_copy(place(member), index, "is in sync in");
+    in_sync_changes += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
+    for (const BrokerId member : now.isr()) {
+      if (!contains(old.isr(), member)) look_at_copy(place(member), index, "is in sync in");
     }
   }
   look_for_those_back();
@@ -49,7 +49,7 @@ void CopiesWorld::look_for_those_back() {
   std::erase_if(lost_, [&](const auto& lost) {
     if (latest_->find_broker(id(lost.first))->epoch == lost.second.epoch) return false;
     for (int32_t index = 0; index < kPartitions; ++index) {
-      const auto in_sync = partition(*latest_, index).in_sync();
+      const auto in_sync = partition(*latest_, index).isr();
       if (std::ranges::find(in_sync, id(lost.first)) == in_sync.end()) return false;
     }
     return true;
@@ -64,7 +64,7 @@ AlterIsrResult CopiesWorld::decide(BrokerId leader, const AlterIsrRequest& reque
                               .index = request.index,
                               .leader_epoch = request.leader_epoch,
                               .partition_epoch = request.partition_epoch,
-                              .in_sync = std::move(members),
+                              .isr = std::move(members),
                               .on_disk = request.on_disk});
   const ControllerResponse response = ask_controller({.what = std::move(asked)});
   const ErrorCode error = std::get<AlterPartitionResult>(response.what).errors.front();

@@ -76,7 +76,7 @@ std::string CopiesWorld::recover() {
       const PartitionImage& image = partition(*latest_, index);
       const std::string name = "partition " + std::to_string(index);
       if (image.leader == kNoBroker) return name + " has no leader";
-      if (image.in_sync().size() != kBrokers) return name + ": not all are in sync";
+      if (image.isr().size() != kBrokers) return name + ": not all are in sync";
       if (image.on_disk != persisted_) return name + ": the metadata are wrong about the disks";
       std::optional<Values> all;
       for (Broker& broker : brokers_) {

@@ -34,7 +34,7 @@ TEST(Copies, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
   world.damage_log(0);
   world.run(Duration::from_s(1));
   EXPECT_EQ(world.first_partition().leader, BrokerId(2));
-  EXPECT_EQ(world.first_partition().in_sync().size(), 2U);
+  EXPECT_EQ(world.first_partition().isr().size(), 2U);
   EXPECT_EQ(world.broken(), "");
 
   // Nobody else has everything any more.

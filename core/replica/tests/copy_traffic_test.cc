@@ -179,7 +179,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     const auto asked = said<ReplicationRequest>();
     ASSERT_EQ(asked.size(), 1U);
     const ReplicationResponse::Partition one{
-        .stream = asked.front().stream, .verdict = verdict, .there = {}, .log_start = start};
+        .stream = asked.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
     world.replicas().receive(kOther, ReplicationResponse{.partitions = {one}});
     world.settle();
     if (verdict != ReplicationResponse::Verdict::goes_on) return;
@@ -187,10 +187,10 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
     const ReplicationBatches::Partition copied{.stream = asked.front().stream,
-                                          .start = {},
-                                          .batches = changed.freeze(),
-                                          .high_watermark = {},
-                                          .log_start = {}};
+                                               .start = {},
+                                               .batches = changed.freeze(),
+                                               .high_watermark = {},
+                                               .log_start = {}};
     world.replicas().receive(kOther, ReplicationBatches{.partitions = {copied}});
     world.settle();
   };
@@ -209,7 +209,7 @@ TEST_F(ReplicationTrafficTest, asks_less_and_less_often_while_the_leader_is_not_
     world.pass(Duration::from_ms(10));
     for (const ReplicationRequest::Partition& one : said<ReplicationRequest>()) {
       ++questions;
-      const ReplicationResponse::Partition no{.stream = one.stream, .there = {}, .log_start = {}};
+      const ReplicationResponse::Partition no{.stream = one.stream, .epoch_end = {}, .log_start = {}};
       world.replicas().receive(kOther, ReplicationResponse{.partitions = {no}});
     }
   }

@@ -27,17 +27,17 @@ TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
   EXPECT_EQ(asked->last_epoch, LeaderEpoch(0));
   following.answered({.stream = asked->stream,
                       .verdict = ReplicationResponse::Verdict::goes_on,
-                      .there = leader.epoch_end(LeaderEpoch(0)),
+                      .epoch_end = leader.epoch_end(LeaderEpoch(0)),
                       .log_start = Offset(0)},
                      log, world.now);
   RecordsReader reader;
   const auto read = reader.read(world.ready("t", 0).log(), Offset(1), Offset(2), 1000);
   ASSERT_TRUE(read.ok() && read->has_value());
   const ReplicationBatches::Partition copied{.stream = asked->stream,
-                                        .start = Offset(1),
-                                        .batches = (*read)->batches,
-                                        .high_watermark = Offset(1),
-                                        .log_start = Offset(0)};
+                                             .start = Offset(1),
+                                             .batches = (*read)->batches,
+                                             .high_watermark = Offset(1),
+                                             .log_start = Offset(0)};
   EXPECT_TRUE(following.take(copied, log, world.wall, world.now));
   EXPECT_EQ(log.log_end(), Offset(2));
   EXPECT_EQ(following.take_progress(log)->ends.log_end, Offset(2));
