@@ -47,14 +47,14 @@ void ReplicationTraffic::hear(BrokerId from, const ReplicationResponse& answered
 void ReplicationTraffic::hear(BrokerId from, const ReplicationBatches& copied) {
   Peer& peer = peers_[from];
   for (const ReplicationBatches::Partition& one : copied.partitions) {
-    peer.progress.taken[static_cast<size_t>(copied.account)] += one.batches.size();
+    peer.progress.received[static_cast<size_t>(copied.window)] += one.batches.size();
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->take(from, one, wall_);
   }
 }
 
 void ReplicationTraffic::hear(BrokerId from, const ReplicationProgress& progress) {
   Peer& peer = peers_[from];
-  for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.accounts[i].taken = progress.taken[i];
+  for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.windows[i].received = progress.received[i];
   for (const ReplicationProgress::Partition& one : progress.partitions) {
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->heard(from, one);
   }
@@ -66,10 +66,10 @@ void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
   if (replica.leading_ != nullptr) {
     const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate news, bool is_new) {
-      Account& account = peers_[follower].accounts[static_cast<size_t>(which)];
-      if (is_new) account.waiting.push_back(replica.number());
+      Window& window = peers_[follower].windows[static_cast<size_t>(which)];
+      if (is_new) window.waiting.push_back(replica.number());
       const bool can_wait = news == PendingUpdate::high_watermark && !context_.fetch_from_follower;
-      account.due = std::min(account.due, can_wait ? context_.now + kHighWatermarkWaits : context_.now);
+      window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkWaits : context_.now);
     };
     replica.leading_->wake_followers(replica.own(), wake);
   }
@@ -97,13 +97,13 @@ void ReplicationTraffic::speak(int64_t broker_epoch, std::vector<ReplicationEnve
       out.push_back({.to = id, .message = std::exchange(peer.requests, {})});
     }
     if (!peer.answers.partitions.empty()) out.push_back({.to = id, .message = std::exchange(peer.answers, {})});
-    if (!peer.progress.partitions.empty() || peer.progress.taken != peer.told_taken) {
+    if (!peer.progress.partitions.empty() || peer.progress.received != peer.reported_received) {
       out.push_back({.to = id, .message = peer.progress});
       peer.progress.partitions.clear();
-      peer.told_taken = peer.progress.taken;
+      peer.reported_received = peer.progress.received;
     }
-    for (const ReplicationWindow account : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
-      send_batches(id, peer, account, out);
+    for (const ReplicationWindow window : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
+      send_batches(id, peer, window, out);
     }
   }
 }
@@ -111,8 +111,8 @@ void ReplicationTraffic::speak(int64_t broker_epoch, std::vector<ReplicationEnve
 Instant ReplicationTraffic::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [id, peer] : peers_) {
-    for (const Account& account : peer.accounts) {
-      if (account.due > context_.now) next = std::min(next, account.due);
+    for (const Window& window : peer.windows) {
+      if (window.due > context_.now) next = std::min(next, window.due);
     }
   }
   return next;
@@ -122,19 +122,19 @@ Instant ReplicationTraffic::next_deadline() const {
 void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
                                       std::vector<ReplicationEnvelope>& out) {
   using What = Leading::Piece::What;
-  Account& account = peer.accounts[static_cast<size_t>(which)];
-  if (account.due > context_.now) return;
-  ReplicationBatches message{.account = which, .partitions = {}};
+  Window& window = peer.windows[static_cast<size_t>(which)];
+  if (window.due > context_.now) return;
+  ReplicationBatches message{.window = which, .partitions = {}};
   size_t size = 0;
   const auto send = [&] {
     if (message.partitions.empty()) return;
-    out.push_back({.to = to, .message = std::exchange(message, {.account = which, .partitions = {}})});
+    out.push_back({.to = to, .message = std::exchange(message, {.window = which, .partitions = {}})});
     size = 0;
   };
   const size_t piece_size = std::min(kPieceSizeMax, context_.replication_window_size / 4);
-  std::vector<LogNumber>& waiting = account.waiting;
+  std::vector<LogNumber>& waiting = window.waiting;
   size_t next = 0;  // whose turn it is
-  while (!waiting.empty() && account.sent - account.taken < context_.replication_window_size) {
+  while (!waiting.empty() && window.sent - window.received < context_.replication_window_size) {
     next %= waiting.size();
     Replica* replica = replicas_.find(waiting[next]);
     Leading::Piece piece;
@@ -147,7 +147,7 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
       continue;
     }
     ++next;
-    account.sent += piece.next.batches.size();
+    window.sent += piece.next.batches.size();
     size += piece.next.batches.size();
     message.partitions.push_back(std::move(piece.next));
     if (size >= piece_size || message.partitions.size() == kPartitionsInMessage) send();
@@ -155,7 +155,7 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
   // Whoever had no turn is first next time.
   if (next < waiting.size())
     std::rotate(waiting.begin(), waiting.begin() + static_cast<ptrdiff_t>(next), waiting.end());
-  if (waiting.empty()) account.due = Instant::never();
+  if (waiting.empty()) window.due = Instant::never();
   send();
 }
 

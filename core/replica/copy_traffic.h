@@ -38,19 +38,19 @@ class ReplicationTraffic {
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  struct Account {
+  struct Window {
     uint64_t sent = 0;  // bytes to this follower, and how many of them it has taken
-    uint64_t taken = 0;
+    uint64_t received = 0;
     std::vector<LogNumber> waiting;  // partitions of which it must be sent something
     Instant due = Instant::never();  // when the first of them has to be
   };
   struct Peer {
-    std::array<Account, kReplicationWindowCount> accounts;
+    std::array<Window, kReplicationWindowCount> windows;
     ReplicationResponse answers;
     // For a leader: what this broker asks and tells, and how many bytes it has taken.
     ReplicationRequest requests;
     ReplicationProgress progress;
-    std::array<uint64_t, kReplicationWindowCount> told_taken{};
+    std::array<uint64_t, kReplicationWindowCount> reported_received{};
   };
 
   void hear(BrokerId from, const ReplicationRequest& asked);

@@ -51,16 +51,16 @@ void Following::answered(const ReplicationResponse::Partition& answer, Log& log,
   if (answer.stream.number != stream_ || stream_ == StreamNumber()) return;
   if (answer.log_start < Offset(0)) return ask_later(now);
   switch (answer.verdict) {
-    case ReplicationResponse::Verdict::goes_on:
+    case ReplicationResponse::Verdict::accepted:
       is_open_ = true;
       pause_ = kPauseMin;
       return;
-    case ReplicationResponse::Verdict::diverges: return cut(answer, log, now);
+    case ReplicationResponse::Verdict::diverged: return cut(answer, log, now);
     case ReplicationResponse::Verdict::begins_anew:
       begins_within_.reset();
       return ask_after(now, log.restart_at(answer.log_start).ok() ? Duration() : kTroublePause);
-    case ReplicationResponse::Verdict::not_yet: return ask_later(now);
-    case ReplicationResponse::Verdict::later_start: return ask_after(now, Duration());
+    case ReplicationResponse::Verdict::not_ready: return ask_later(now);
+    case ReplicationResponse::Verdict::offset_out_of_range: return ask_after(now, Duration());
   }
 }
 

@@ -114,9 +114,9 @@ ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_e
        !is_planted(ReplicaBug::tombstones_missed))) {
     answer.verdict = Verdict::begins_anew;
   } else if (!is_empty && (answer.epoch_end.epoch != asked.last_epoch || answer.epoch_end.end_offset < asked.log_end)) {
-    answer.verdict = Verdict::diverges;
+    answer.verdict = Verdict::diverged;
   } else {
-    answer.verdict = Verdict::goes_on;
+    answer.verdict = Verdict::accepted;
     one->stream = asked.stream.number;
     one->log_start = asked.log_start;
     one->sent_end = asked.log_end;
@@ -188,7 +188,7 @@ Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, 
     piece.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = own.log_start};
     return piece;
   };
-  if (one->sent_end < own.log_start || misses_some(*one, log)) return end_stream(Verdict::later_start);
+  if (one->sent_end < own.log_start || misses_some(*one, log)) return end_stream(Verdict::offset_out_of_range);
   piece.next = {.stream = stream,
                 .start = one->sent_end,
                 .batches = {},
@@ -197,7 +197,7 @@ Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, 
                 .question = question_};
   if (one->sent_end < own.ends.log_end) {
     auto read = reader_.read(log, one->sent_end, own.ends.log_end, size_max);
-    if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_yet);
+    if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_ready);
     // The log's notice wakes the follower again, when the bytes were fetched from the disk or the log is ready.
     if (!read.ok() || !read->has_value()) return piece;
     // After a failed sync the page cache may have lost the last batches. The log writes them again. Until then other

@@ -91,18 +91,18 @@ class Leading {
     for (size_t i = 0; i < followers_.size(); ++i) {
       Follower& one = followers_[i];
       const bool counts = known_[i + 1].in_sync || known_[i + 1].asked;
-      const ReplicationWindow account = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
+      const ReplicationWindow window = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
       const PendingUpdate news = news_for(one, own);
-      if (news == PendingUpdate::none || (one.waits_in == account && one.waits_with >= news)) continue;
-      const bool is_new = one.waits_in != account;
-      one.waits_in = account;
+      if (news == PendingUpdate::none || (one.waits_in == window && one.waits_with >= news)) continue;
+      const bool is_new = one.waits_in != window;
+      one.waits_in = window;
       one.waits_with = news;
-      wake(one.id, account, news, is_new);
+      wake(one.id, window, news, is_new);
     }
   }
-  [[nodiscard]] bool waits_in(BrokerId follower, ReplicationWindow account) const {
+  [[nodiscard]] bool waits_in(BrokerId follower, ReplicationWindow window) const {
     return std::ranges::any_of(followers_,
-                               [&](const Follower& one) { return one.id == follower && one.waits_in == account; });
+                               [&](const Follower& one) { return one.id == follower && one.waits_in == window; });
   }
   // The follower does not wait for its turn any more.
   void wake_later(BrokerId follower);

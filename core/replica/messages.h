@@ -52,15 +52,15 @@ struct ReplicationRequest {
 
 struct ReplicationResponse {
   enum class Verdict : uint8_t {
-    goes_on,      // batches follow
-    diverges,     // the follower cuts its log, and asks again (truncation_point())
+    accepted,      // batches follow
+    diverged,     // the follower cuts its log, and asks again (truncation_point())
     begins_anew,  // the follower drops its log, and asks again at the leader's log start
-    not_yet,      // this broker does not lead in that epoch, knows less of the partition, or its log is not ready
-    later_start,  // the stream has ended, because retention or compaction has removed what comes next
+    not_ready,      // this broker does not lead in that epoch, knows less of the partition, or its log is not ready
+    offset_out_of_range,  // the stream has ended, because retention or compaction has removed what comes next
   };
   struct Partition {
     ReplicationStream stream;
-    Verdict verdict = Verdict::not_yet;
+    Verdict verdict = Verdict::not_ready;
     EpochEnd epoch_end;  // where the follower's last epoch ends in the leader's log
     Offset log_start;
   };
@@ -80,7 +80,7 @@ struct ReplicationBatches {
     Offset log_start;
     uint64_t question = 0;  // whether the follower still follows in this epoch; 0: none so far
   };
-  ReplicationWindow account = ReplicationWindow::in_sync;
+  ReplicationWindow window = ReplicationWindow::in_sync;
   std::vector<Partition> partitions;
 };
 
@@ -91,7 +91,7 @@ struct ReplicationProgress {
     uint64_t question = 0;  // the latest that came, while it still followed this leader
   };
   std::vector<Partition> partitions;
-  std::array<uint64_t, kReplicationWindowCount> taken{};  // bytes since the link was opened
+  std::array<uint64_t, kReplicationWindowCount> received{};  // bytes since the link was opened
 };
 
 using ReplicationMessage =

@@ -142,7 +142,7 @@ class Replica {
 
   // --- Called by ReplicationTraffic
   [[nodiscard]] Leading::Own own() const;
-  Leading::Piece next_piece(BrokerId follower, ReplicationWindow account, size_t size_max);
+  Leading::Piece next_piece(BrokerId follower, ReplicationWindow window, size_t size_max);
   void heard(BrokerId follower, const ReplicationProgress::Partition& progress);
   void take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall);
   void answered(BrokerId leader, const ReplicationResponse::Partition& answer);

@@ -47,8 +47,8 @@ void Replica::look() {
 }
 
 // A log that loads gives notice when it is ready, and the follower is woken again.
-Leading::Piece Replica::next_piece(BrokerId follower, ReplicationWindow account, size_t size_max) {
-  if (leading_ == nullptr || !leading_->waits_in(follower, account)) return {};
+Leading::Piece Replica::next_piece(BrokerId follower, ReplicationWindow window, size_t size_max) {
+  if (leading_ == nullptr || !leading_->waits_in(follower, window)) return {};
   if (ready()) return leading_->next_piece(follower, own(), log_, size_max);
   leading_->wake_later(follower);
   return {};

@@ -53,7 +53,7 @@ class ReplicationTrafficTest : public testing::Test {
   // The other broker tells what it has.
   void tell(int32_t partition, const ReplicaEnds& ends, uint64_t question = 0) {
     const ReplicationProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .question = question};
-    world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .taken = {}});
+    world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .received = {}});
     world.take_notices();
   }
 
@@ -98,7 +98,7 @@ TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_w
   follow(1);
   const auto answers = said<ReplicationResponse>();
   ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers.front().verdict, ReplicationResponse::Verdict::goes_on);
+  EXPECT_EQ(answers.front().verdict, ReplicationResponse::Verdict::accepted);
 }
 
 // Before it hears the answer, the controller may have added the follower and elected it.
@@ -182,7 +182,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
         .stream = asked.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
     world.replicas().receive(kOther, ReplicationResponse{.partitions = {one}});
     world.settle();
-    if (verdict != ReplicationResponse::Verdict::goes_on) return;
+    if (verdict != ReplicationResponse::Verdict::accepted) return;
     BytesBuffer changed;
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
@@ -195,7 +195,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     world.settle();
   };
   answer(ReplicationResponse::Verdict::begins_anew, Offset(-5));
-  answer(ReplicationResponse::Verdict::goes_on, Offset(0));
+  answer(ReplicationResponse::Verdict::accepted, Offset(0));
   EXPECT_EQ(world.ready("t").log_end(), Offset(0));
   EXPECT_EQ(world.ready("t").state(), ReplicaState::following);
 }

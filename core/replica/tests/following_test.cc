@@ -26,7 +26,7 @@ TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
   ASSERT_TRUE(asked.has_value());
   EXPECT_EQ(asked->last_epoch, LeaderEpoch(0));
   following.answered({.stream = asked->stream,
-                      .verdict = ReplicationResponse::Verdict::goes_on,
+                      .verdict = ReplicationResponse::Verdict::accepted,
                       .epoch_end = leader.epoch_end(LeaderEpoch(0)),
                       .log_start = Offset(0)},
                      log, world.now);

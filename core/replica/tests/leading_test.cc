@@ -83,18 +83,18 @@ class LeadingTest : public testing::Test {
 };
 
 TEST_F(LeadingTest, waits_for_all_that_are_in_sync) {
-  ASSERT_EQ(open(2, 1, 0), Verdict::goes_on);
-  ASSERT_EQ(open(3, 1, 0), Verdict::goes_on);
+  ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
+  ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
   EXPECT_EQ(hear(2, 1, 4), Offset(0));
   EXPECT_EQ(hear(3, 1, 3), Offset(3));
   EXPECT_EQ(hear(3, 1, 4), Offset(4));
 }
 
 TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
-  ASSERT_EQ(open(2, 1, 0), Verdict::goes_on);
-  ASSERT_EQ(open(3, 1, 0), Verdict::goes_on);
+  ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
+  ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
   hear(2, 1, 4);
-  ASSERT_EQ(open(2, 2, 1), Verdict::goes_on);  // it has lost its tail
+  ASSERT_EQ(open(2, 2, 1), Verdict::accepted);  // it has lost its tail
   EXPECT_EQ(hear(2, 1, 4), Offset(0));
   EXPECT_EQ(hear(3, 1, 4), Offset(0));
   EXPECT_EQ(hear(2, 2, 2), Offset(2));
@@ -104,8 +104,8 @@ TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
 TEST_F(LeadingTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
   take_image({1, 2}, 11);
   EXPECT_EQ(open(3, 1, 3, 3), Verdict::begins_anew);
-  EXPECT_EQ(open(3, 2, 0, 0), Verdict::goes_on);
-  EXPECT_EQ(open(2, 1, 3, 3), Verdict::goes_on) << "it may be elected, so its end must not fall";
+  EXPECT_EQ(open(3, 2, 0, 0), Verdict::accepted);
+  EXPECT_EQ(open(2, 1, 3, 3), Verdict::accepted) << "it may be elected, so its end must not fall";
 }
 
 TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
@@ -187,10 +187,10 @@ TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
 }
 
 TEST_F(LeadingTest, tells_a_follower_where_it_differs) {
-  EXPECT_EQ(open(2, 1, 9), Verdict::diverges);
+  EXPECT_EQ(open(2, 1, 9), Verdict::diverged);
   ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
   EXPECT_EQ(open(2, 2, 2), Verdict::begins_anew);
-  EXPECT_EQ(open(2, 3, 4), Verdict::goes_on);
+  EXPECT_EQ(open(2, 3, 4), Verdict::accepted);
 }
 
 TEST_F(LeadingTest, sends_what_a_follower_lacks_and_then_the_high_watermark) {
