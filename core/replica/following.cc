@@ -56,7 +56,7 @@ void Following::answered(const ReplicationResponse::Partition& answer, Log& log,
       pause_ = kPauseMin;
       return;
     case ReplicationResponse::Verdict::diverged: return cut(answer, log, now);
-    case ReplicationResponse::Verdict::begins_anew:
+    case ReplicationResponse::Verdict::needs_full_truncation:
       begins_within_.reset();
       return ask_after(now, log.restart_at(answer.log_start).ok() ? Duration() : kTroublePause);
     case ReplicationResponse::Verdict::not_ready: return ask_later(now);

@@ -109,10 +109,10 @@ ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_e
   // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
   answer.epoch_end = log.epoch_end(asked.last_epoch);
-  if (begins_anew(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
+  if (needs_full_truncation(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
       (!is_empty && !one->has_all && asked.log_end < log.forgotten_end() &&
        !is_planted(ReplicaBug::tombstones_missed))) {
-    answer.verdict = Verdict::begins_anew;
+    answer.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty && (answer.epoch_end.epoch != asked.last_epoch || answer.epoch_end.end_offset < asked.log_end)) {
     answer.verdict = Verdict::diverged;
   } else {

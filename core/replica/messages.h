@@ -54,7 +54,7 @@ struct ReplicationResponse {
   enum class Verdict : uint8_t {
     accepted,      // batches follow
     diverged,     // the follower cuts its log, and asks again (truncation_point())
-    begins_anew,  // the follower drops its log, and asks again at the leader's log start
+    needs_full_truncation,  // the follower drops its log, and asks again at the leader's log start
     not_ready,      // this broker does not lead in that epoch, knows less of the partition, or its log is not ready
     offset_out_of_range,  // the stream has ended, because retention or compaction has removed what comes next
   };

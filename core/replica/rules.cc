@@ -29,7 +29,7 @@ Offset end_that_counts(const ReplicaEnds& ends, bool persisted) { return persist
 
 // If the follower ends where the leader's log starts, all it has is deleted there. Nobody could tell any more whether
 // it was the same.
-bool begins_anew(Offset own_start, Offset own_end, Offset leader_start) {
+bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start) {
   return own_end < leader_start || (own_end == leader_start && own_start < leader_start);
 }
 

@@ -39,7 +39,7 @@ struct ReplicaEnds {
 // --- Following
 
 // Whether the follower has nothing that its leader still has, and begins at the leader's log start.
-bool begins_anew(Offset own_start, Offset own_end, Offset leader_start);
+bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start);
 // Where a follower cuts its log, to ask again. At its own end, it may go on. `there` is where the follower's last epoch
 // ends in the leader's log, and `own` is where there.epoch ends in the follower's.
 Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& own);

@@ -194,7 +194,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     world.replicas().receive(kOther, ReplicationBatches{.partitions = {copied}});
     world.settle();
   };
-  answer(ReplicationResponse::Verdict::begins_anew, Offset(-5));
+  answer(ReplicationResponse::Verdict::needs_full_truncation, Offset(-5));
   answer(ReplicationResponse::Verdict::accepted, Offset(0));
   EXPECT_EQ(world.ready("t").log_end(), Offset(0));
   EXPECT_EQ(world.ready("t").state(), ReplicaState::following);

@@ -103,7 +103,7 @@ TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
 // An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
 TEST_F(LeadingTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
   take_image({1, 2}, 11);
-  EXPECT_EQ(open(3, 1, 3, 3), Verdict::begins_anew);
+  EXPECT_EQ(open(3, 1, 3, 3), Verdict::needs_full_truncation);
   EXPECT_EQ(open(3, 2, 0, 0), Verdict::accepted);
   EXPECT_EQ(open(2, 1, 3, 3), Verdict::accepted) << "it may be elected, so its end must not fall";
 }
@@ -189,7 +189,7 @@ TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
 TEST_F(LeadingTest, tells_a_follower_where_it_differs) {
   EXPECT_EQ(open(2, 1, 9), Verdict::diverged);
   ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
-  EXPECT_EQ(open(2, 2, 2), Verdict::begins_anew);
+  EXPECT_EQ(open(2, 2, 2), Verdict::needs_full_truncation);
   EXPECT_EQ(open(2, 3, 4), Verdict::accepted);
 }
 

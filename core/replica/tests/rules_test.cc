@@ -37,11 +37,11 @@ TEST(ReplicaRules, need_no_more_in_sync_than_there_were_before_copies_are_added)
 }
 
 TEST(ReplicaRules, begin_at_the_leaders_start_where_nothing_can_be_compared) {
-  EXPECT_TRUE(begins_anew(Offset(0), Offset(4), Offset(5)));
-  EXPECT_TRUE(begins_anew(Offset(0), Offset(5), Offset(5)));
-  EXPECT_FALSE(begins_anew(Offset(5), Offset(5), Offset(5)));
-  EXPECT_FALSE(begins_anew(Offset(0), Offset(6), Offset(5)));
-  EXPECT_FALSE(begins_anew(Offset(0), Offset(0), Offset(0)));
+  EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(4), Offset(5)));
+  EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(5), Offset(5)));
+  EXPECT_FALSE(needs_full_truncation(Offset(5), Offset(5), Offset(5)));
+  EXPECT_FALSE(needs_full_truncation(Offset(0), Offset(6), Offset(5)));
+  EXPECT_FALSE(needs_full_truncation(Offset(0), Offset(0), Offset(0)));
 }
 
 // A log is given here as the epochs of its records.
