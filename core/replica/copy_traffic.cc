@@ -28,11 +28,11 @@ void ReplicationTraffic::hear(BrokerId from, const ReplicationRequest& asked) {
   Peer& peer = peers_[from];
   for (const ReplicationRequest::Partition& one : asked.partitions) {
     Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
-    if (replica == nullptr || !replica->ready() || replica->leading_ == nullptr) {
+    if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
       peer.answers.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
       continue;
     }
-    peer.answers.partitions.push_back(replica->leading_->open(from, asked.broker_epoch, one, replica->log()));
+    peer.answers.partitions.push_back(replica->as_leader_->open(from, asked.broker_epoch, one, replica->log()));
     replica->mark_moved();
   }
 }
@@ -64,17 +64,17 @@ void ReplicationTraffic::hear(BrokerId from, const ReplicationProgress& progress
 
 void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
-  if (replica.leading_ != nullptr) {
+  if (replica.as_leader_ != nullptr) {
     const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate news, bool is_new) {
       Window& window = peers_[follower].windows[static_cast<size_t>(which)];
       if (is_new) window.waiting.push_back(replica.number());
       const bool can_wait = news == PendingUpdate::high_watermark && !context_.fetch_from_follower;
       window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkWaits : context_.now);
     };
-    replica.leading_->wake_followers(replica.own(), wake);
+    replica.as_leader_->wake_followers(replica.own(), wake);
   }
-  if (replica.following_ == nullptr) return;
-  Following& following = *replica.following_;
+  if (replica.as_follower_ == nullptr) return;
+  PartitionFollower& following = *replica.as_follower_;
   if (const auto progress = following.take_progress(replica.log())) {
     peers_[following.leader()].progress.partitions.push_back(*progress);
   }
@@ -121,7 +121,7 @@ Instant ReplicationTraffic::next_deadline() const {
 // Each partition that waits sends a piece, round after round, until the window is full or nobody waits.
 void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
                                       std::vector<ReplicationEnvelope>& out) {
-  using What = Leading::Piece::What;
+  using What = PartitionLeader::Piece::What;
   Window& window = peer.windows[static_cast<size_t>(which)];
   if (window.due > context_.now) return;
   ReplicationBatches message{.window = which, .partitions = {}};
@@ -137,8 +137,8 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
   while (!waiting.empty() && window.sent - window.received < context_.replication_window_size) {
     next %= waiting.size();
     Replica* replica = replicas_.find(waiting[next]);
-    Leading::Piece piece;
-    if (replica != nullptr && replica->leading_ != nullptr) piece = replica->next_piece(to, which, piece_size);
+    PartitionLeader::Piece piece;
+    if (replica != nullptr && replica->as_leader_ != nullptr) piece = replica->next_piece(to, which, piece_size);
     if (piece.what == What::stream_end)
       out.push_back({.to = to, .message = ReplicationResponse{.partitions = {piece.end}}});
     if (piece.what != What::batches) {

@@ -15,19 +15,19 @@ constexpr Duration kTroublePause = Duration::from_ms(500);  // a disk is full, o
 
 }  // namespace
 
-void Following::ask_after(Instant now, Duration pause) {
+void PartitionFollower::ask_after(Instant now, Duration pause) {
   is_open_ = false;
   stream_ = {};
   ask_at_ = now + pause;
 }
 
 // One of the two has an older image, which takes a moment, or a log that loads, which may take minutes.
-void Following::ask_later(Instant now) {
+void PartitionFollower::ask_later(Instant now) {
   ask_after(now, pause_);
   pause_ = std::min(pause_ * 2, kPauseMax);
 }
 
-std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, StreamNumber number,
+std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log& log, StreamNumber number,
                                                                      int32_t partition_epoch, Instant now) {
   if (is_open_ || now < ask_at_) return std::nullopt;
   // This node may have led in an epoch in which it wrote nothing. Nobody else knows that epoch.
@@ -47,7 +47,7 @@ std::optional<ReplicationRequest::Partition> Following::take_request(Log& log, S
                                        .last_epoch = log.epochs().latest()};
 }
 
-void Following::answered(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
+void PartitionFollower::answered(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
   if (answer.stream.number != stream_ || stream_ == StreamNumber()) return;
   if (answer.log_start < Offset(0)) return ask_later(now);
   switch (answer.verdict) {
@@ -64,14 +64,14 @@ void Following::answered(const ReplicationResponse::Partition& answer, Log& log,
   }
 }
 
-void Following::cut(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
+void PartitionFollower::cut(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
   const Offset end = truncation_point(log.log_end(), answer.epoch_end, log.epoch_end(answer.epoch_end.epoch));
   if (is_planted(ReplicaBug::empty_epoch_kept) && end == log.log_end()) return ask_after(now, kPauseMin);
   const auto cut = end < log.log_start() ? log.restart_at(answer.log_start) : log.truncate_to(end);
   ask_after(now, cut.ok() ? Duration() : kTroublePause);
 }
 
-bool Following::take(const ReplicationBatches::Partition& copied, Log& log, Timestamp wall, Instant now) {
+bool PartitionFollower::take(const ReplicationBatches::Partition& copied, Log& log, Timestamp wall, Instant now) {
   if (!is_open_ || copied.stream.number != stream_) return false;
   bool is_sound = copied.start == next_offset(log);
   for (BytesView rest = copied.batches; is_sound && !rest.empty();) {
@@ -99,7 +99,7 @@ bool Following::take(const ReplicationBatches::Partition& copied, Log& log, Time
   return false;
 }
 
-std::optional<ReplicationProgress::Partition> Following::take_progress(const Log& log) {
+std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(const Log& log) {
   if (!is_open_) return std::nullopt;
   const ReplicaEnds ends =
       ends_to_tell({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
@@ -110,6 +110,6 @@ std::optional<ReplicationProgress::Partition> Following::take_progress(const Log
       .stream = {.topic = topic_, .index = index_, .number = stream_}, .ends = ends, .question = question_};
 }
 
-void Following::lost(Instant now) { ask_later(now); }
+void PartitionFollower::lost(Instant now) { ask_later(now); }
 
 }  // namespace ottla

@@ -14,9 +14,9 @@
 
 namespace ottla {
 
-class Following {
+class PartitionFollower {
  public:
-  Following(BrokerId leader, LeaderEpoch epoch, const TopicId& topic, PartitionIndex index)
+  PartitionFollower(BrokerId leader, LeaderEpoch epoch, const TopicId& topic, PartitionIndex index)
       : leader_(leader), epoch_(epoch), topic_(topic), index_(index) {}
 
   [[nodiscard]] BrokerId leader() const { return leader_; }

@@ -31,7 +31,7 @@ std::optional<Offset> end_of(BytesView batches) {
 
 // --- The partition
 
-void Leading::take_image(const PartitionImage& image, int64_t min_in_sync) {
+void PartitionLeader::take_image(const PartitionImage& image, int64_t min_in_sync) {
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
   if (asked_.has_value() && image.partition_epoch > asked_->partition_epoch) forget_request();
   std::vector<Follower> followers;
@@ -63,17 +63,17 @@ void Leading::take_image(const PartitionImage& image, int64_t min_in_sync) {
   set_min_isr(min_in_sync);
 }
 
-void Leading::set_min_isr(int64_t min_in_sync) {
+void PartitionLeader::set_min_isr(int64_t min_in_sync) {
   needed_ = effective_min_isr(min_in_sync, replica_count_, adding_count_);
 }
 
-void Leading::begin_epoch(Offset start, const Own& own) {
+void PartitionLeader::begin_epoch(Offset start, const Own& own) {
   begun_ = true;
   epoch_start_ = start;
   for (Follower& one : followers_) measure_lag(one, own);
 }
 
-Offset Leading::next_high_watermark(const Own& own) {
+Offset PartitionLeader::next_high_watermark(const Own& own) {
   known_.front().ends = own.ends;
   for (Follower& one : followers_) {
     if (one.behind_since == Instant::never()) measure_lag(one, own);
@@ -83,12 +83,12 @@ Offset Leading::next_high_watermark(const Own& own) {
 
 // --- Streams
 
-Leading::Follower* Leading::find(BrokerId follower) {
+PartitionLeader::Follower* PartitionLeader::find(BrokerId follower) {
   const auto found = std::ranges::find(followers_, follower, &Follower::id);
   return found == followers_.end() ? nullptr : &*found;
 }
 
-ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_epoch,
+ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t broker_epoch,
                                              const ReplicationRequest::Partition& asked, const Log& log) {
   ReplicationResponse::Partition answer{.stream = asked.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
@@ -125,7 +125,7 @@ ReplicationResponse::Partition Leading::open(BrokerId follower, int64_t broker_e
   return answer;
 }
 
-bool Leading::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own) {
+bool PartitionLeader::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
@@ -135,18 +135,18 @@ bool Leading::heard(BrokerId follower, const ReplicationProgress::Partition& pro
   return true;
 }
 
-void Leading::close(BrokerId follower) {
+void PartitionLeader::close(BrokerId follower) {
   if (Follower* one = find(follower)) one->stream = {};
   if (!is_planted(ReplicaBug::turn_lost_with_link)) wake_later(follower);
 }
 
-bool Leading::can_serve(BrokerId follower, Offset offset) const {
+bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
   return std::ranges::any_of(followers_, [&](const Follower& one) {
     return one.id == follower && one.stream != StreamNumber() && one.log_start <= offset;
   });
 }
 
-uint64_t Leading::ask_whether_leading() {
+uint64_t PartitionLeader::ask_whether_leading() {
   if (std::ranges::none_of(followers_, [&](const Follower& one) { return may_lead(one); })) return 0;
   const bool is_sent =
       std::ranges::any_of(followers_, [&](const Follower& one) { return one.told_question == question_; });
@@ -154,7 +154,7 @@ uint64_t Leading::ask_whether_leading() {
   return question_;
 }
 
-uint64_t Leading::confirmed_question() const {
+uint64_t PartitionLeader::confirmed_question() const {
   uint64_t least = question_;
   for (const Follower& one : followers_) {
     if (may_lead(one)) least = std::min(least, one.confirmed_question);
@@ -162,11 +162,11 @@ uint64_t Leading::confirmed_question() const {
   return least;
 }
 
-void Leading::wake_later(BrokerId follower) {
+void PartitionLeader::wake_later(BrokerId follower) {
   if (Follower* one = find(follower)) one->waits_in.reset();
 }
 
-PendingUpdate Leading::news_for(const Follower& follower, const Own& own) const {
+PendingUpdate PartitionLeader::news_for(const Follower& follower, const Own& own) const {
   if (follower.stream == StreamNumber()) return PendingUpdate::none;
   const bool is_asked = may_lead(follower) && follower.told_question < question_;
   if (is_asked || follower.sent_end < own.ends.log_end || follower.told_log_start < own.log_start)
@@ -174,7 +174,7 @@ PendingUpdate Leading::news_for(const Follower& follower, const Own& own) const 
   return follower.told_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
 }
 
-Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max) {
+PartitionLeader::Piece PartitionLeader::next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max) {
   using What = Piece::What;
   Piece piece;
   Follower* one = find(follower);
@@ -215,7 +215,7 @@ Leading::Piece Leading::next_piece(BrokerId follower, const Own& own, Log& log, 
   return piece;
 }
 
-Offset Leading::read_from() const {
+Offset PartitionLeader::read_from() const {
   Offset least(INT64_MAX);
   for (const Follower& one : followers_) {
     if (one.stream != StreamNumber()) least = std::min(least, one.sent_end);
@@ -225,7 +225,7 @@ Offset Leading::read_from() const {
 
 // --- The in-sync set
 
-void Leading::measure_lag(Follower& follower, const Own& own) {
+void PartitionLeader::measure_lag(Follower& follower, const Own& own) {
   const ReplicaEnds& said = known(follower).ends;
   const Offset end = own.persisted ? said.synced_end : said.log_end;
   if (end >= own.ends.log_end) {
@@ -238,7 +238,7 @@ void Leading::measure_lag(Follower& follower, const Own& own) {
 }
 
 // With fewer in sync than needed, somebody who is eligible may have everything only in its memory.
-bool Leading::all_on_disk(const Own& own) const {
+bool PartitionLeader::all_on_disk(const Own& own) const {
   if (!own.persisted || !has_min_isr()) return false;
   return std::ranges::all_of(known_, [&](const KnownReplica& one) {
     const ReplicaEnds& ends = &one == &known_.front() ? own.ends : one.ends;
@@ -246,7 +246,7 @@ bool Leading::all_on_disk(const Own& own) const {
   });
 }
 
-void Leading::maybe_alter_isr(const Own& own, Duration lag_max) {
+void PartitionLeader::maybe_alter_isr(const Own& own, Duration lag_max) {
   if (!begun_ || asked_.has_value()) return;
   looked_too_early_ = own.now < ask_at_;
   if (looked_too_early_) return;
@@ -274,7 +274,7 @@ void Leading::maybe_alter_isr(const Own& own, Duration lag_max) {
             .on_disk = on_disk};
 }
 
-Instant Leading::next_look(Duration lag_max) const {
+Instant PartitionLeader::next_look(Duration lag_max) const {
   if (!begun_ || under_way_) return Instant::never();
   if (asked_.has_value()) return ask_at_;
   Instant next = looked_too_early_ ? ask_at_ : Instant::never();
@@ -287,7 +287,7 @@ Instant Leading::next_look(Duration lag_max) const {
 }
 
 // A request that is under way may be carried out yet, so this one comes after its answer.
-Instant Leading::resign(Instant now) {
+Instant PartitionLeader::resign(Instant now) {
   if (under_way_ || std::ranges::none_of(followers_, &Follower::has_all)) return Instant::never();
   if (asked_.has_value() || now < ask_at_) return ask_at_;
   asked_ = {.topic = topic_,
@@ -301,13 +301,13 @@ Instant Leading::resign(Instant now) {
   return Instant::never();
 }
 
-std::optional<AlterIsrRequest> Leading::take_request(Instant now) {
+std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
   if (!asked_.has_value() || under_way_ || now < ask_at_) return std::nullopt;
   under_way_ = true;
   return asked_;
 }
 
-void Leading::answered(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
+void PartitionLeader::answered(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
   if (!asked_.has_value() || asked_->partition_epoch != partition_epoch) return;
   if (is_planted(ReplicaBug::lost_answer_awaited) && answer == AlterIsrResult::none) return;
   under_way_ = false;
@@ -317,7 +317,7 @@ void Leading::answered(int32_t partition_epoch, AlterIsrResult answer, Instant n
   ask_at_ = now + kAskAnewAfter;
 }
 
-void Leading::forget_request() {
+void PartitionLeader::forget_request() {
   asked_.reset();
   under_way_ = false;
   for (KnownReplica& one : known_) one.asked = false;

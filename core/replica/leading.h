@@ -44,7 +44,7 @@ enum class PendingUpdate : uint8_t {
   records,         // or the log start, or a question
 };
 
-class Leading {
+class PartitionLeader {
  public:
   // The leader itself, at the moment of a call.
   struct Own {
@@ -55,7 +55,7 @@ class Leading {
     Instant now;
   };
 
-  Leading(BrokerId self, const TopicId& topic, PartitionIndex index) : self_(self), topic_(topic), index_(index) {}
+  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index) : self_(self), topic_(topic), index_(index) {}
 
   // The next version of the partition, which answers what was asked for under an older one.
   void take_image(const PartitionImage& image, int64_t min_in_sync);

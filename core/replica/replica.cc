@@ -44,7 +44,7 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
   return leads() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
-bool Replica::has_min_isr() const { return leading_ != nullptr ? leading_->has_min_isr() : in_sync_; }
+bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_sync_; }
 
 LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   if (!leads() || !ready()) return Failure(LogError::not_ready);
@@ -97,7 +97,7 @@ ReplicatedLog& Replica::replicated() {
 void Replica::take_settings(const TopicSettings& settings) {
   log_.set_settings(settings.log);
   min_in_sync_ = settings.min_in_sync;
-  if (leading_ != nullptr) leading_->set_min_isr(min_in_sync_);
+  if (as_leader_ != nullptr) as_leader_->set_min_isr(min_in_sync_);
   mark_moved();
   advance();
 }
@@ -120,11 +120,11 @@ void Replica::take_image(const PartitionImage& image, const TopicSettings& setti
 void Replica::log_noticed(std::optional<JobId> job) {
   mark_moved();
   if (job.has_value() && replicated_ != nullptr) replicated_->job_ended(*job);
-  if (job.has_value() && leading_ != nullptr) leading_->job_ended(*job);
+  if (job.has_value() && as_leader_ != nullptr) as_leader_->job_ended(*job);
   begin_epoch();
   advance();
   // The leader may have deleted what this broker had, or lack records that were acknowledged.
-  if (following_ != nullptr && ready()) {
+  if (as_follower_ != nullptr && ready()) {
     high_watermark_ = std::clamp(high_watermark_, log_.log_start(), log_.log_end());
   }
 }
@@ -132,7 +132,7 @@ void Replica::log_noticed(std::optional<JobId> job) {
 // Happens as soon as the log is ready. If the log has an epoch above the image's, then the metadata log is not the one
 // that this log was written under, and it is not safe to write to it.
 void Replica::begin_epoch() {
-  const bool is_told = leading_ == nullptr || leading_->has_begun();
+  const bool is_told = as_leader_ == nullptr || as_leader_->has_begun();
   if ((epoch_begun_ && is_told) || log_.state() != LogState::ready) return;
   // What readers have seen before a restart they see after it, even if too few are in sync now.
   high_watermark_ =
@@ -147,8 +147,8 @@ void Replica::begin_epoch() {
     }
     epoch_start_ = log_.log_end();
   }
-  if (leading_ != nullptr)
-    leading_->begin_epoch(epoch_start_, own());  // perhaps late: copies were added to a single one
+  if (as_leader_ != nullptr)
+    as_leader_->begin_epoch(epoch_start_, own());  // perhaps late: copies were added to a single one
   epoch_begun_ = true;
   advance();
 }
@@ -156,7 +156,7 @@ void Replica::begin_epoch() {
 void Replica::advance() {
   if (!leads() || !ready()) return;
   Offset least = is_planted(ReplicaBug::watermark_before_sync) ? log_.log_end() : log_.durable_end();
-  if (leading_ != nullptr) least = leading_->next_high_watermark(own());
+  if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(own());
   if (least <= high_watermark_) return;
   high_watermark_ = least;
   log_.high_watermark_rose(least);

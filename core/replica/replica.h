@@ -97,11 +97,11 @@ class Replica {
   // elected. Returns the question's number; 0: there is nobody to ask. The replica moves when a question is confirmed.
   uint64_t ask_whether_leading();
   [[nodiscard]] bool has_confirmed(uint64_t question) const {
-    return leading_ == nullptr || leading_->confirmed_question() >= question;
+    return as_leader_ == nullptr || as_leader_->confirmed_question() >= question;
   }
   // Whether a consumer that wants the record at `offset` can be sent to this follower.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const {
-    return leading_ != nullptr && leading_->can_serve(follower, offset);
+    return as_leader_ != nullptr && as_leader_->can_serve(follower, offset);
   }
   // Where a reader of this isolation stops.
   [[nodiscard]] Offset readable_end(Isolation isolation) const;
@@ -122,7 +122,7 @@ class Replica {
  private:
   friend class ReplicaLog;
   friend class ReplicaManager;
-  friend class Upkeep;
+  friend class LogMaintenance;
   friend class ReplicationTraffic;
 
   // --- Called by Replicas and Upkeep
@@ -131,8 +131,8 @@ class Replica {
   // Something of its log moved, perhaps because `job` ended.
   void log_noticed(std::optional<JobId> job);
   // The least offset that a copy on another broker still has to read. Compaction keeps tombstones from there on.
-  [[nodiscard]] Offset read_from() const { return leading_ == nullptr ? Offset(INT64_MAX) : leading_->read_from(); }
-  [[nodiscard]] bool has_copies() const { return leading_ != nullptr || following_ != nullptr; }
+  [[nodiscard]] Offset read_from() const { return as_leader_ == nullptr ? Offset(INT64_MAX) : as_leader_->read_from(); }
+  [[nodiscard]] bool has_copies() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
   // A follower has a question that is due.
   [[nodiscard]] bool has_question() const;
   // Asks for another in-sync set if that is due, and takes care that somebody looks again in time.
@@ -141,8 +141,8 @@ class Replica {
   LogResult<size_t> retain(Timestamp wall, Instant now, Marks& marks);
 
   // --- Called by ReplicationTraffic
-  [[nodiscard]] Leading::Own own() const;
-  Leading::Piece next_piece(BrokerId follower, ReplicationWindow window, size_t size_max);
+  [[nodiscard]] PartitionLeader::Own own() const;
+  PartitionLeader::Piece next_piece(BrokerId follower, ReplicationWindow window, size_t size_max);
   void heard(BrokerId follower, const ReplicationProgress::Partition& progress);
   void take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall);
   void answered(BrokerId leader, const ReplicationResponse::Partition& answer);
@@ -164,8 +164,8 @@ class Replica {
   int32_t partition_epoch_ = -1;
   int32_t min_in_sync_ = 1;
   bool in_sync_ = false;                  // this broker is in the in-sync set
-  std::unique_ptr<Leading> leading_;      // while it leads and there are other copies
-  std::unique_ptr<Following> following_;  // while another one leads
+  std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other copies
+  std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;
   Offset epoch_start_;           // where the log ended when this broker began to lead
   bool epoch_begun_ = false;     // the log is ready for leader_epoch_, and knows that it began if this broker leads

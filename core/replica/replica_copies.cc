@@ -9,19 +9,19 @@ namespace ottla {
 void Replica::take_copies(const PartitionImage& image, bool is_new_epoch) {
   const PartitionIndex index = partition().partition;
   if (!leads() || image.replicas().size() == 1) {
-    leading_.reset();
+    as_leader_.reset();
   } else {
-    if (leading_ == nullptr) leading_ = std::make_unique<Leading>(context_.self, topic_id_, index);
-    leading_->take_image(image, min_in_sync_);
+    if (as_leader_ == nullptr) as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index);
+    as_leader_->take_image(image, min_in_sync_);
   }
   if (leads() || leader_ == kNoBroker) {
-    following_.reset();
-  } else if (is_new_epoch || following_ == nullptr) {
-    following_ = std::make_unique<Following>(leader_, leader_epoch_, topic_id_, index);
+    as_follower_.reset();
+  } else if (is_new_epoch || as_follower_ == nullptr) {
+    as_follower_ = std::make_unique<PartitionFollower>(leader_, leader_epoch_, topic_id_, index);
   }
 }
 
-Leading::Own Replica::own() const {
+PartitionLeader::Own Replica::own() const {
   return {.ends = {.log_end = log_.log_end(), .synced_end = log_.synced_end()},
           .log_start = log_.log_start(),
           .high_watermark = high_watermark_,
@@ -30,66 +30,66 @@ Leading::Own Replica::own() const {
 }
 
 bool Replica::has_question() const {
-  return following_ != nullptr && ready() && following_->next_look() <= context_.now;
+  return as_follower_ != nullptr && ready() && as_follower_->next_look() <= context_.now;
 }
 
 void Replica::look() {
-  const bool resigns = leading_ != nullptr && state() == ReplicaState::failed;
+  const bool resigns = as_leader_ != nullptr && state() == ReplicaState::failed;
   if (!ready() && !resigns) return;  // the log's notice comes here again
-  Instant next = following_ == nullptr ? Instant::never() : following_->next_look();
-  if (leading_ != nullptr) {
-    if (resigns) next = leading_->resign(context_.now);
-    if (!resigns) leading_->maybe_alter_isr(own(), context_.lag_max);
-    if (auto request = leading_->take_request(context_.now)) context_.in_sync_requests.push_back(std::move(*request));
-    if (!resigns) next = leading_->next_look(context_.lag_max);
+  Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_look();
+  if (as_leader_ != nullptr) {
+    if (resigns) next = as_leader_->resign(context_.now);
+    if (!resigns) as_leader_->maybe_alter_isr(own(), context_.lag_max);
+    if (auto request = as_leader_->take_request(context_.now)) context_.in_sync_requests.push_back(std::move(*request));
+    if (!resigns) next = as_leader_->next_look(context_.lag_max);
   }
   if (next > context_.now) context_.next_look = std::min(context_.next_look, next);
 }
 
 // A log that loads gives notice when it is ready, and the follower is woken again.
-Leading::Piece Replica::next_piece(BrokerId follower, ReplicationWindow window, size_t size_max) {
-  if (leading_ == nullptr || !leading_->waits_in(follower, window)) return {};
-  if (ready()) return leading_->next_piece(follower, own(), log_, size_max);
-  leading_->wake_later(follower);
+PartitionLeader::Piece Replica::next_piece(BrokerId follower, ReplicationWindow window, size_t size_max) {
+  if (as_leader_ == nullptr || !as_leader_->waits_in(follower, window)) return {};
+  if (ready()) return as_leader_->next_piece(follower, own(), log_, size_max);
+  as_leader_->wake_later(follower);
   return {};
 }
 
 void Replica::heard(BrokerId follower, const ReplicationProgress::Partition& progress) {
-  if (leading_ == nullptr || !ready()) return;
-  const uint64_t confirmed = leading_->confirmed_question();
-  if (!leading_->heard(follower, progress, own())) return;
+  if (as_leader_ == nullptr || !ready()) return;
+  const uint64_t confirmed = as_leader_->confirmed_question();
+  if (!as_leader_->heard(follower, progress, own())) return;
   const Offset before = high_watermark_;
   advance();
-  if (high_watermark_ > before || leading_->confirmed_question() > confirmed) return mark_moved();
+  if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_moved();
   look();  // the follower may join
 }
 
 uint64_t Replica::ask_whether_leading() {
-  if (leading_ == nullptr) return 0;
+  if (as_leader_ == nullptr) return 0;
   mark_moved();
-  return leading_->ask_whether_leading();
+  return as_leader_->ask_whether_leading();
 }
 
 void Replica::take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall) {
-  if (following_ == nullptr || following_->leader() != leader) return;
-  if (!ready()) return following_->lost(context_.now);
+  if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
+  if (!ready()) return as_follower_->lost(context_.now);
   mark_moved();
-  if (!following_->take(copied, log_, wall, context_.now)) return;
+  if (!as_follower_->take(copied, log_, wall, context_.now)) return;
   follow_high_watermark(copied.high_watermark);
   const Offset start = std::min(copied.log_start, high_watermark_);
   if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
 }
 
 void Replica::answered(BrokerId leader, const ReplicationResponse::Partition& answer) {
-  if (following_ == nullptr || following_->leader() != leader || !ready()) return;
-  following_->answered(answer, log_, context_.now);
+  if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
+  as_follower_->answered(answer, log_, context_.now);
   mark_moved();
 }
 
 void Replica::lost_link(BrokerId broker) {
-  if (leading_ != nullptr) leading_->close(broker);
-  if (following_ == nullptr || following_->leader() != broker) return;
-  following_->lost(context_.now);
+  if (as_leader_ != nullptr) as_leader_->close(broker);
+  if (as_follower_ == nullptr || as_follower_->leader() != broker) return;
+  as_follower_->lost(context_.now);
   mark_moved();
 }
 

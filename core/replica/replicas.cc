@@ -29,7 +29,7 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       sink_(sink),
       directories_(std::move(directories)),
       image_(MetadataImage::empty()),
-      upkeep_(*options.node, logs_of(directories_), jobs, entropy),
+      maintenance_(*options.node, logs_of(directories_), jobs, entropy),
       traffic_(*this, context_),
       now_(now) {
   context_.self = options.self;
@@ -111,12 +111,12 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   }
   if (now >= context_.next_look) look_at_copies();
   make_more();
-  upkeep_.tick(*this, context_, replicas_, now, wall);
+  maintenance_.tick(*this, context_, replicas_, now, wall);
   if (now >= next_rest_) put_to_sleep(wall);
 }
 
 Instant ReplicaManager::next_deadline() const {
-  Instant next = std::min(load_again_, upkeep_.next_deadline());
+  Instant next = std::min(load_again_, maintenance_.next_deadline());
   if (!stopping_) next = std::min({next, next_rest_, context_.next_look, traffic_.next_deadline()});
   if (!to_make_.empty() && !stopping_) next = std::min(next, now_ + kMakeAgainAfter);
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
@@ -129,7 +129,7 @@ void ReplicaManager::sync() {
 }
 
 bool ReplicaManager::completed(JobId id, JobResult&& result) {
-  bool ours = upkeep_.completed(id, *result, now_);
+  bool ours = maintenance_.completed(id, *result, now_);
   for (const Directory& directory : directories_) {
     ours = ours || directory.logs->completed(id, std::move(result));
   }
@@ -185,14 +185,14 @@ void ReplicaManager::forget(LogNumber number) {
 
 void ReplicaManager::stop() {
   if (std::exchange(stopping_, true)) return;
-  upkeep_.stop();
+  maintenance_.stop();
   go_on_stopping();
 }
 
 // The next start believes the note of how far logs are compacted only after a clean stop. So the note is saved before
 // the directories write down that the stop was clean.
 void ReplicaManager::go_on_stopping() {
-  if (!stopping_ || !upkeep_.stopped()) return;
+  if (!stopping_ || !maintenance_.stopped()) return;
   for (const Directory& directory : directories_) directory.logs->stop();
 }
 

@@ -41,7 +41,7 @@ struct ReplicaNotice {
   LogNumber number;
 };
 
-class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic::Finder {
+class ReplicaManager final : private LogMaintenance::Finder, private ReplicationTraffic::Finder {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
   // directory.id. It outlives the replicas.
@@ -182,7 +182,7 @@ class ReplicaManager final : private Upkeep::Finder, private ReplicationTraffic:
   size_t made_in_turn_ = 0;
   std::vector<LogNumber> to_load_;  // logs whose load failed and may succeed later
   Instant load_again_ = Instant::never();
-  Upkeep upkeep_;
+  LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
   // Partitions with copies whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_copy_;

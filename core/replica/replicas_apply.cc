@@ -45,7 +45,7 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
 
 void ReplicaManager::begin_following() {
   adopt_logs();
-  upkeep_.begin(now_);
+  maintenance_.begin(now_);
   next_rest_ = now_;
 }
 

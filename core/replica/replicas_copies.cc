@@ -71,8 +71,8 @@ void ReplicaManager::speak(std::vector<ReplicationEnvelope>& out) {
 
 void ReplicaManager::answered(const AlterIsrRequest& request, AlterIsrResult answer) {
   Replica* replica = find(request.topic, request.index);
-  if (replica == nullptr || replica->leading_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
-  replica->leading_->answered(request.partition_epoch, answer, now_);
+  if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
+  replica->as_leader_->answered(request.partition_epoch, answer, now_);
   replica->mark_moved();
 }
 

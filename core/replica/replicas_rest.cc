@@ -53,7 +53,7 @@ bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
   if (replica->has_copies() || lost_.contains({replica->topic_id(), log.partition().partition})) return false;
   if (replica->replicated_ != nullptr || (replica->used_.has_value() && now_ - *replica->used_ < idle)) return false;
-  return !upkeep_.needs(log, replica->high_watermark(), wall);
+  return !maintenance_.needs(log, replica->high_watermark(), wall);
 }
 
 }  // namespace ottla

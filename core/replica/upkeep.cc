@@ -11,9 +11,9 @@
 
 namespace ottla {
 
-Upkeep::~Upkeep() = default;
+LogMaintenance::~LogMaintenance() = default;
 
-void Upkeep::begin(Instant now) {
+void LogMaintenance::begin(Instant now) {
   const Compactor::Options options{.map_size_max =
                                        static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize))};
   for (LogDirectory* directory : directories_) {
@@ -24,17 +24,17 @@ void Upkeep::begin(Instant now) {
   next_compaction_ = now + std::min(first_pause(), compaction_interval());
 }
 
-Duration Upkeep::first_pause() const { return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs)); }
+Duration LogMaintenance::first_pause() const { return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs)); }
 
-Duration Upkeep::retention_interval() const {
+Duration LogMaintenance::retention_interval() const {
   return Duration::from_ms(node_.get(settings::kLogRetentionCheckIntervalMs));
 }
 
-Duration Upkeep::compaction_interval() const {
+Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void Upkeep::tick(Finder& finder, ReplicaContext& context, const InUse& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::tick(Finder& finder, ReplicaContext& context, const InUse& replicas, Instant now, Timestamp wall) {
   if (stopping_) return;
   if (now >= next_retention_) {
     if (!walk_.has_value()) walk_ = Place{};
@@ -51,7 +51,7 @@ void Upkeep::tick(Finder& finder, ReplicaContext& context, const InUse& replicas
   write_log_starts(context, now);
 }
 
-Instant Upkeep::next_deadline() const {
+Instant LogMaintenance::next_deadline() const {
   if (stopping_) return Instant::never();
   Instant next = std::min({next_retention_, next_compaction_, log_starts_due_});
   for (const auto& compactor : compactors_) next = std::min(next, compactor->next_deadline());
@@ -59,7 +59,7 @@ Instant Upkeep::next_deadline() const {
 }
 
 // Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
-void Upkeep::walk(Finder& finder, ReplicaContext& context, Instant now, Timestamp wall) {
+void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, Timestamp wall) {
   const auto waits = [&](const TopicPartition& partition) {
     Log* log = nullptr;
     for (LogDirectory* directory : directories_) {
@@ -97,7 +97,7 @@ void Upkeep::walk(Finder& finder, ReplicaContext& context, Instant now, Timestam
   }
 }
 
-bool Upkeep::leaves_alone(const Log& log, Timestamp wall) const {
+bool LogMaintenance::leaves_alone(const Log& log, Timestamp wall) const {
   switch (log.state()) {
     case LogState::quarantined:
     case LogState::offline: return true;
@@ -110,12 +110,12 @@ bool Upkeep::leaves_alone(const Log& log, Timestamp wall) const {
          (!log.settings().compacts || compactors_[directory_of(log.number())]->is_compacted(log));
 }
 
-bool Upkeep::needs(const Log& log, Offset high_watermark, Timestamp wall) {
+bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall) {
   if (std::find(loading_.begin(), loading_.end(), log.partition()) != loading_.end()) return true;
   return log.settings().compacts && compactors_[directory_of(log.number())]->wants(log, high_watermark, wall);
 }
 
-void Upkeep::retain(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+void LogMaintenance::retain(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
   LogDirectory& directory = *directories_[directory_of(replica.number())];
   const Offset start_before = replica.log_start();
   const auto gone = replica.retain(wall, now, directory.marks);
@@ -132,7 +132,7 @@ void Upkeep::retain(Replica& replica, ReplicaContext& context, Instant now, Time
       {{"partition", replica.partition().text()}, {"segments", *gone}, {"log_start", replica.log_start().value()}});
 }
 
-void Upkeep::write_log_starts(ReplicaContext& context, Instant now) {
+void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
   for (const LogNumber number : std::exchange(context.log_starts, {})) {
     log_starts_[directory_of(number)] = true;
     if (log_starts_due_ == Instant::never()) log_starts_due_ = now + kLogStartDelay;
@@ -145,7 +145,7 @@ void Upkeep::write_log_starts(ReplicaContext& context, Instant now) {
   }
 }
 
-void Upkeep::compact(const InUse& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::compact(const InUse& replicas, Instant now, Timestamp wall) {
   std::vector<std::vector<Compactor::Subject>> subjects(directories_.size());
   for (const auto& [number, replica] : replicas) {
     if (!replica->ready() || !replica->log().settings().compacts) continue;
@@ -161,7 +161,7 @@ void Upkeep::compact(const InUse& replicas, Instant now, Timestamp wall) {
   }
 }
 
-bool Upkeep::completed(JobId id, Job& result, Instant now) {
+bool LogMaintenance::completed(JobId id, Job& result, Instant now) {
   // The log is being sealed and checkpointed, so no compacted segment may take its place in it any more. The next start
   // removes the files that the pass wrote.
   if (stopping_ && result.name() == CompactionJob::kName) return true;
@@ -169,12 +169,12 @@ bool Upkeep::completed(JobId id, Job& result, Instant now) {
                      [&](const auto& compactor) { return compactor->completed(id, result, now); });
 }
 
-void Upkeep::stop() {
+void LogMaintenance::stop() {
   if (std::exchange(stopping_, true)) return;
   for (const auto& compactor : compactors_) compactor->checkpoint();
 }
 
-bool Upkeep::stopped() const {
+bool LogMaintenance::stopped() const {
   return stopping_ && std::none_of(compactors_.begin(), compactors_.end(),
                                    [](const auto& compactor) { return compactor->saving(); });
 }

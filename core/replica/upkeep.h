@@ -21,7 +21,7 @@
 
 namespace ottla {
 
-class Upkeep {
+class LogMaintenance {
  public:
   // Finds the replica of a log, or makes it. Null: the log belongs to no partition of this broker.
   class Finder {
@@ -31,9 +31,9 @@ class Upkeep {
   };
   using InUse = std::map<LogNumber, std::unique_ptr<Replica>>;
 
-  Upkeep(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy)
+  LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy)
       : node_(node), directories_(std::move(directories)), jobs_(jobs), entropy_(entropy) {}
-  ~Upkeep();
+  ~LogMaintenance();
 
   // Nothing happens before this: the caller must know first which partitions are its own.
   void begin(Instant now);

@@ -11,7 +11,7 @@ namespace {
 using replica_testing::ReplicaWorld;
 
 // This broker led in epoch 5 and wrote nothing. The next leader has a batch of epoch 0 that this one lacks.
-TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
+TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   ReplicaWorld world(1);
   world.create_topic("t", 2);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -21,7 +21,7 @@ TEST(Following, forgets_an_epoch_in_which_it_wrote_nothing) {
   Log& log = world.ready("t", 1).log();
   ASSERT_TRUE(log.begin_epoch(LeaderEpoch(5)).ok());
 
-  Following following(BrokerId(2), LeaderEpoch(6), TopicId(), PartitionIndex(1));
+  PartitionFollower following(BrokerId(2), LeaderEpoch(6), TopicId(), PartitionIndex(1));
   const auto asked = following.take_request(log, StreamNumber(1), 0, world.now);
   ASSERT_TRUE(asked.has_value());
   EXPECT_EQ(asked->last_epoch, LeaderEpoch(0));

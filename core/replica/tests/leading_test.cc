@@ -15,13 +15,13 @@ using Verdict = ReplicationResponse::Verdict;
 constexpr LeaderEpoch kEpoch{0};  // of the log, too
 constexpr Duration kLagMax = Duration::from_s(3);
 
-class LeadingTest : public testing::Test {
+class PartitionLeaderTest : public testing::Test {
  protected:
-  LeadingTest() {
+  PartitionLeaderTest() {
     world_.create_topic("t", 1, {{"ottla.durability", "replicated"}});
     append(4);
     take_image({1, 2, 3}, 10);
-    leading_.begin_epoch(Offset(0), own());
+    as_leader_.begin_epoch(Offset(0), own());
   }
 
   void append(int count) {
@@ -38,10 +38,10 @@ class LeadingTest : public testing::Test {
     image.leader_epoch = kEpoch;
     image.partition_epoch = partition_epoch;
     image.sets = std::make_shared<const ReplicaSets>(std::move(sets));
-    leading_.take_image(image, 2);
+    as_leader_.take_image(image, 2);
   }
   Log& log() { return world_.ready("t").log(); }
-  Leading::Own own() {
+  PartitionLeader::Own own() {
     return {.ends = {.log_end = log().log_end(), .synced_end = log().synced_end()},
             .log_start = log().log_start(),
             .high_watermark = high_watermark_,
@@ -54,19 +54,19 @@ class LeadingTest : public testing::Test {
                                        .log_start = Offset(log_start),
                                        .log_end = Offset(log_end),
                                        .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
-    return leading_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
+    return as_leader_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
   Offset hear(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                            .ends = {Offset(log_end), Offset(synced_end)}};
-    leading_.heard(BrokerId(follower), progress, own());
-    return high_watermark_ = leading_.next_high_watermark(own());
+    as_leader_.heard(BrokerId(follower), progress, own());
+    return high_watermark_ = as_leader_.next_high_watermark(own());
   }
   // The members of the set that the leader asks for now.
   std::vector<int32_t> asks() {
-    leading_.maybe_alter_isr(own(), kLagMax);
+    as_leader_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
-    if (const auto request = leading_.take_request(now_)) {
+    if (const auto request = as_leader_.take_request(now_)) {
       for (const AlterIsrRequest::Member& one : request->members) ids.push_back(one.id.value());
       says_on_disk_ = request->on_disk;
     }
@@ -79,10 +79,10 @@ class LeadingTest : public testing::Test {
   Offset high_watermark_;
   bool persisted_ = false;
   bool says_on_disk_ = false;  // by its last request
-  Leading leading_{BrokerId(1), TopicId(), PartitionIndex(0)};
+  PartitionLeader as_leader_{BrokerId(1), TopicId(), PartitionIndex(0)};
 };
 
-TEST_F(LeadingTest, waits_for_all_that_are_in_sync) {
+TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
   EXPECT_EQ(hear(2, 1, 4), Offset(0));
@@ -90,7 +90,7 @@ TEST_F(LeadingTest, waits_for_all_that_are_in_sync) {
   EXPECT_EQ(hear(3, 1, 4), Offset(4));
 }
 
-TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
+TEST_F(PartitionLeaderTest, believes_nothing_that_belongs_to_an_older_stream) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
   hear(2, 1, 4);
@@ -101,14 +101,14 @@ TEST_F(LeadingTest, believes_nothing_that_belongs_to_an_older_stream) {
 }
 
 // An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
-TEST_F(LeadingTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
+TEST_F(PartitionLeaderTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
   take_image({1, 2}, 11);
   EXPECT_EQ(open(3, 1, 3, 3), Verdict::needs_full_truncation);
   EXPECT_EQ(open(3, 2, 0, 0), Verdict::accepted);
   EXPECT_EQ(open(2, 1, 3, 3), Verdict::accepted) << "it may be elected, so its end must not fall";
 }
 
-TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
+TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   take_image({1, 2}, 11);
   open(2, 1, 0);
   open(3, 1, 0);
@@ -119,15 +119,15 @@ TEST_F(LeadingTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   append(1);
   EXPECT_EQ(hear(2, 1, 5), Offset(4));
   // The answer is lost, so the same request is repeated, and still counts.
-  leading_.answered(11, AlterIsrResult::none, now_);
+  as_leader_.answered(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_EQ(hear(2, 1, 5), Offset(4));
-  leading_.answered(11, AlterIsrResult::refused, now_);
+  as_leader_.answered(11, AlterIsrResult::refused, now_);
   EXPECT_EQ(hear(2, 1, 5), Offset(5));
 }
 
-TEST_F(LeadingTest, gives_up_a_follower_that_stays_behind) {
+TEST_F(PartitionLeaderTest, gives_up_a_follower_that_stays_behind) {
   open(2, 1, 0);
   open(3, 1, 0);
   hear(2, 1, 4);
@@ -138,7 +138,7 @@ TEST_F(LeadingTest, gives_up_a_follower_that_stays_behind) {
   EXPECT_EQ(hear(2, 1, 5), Offset(4));
   now_ = now_ + kLagMax - Duration::from_ms(1);
   EXPECT_EQ(asks(), Ids());
-  EXPECT_EQ(leading_.next_look(kLagMax), now_ + Duration::from_ms(1));
+  EXPECT_EQ(as_leader_.next_look(kLagMax), now_ + Duration::from_ms(1));
   now_ = now_ + Duration::from_ms(1);
   EXPECT_EQ(asks(), (Ids{1, 2}));
   EXPECT_EQ(hear(2, 1, 5), Offset(4));  // the controller may not have written it yet
@@ -147,7 +147,7 @@ TEST_F(LeadingTest, gives_up_a_follower_that_stays_behind) {
 }
 
 // It is always a few records behind, but never for long with the same ones.
-TEST_F(LeadingTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows) {
+TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows) {
   open(2, 1, 0);
   open(3, 1, 0);
   for (int64_t end = 4; end < 50; ++end) {
@@ -160,7 +160,7 @@ TEST_F(LeadingTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows) {
 }
 
 // The topic becomes persisted. What was acknowledged before is in memories.
-TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
+TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   open(2, 1, 0);
   open(3, 1, 0);
   hear(2, 1, 4);
@@ -178,37 +178,37 @@ TEST_F(LeadingTest, says_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_TRUE(says_on_disk_);
 
-  leading_.answered(10, AlterIsrResult::refused, now_);
+  as_leader_.answered(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(asks(), Ids()) << "not at once";
-  const Instant later = leading_.next_look(kLagMax);
+  const Instant later = as_leader_.next_look(kLagMax);
   ASSERT_NE(later, Instant::never());
   now_ = later;
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
 }
 
-TEST_F(LeadingTest, tells_a_follower_where_it_differs) {
+TEST_F(PartitionLeaderTest, tells_a_follower_where_it_differs) {
   EXPECT_EQ(open(2, 1, 9), Verdict::diverged);
   ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
   EXPECT_EQ(open(2, 2, 2), Verdict::needs_full_truncation);
   EXPECT_EQ(open(2, 3, 4), Verdict::accepted);
 }
 
-TEST_F(LeadingTest, sends_what_a_follower_lacks_and_then_the_high_watermark) {
+TEST_F(PartitionLeaderTest, sends_what_a_follower_lacks_and_then_the_high_watermark) {
   open(2, 1, 1);
   std::vector<BrokerId> woken;
   const auto wake = [&](BrokerId follower, ReplicationWindow, PendingUpdate, bool) { woken.push_back(follower); };
-  leading_.wake_followers(own(), wake);
-  leading_.wake_followers(own(), wake);  // it waits already
+  as_leader_.wake_followers(own(), wake);
+  as_leader_.wake_followers(own(), wake);  // it waits already
   EXPECT_EQ(woken, std::vector{BrokerId(2)});
-  const auto next = [&] { return leading_.next_piece(BrokerId(2), own(), log(), 1 << 20); };
-  Leading::Piece piece = next();
-  ASSERT_EQ(piece.what, Leading::Piece::What::batches);
+  const auto next = [&] { return as_leader_.next_piece(BrokerId(2), own(), log(), 1 << 20); };
+  PartitionLeader::Piece piece = next();
+  ASSERT_EQ(piece.what, PartitionLeader::Piece::What::batches);
   EXPECT_EQ(piece.next.start, Offset(1));
   EXPECT_EQ(BatchView::first_of(piece.next.batches)->base_offset(), Offset(1));
-  EXPECT_EQ(next().what, Leading::Piece::What::nothing);
+  EXPECT_EQ(next().what, PartitionLeader::Piece::What::nothing);
   high_watermark_ = Offset(4);
   piece = next();
-  ASSERT_EQ(piece.what, Leading::Piece::What::batches);
+  ASSERT_EQ(piece.what, PartitionLeader::Piece::What::batches);
   EXPECT_TRUE(piece.next.batches.empty());
   EXPECT_EQ(piece.next.high_watermark, Offset(4));
 }

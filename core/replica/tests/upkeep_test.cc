@@ -13,7 +13,7 @@ namespace {
 using replica_testing::ReplicaWorld;
 using replica_testing::Values;
 
-TEST(Upkeep, deletes_old_segments_of_used_and_unused_logs) {
+TEST(LogMaintenance, deletes_old_segments_of_used_and_unused_logs) {
   for (const bool in_use : {true, false}) {
     ReplicaWorld world(20);
     world.create_topic("t", 1, {{"segment.bytes", "1048576"}, {"retention.ms", "3600000"}, {"segment.ms", "1000"}});
@@ -42,7 +42,7 @@ TEST(Upkeep, deletes_old_segments_of_used_and_unused_logs) {
   }
 }
 
-TEST(Upkeep, deletes_segments_of_a_log_that_is_too_large_and_their_files_later) {
+TEST(LogMaintenance, deletes_segments_of_a_log_that_is_too_large_and_their_files_later) {
   ReplicaWorld world(21, {.node = {{"log.segment.delete.delay.ms", "60000"}}});
   world.create_topic("t", 1, {{"segment.bytes", "1048576"}, {"retention.bytes", "3000000"}});
   for (int i = 0; i < 8; ++i) {
@@ -68,7 +68,7 @@ TEST(Upkeep, deletes_segments_of_a_log_that_is_too_large_and_their_files_later) 
   EXPECT_EQ(world.values("t").size(), 4U);
 }
 
-TEST(Upkeep, leaves_empty_unused_partitions_alone) {
+TEST(LogMaintenance, leaves_empty_unused_partitions_alone) {
   ReplicaWorld world(22);
   world.create_topic("t", 50);
   world.restart();
@@ -79,7 +79,7 @@ TEST(Upkeep, leaves_empty_unused_partitions_alone) {
   EXPECT_EQ(world.replicas().in_use_count(), 0U);
 }
 
-TEST(Upkeep, compacts_and_remembers_how_far) {
+TEST(LogMaintenance, compacts_and_remembers_how_far) {
   ReplicaWorld world(23);
   world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "1000"}});
   for (int i = 0; i < 30; ++i) {
@@ -106,7 +106,7 @@ TEST(Upkeep, compacts_and_remembers_how_far) {
   EXPECT_EQ(world.values("t"), before);
 }
 
-TEST(Upkeep, loses_nothing_when_the_broker_stops_during_a_compaction) {
+TEST(LogMaintenance, loses_nothing_when_the_broker_stops_during_a_compaction) {
   for (int steps = 0; steps < 25; ++steps) {
     ReplicaWorld world(24 + static_cast<uint64_t>(steps));
     world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "1000"}});
