@@ -12,15 +12,15 @@ namespace {
 // A replica may join in the life in which its leader knows it, and while its broker serves.
 bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica) {
   const BrokerImage* broker = image.find_broker(replica.id);
-  return broker != nullptr && is_active(image, replica.id) && may_add(replica.epoch, broker->epoch);
+  return broker != nullptr && is_active(image, replica.id) && may_add_to_isr(replica.epoch, broker->epoch);
 }
 
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
 ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  DecidedPartition decided(partition, live_brokers(operation), promise_of(operation, topic, partition).needed);
-  find_copy(decided.now(), partition.leader)->available = false;
-  begin_life(decided.now(), partition.leader, ShutdownKind::disk_lost);
+  PartitionChangeBuilder decided(partition, live_brokers(operation), promise_of(operation, topic, partition).needed);
+  find_replica(decided.now(), partition.leader)->available = false;
+  on_broker_restart(decided.now(), partition.leader, ShutdownKind::disk_lost);
   decided.elect(false);
   if (decided.now().leader == kNoBroker) return ErrorCode::eligible_leaders_not_available;
   add_change(topic.id, index, *decided.change(), operation.records);
@@ -44,7 +44,7 @@ ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Par
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, asked.index);
-  DecidedPartition decided(*partition, {}, promise_of(operation, *topic, *partition).needed);
+  PartitionChangeBuilder decided(*partition, {}, promise_of(operation, *topic, *partition).needed);
   set_isr(decided.now(), members);
   decided.now().on_disk |= asked.on_disk && operation.promise_of(*topic).persisted;
   auto changed = decided.change();

@@ -12,7 +12,7 @@ using Asked = wire::AlterPartitionReassignmentsRequest::Partition;
 using PartitionAnswer = wire::AlterPartitionReassignmentsResponse::Partition;
 using TopicAnswer = wire::AlterPartitionReassignmentsResponse::Topic;
 
-Refusal move(Operation& operation, Placement& placement, const TopicImage* topic, const Asked& asked,
+Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic, const Asked& asked,
              bool may_change_factor) {
   const PartitionIndex index(asked.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
@@ -40,7 +40,7 @@ Refusal move(Operation& operation, Placement& placement, const TopicImage* topic
     wanted = replicas_without(partition->adding());
   }
   const bool changes = is_moving(*partition) || !std::ranges::equal(wanted, partition->replicas());
-  if (changes) begin_move(operation, placement, *topic, index, wanted);
+  if (changes) begin_move(operation, placer, *topic, index, wanted);
   return {};
 }
 
@@ -48,7 +48,7 @@ Refusal move(Operation& operation, Placement& placement, const TopicImage* topic
 
 wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
     Operation& operation, const wire::AlterPartitionReassignmentsRequest& request) {
-  Placement placement(operation);
+  ReplicaPlacer placer(operation);
   const std::span<TopicAnswer> topics = operation.arena.array<TopicAnswer>(request.topics.size());
   for (size_t at = 0; at < topics.size(); ++at) {
     const auto& asked = request.topics[at];
@@ -56,7 +56,7 @@ wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
     const auto answers = operation.arena.array<PartitionAnswer>(asked.partitions.size());
     for (size_t index = 0; index < answers.size(); ++index) {
       answers[index].partition_index = asked.partitions[index].partition_index;
-      move(operation, placement, topic, asked.partitions[index], request.allow_replication_factor_change)
+      move(operation, placer, topic, asked.partitions[index], request.allow_replication_factor_change)
           .write_to(answers[index], operation);
     }
     topics[at].name = asked.name;

@@ -108,7 +108,7 @@ void change_promises(Operation& operation, const ConfigResource& resource, const
     DurabilityPolicy now = operation.promises.of(configs);
     if (!is_first) {  // an earlier change of the same request may have taken the topic's own values away
       const DurabilityPolicy usual = operation.promises.of(nullptr);
-      now.min_in_sync = std::min(now.min_in_sync, usual.min_in_sync);
+      now.min_isr = std::min(now.min_isr, usual.min_isr);
       now.persisted &= usual.persisted;
     }
     if (!is_first || now != before.of(configs)) change_promise(operation, topic, before.of(configs), now);

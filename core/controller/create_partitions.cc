@@ -17,7 +17,7 @@ Refusal refuse(ErrorCode code, std::string message) { return {code, std::move(me
 
 class Widening {
  public:
-  explicit Widening(Operation& operation) : operation_(operation), placement_(operation) {}
+  explicit Widening(Operation& operation) : operation_(operation), placer_(operation) {}
 
   Refusal widen(const Asked& asked) {
     if (!operation_.may(AclOperation::alter, ResourceType::topic, asked.name))
@@ -38,7 +38,7 @@ class Widening {
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
                         std::to_string(asked.assignments->size()) + " assignment(s) are given.");
     }
-    if (Refusal refusal = placement_.allow(more)) return refusal;
+    if (Refusal refusal = placer_.allow(more)) return refusal;
     if (there == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
@@ -46,10 +46,10 @@ class Widening {
       if (asked.assignments) {
         for (const int32_t id : (*asked.assignments)[index].broker_ids) replicas.emplace_back(id);
         if (Refusal refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
-      } else if (Refusal refusal = placement_.place(static_cast<int>(replica_count), replicas)) {
+      } else if (Refusal refusal = placer_.place(static_cast<int>(replica_count), replicas)) {
         return refusal;
       }
-      auto partition = placement_.new_partition(replicas);
+      auto partition = placer_.new_partition(replicas);
       if (!partition) {
         return refuse(ErrorCode::invalid_replica_assignment, "Every broker that partition " +
                                                                  std::to_string(there + index) +
@@ -63,7 +63,7 @@ class Widening {
 
  private:
   Operation& operation_;
-  Placement placement_;
+  ReplicaPlacer placer_;
 };
 
 }  // namespace

@@ -66,7 +66,7 @@ const TopicImage* colliding_topic(const MetadataImage& image, std::string_view n
 class Creation {
  public:
   Creation(Operation& operation, const wire::CreateTopicsRequest& request)
-      : operation_(operation), request_(request), placement_(operation) {
+      : operation_(operation), request_(request), placer_(operation) {
     std::set<std::string_view> names;
     for (const Asked& asked : request.topics) {
       if (!names.insert(asked.name).second) twice_.insert(asked.name);
@@ -177,7 +177,7 @@ class Creation {
     const auto refuse = [](std::string message) {
       return Refusal{ErrorCode::invalid_replica_assignment, std::move(message)};
     };
-    if (Refusal refusal = placement_.allow(asked.assignments.size())) return refusal;
+    if (Refusal refusal = placer_.allow(asked.assignments.size())) return refusal;
     std::map<int32_t, PartitionImage> placed;
     size_t replica_count = 0;
     for (const auto& assignment : asked.assignments) {
@@ -187,7 +187,7 @@ class Creation {
       for (const int32_t id : assignment.broker_ids) replicas.emplace_back(id);
       if (Refusal refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
       replica_count = replicas.size();
-      auto partition = placement_.new_partition(replicas);
+      auto partition = placer_.new_partition(replicas);
       if (!partition) {
         return refuse("Every broker that partition " + number + " is assigned to is fenced or shutting down.");
       }
@@ -212,13 +212,13 @@ class Creation {
     const int64_t count =
         asked.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : asked.num_partitions;
     const int factor =
-        asked.replication_factor == -1 ? placement_.default_factor(operation_.node) : asked.replication_factor;
+        asked.replication_factor == -1 ? placer_.default_factor(operation_.node) : asked.replication_factor;
     topic.default_replication_factor = asked.replication_factor == -1;
-    if (Refusal refusal = placement_.allow(static_cast<size_t>(count))) return refusal;
+    if (Refusal refusal = placer_.allow(static_cast<size_t>(count))) return refusal;
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
-      if (Refusal refusal = placement_.place(factor, replicas)) return refusal;
-      auto partition = placement_.new_partition(replicas);
+      if (Refusal refusal = placer_.place(factor, replicas)) return refusal;
+      auto partition = placer_.new_partition(replicas);
       OTTLA_ASSERT(partition.has_value());  // the first replica of a placement is unfenced
       topic.partitions.push_back(std::move(*partition));
     }
@@ -281,7 +281,7 @@ class Creation {
 
   Operation& operation_;
   const wire::CreateTopicsRequest& request_;
-  Placement placement_;
+  ReplicaPlacer placer_;
   std::set<std::string_view> twice_;
   std::set<std::string> names_;  // the request's topics, with '_' in place of '.'
   std::optional<wire::Array<AnswerConfig>> defaults_;

@@ -24,7 +24,7 @@ Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* t
   }
   const auto what = type == kPreferred ? PartitionEvent::What::preferred_election : PartitionEvent::What::election;
   ElectionPolicy promise = promise_of(operation, *topic, *partition);
-  promise.may_lose |= type != kPreferred;
+  promise.allow_unclean |= type != kPreferred;
   promise.most = operation.sessions.remains().most(operation.image, topic->id, PartitionIndex(index));
   const auto elected = change(*partition, live, promise, {what});
   if (elected) {

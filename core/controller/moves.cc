@@ -6,21 +6,21 @@ namespace ottla {
 
 bool is_moving(const PartitionImage& partition) { return !partition.adding().empty() || !partition.removing().empty(); }
 
-void begin_move(Operation& operation, Placement& placement, const TopicImage& topic, PartitionIndex index,
+void begin_move(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                 const std::vector<BrokerId>& wanted) {
   const PartitionImage& partition = *topic.find(index);
   Assignment now{.replicas = wanted, .adding = {}, .removing = {}, .directories = {}};
   for (const BrokerId id : wanted) {
     if (!partition.has_replica(id) || contains(partition.adding(), id)) now.adding.push_back(id);
   }
-  DecidedPartition decided(partition, {}, promise_of(operation, topic, partition).needed);
+  PartitionChangeBuilder decided(partition, {}, promise_of(operation, topic, partition).needed);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
     // One that was still to come would count as if it had always been there, and hold producers back. But it stays if
     // it may have what the others have lost.
     const bool may_lead = contains(partition.isr(), id) || contains(partition.elr(), id);
     if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
-      take_away(decided.now(), id);
+      remove_replica(decided.now(), id);
       continue;
     }
     now.replicas.push_back(id);
@@ -28,7 +28,7 @@ void begin_move(Operation& operation, Placement& placement, const TopicImage& to
   }
   for (const BrokerId id : now.replicas) {
     const auto known = partition.directory_of(id);
-    now.directories.push_back(known.has_value() ? *known : placement.directory_on(id));
+    now.directories.push_back(known.has_value() ? *known : placer.directory_on(id));
   }
   PartitionChange change = decided.change().value_or(PartitionChange());
   change.assignment = std::move(now);
@@ -45,11 +45,11 @@ void end_move(Operation& operation, const LiveBrokers& live, const TopicImage& t
     after.replicas.push_back(id);
     after.directories.push_back(partition.directory_of(id).value_or(kMigratingDirectory));
   }
-  DecidedPartition decided(partition, live,
-                           effective_min_isr(operation.promise_of(topic).min_in_sync, after.replicas.size(), 0));
+  PartitionChangeBuilder decided(partition, live,
+                           effective_min_isr(operation.promise_of(topic).min_isr, after.replicas.size(), 0));
   for (const BrokerId id : partition.removing()) {
-    if (!may_take_away(decided.now(), id)) return;
-    take_away(decided.now(), id);
+    if (!may_remove_replica(decided.now(), id)) return;
+    remove_replica(decided.now(), id);
   }
   decided.elect(false);
   if (decided.now().leader == kNoBroker) return;

@@ -2,7 +2,7 @@
 //
 // A move begins with a record that has the old replicas and the new ones. It ends when all new ones are in sync. Those
 // that leave go then, in a new leader epoch, if enough of the others are in sync to bear what the whole set could
-// (may_take_away() of core/replica/rules.h). Until then the partition needs no more replicas in sync than before.
+// (may_remove_replica() of core/replica/rules.h). Until then the partition needs no more replicas in sync than before.
 #pragma once
 
 #include "core/controller/operation.h"
@@ -13,7 +13,7 @@ namespace ottla {
 
 // Adds the record by which the partition begins to move to `wanted`. If that only changes the order of its replicas,
 // this is all.
-void begin_move(Operation& operation, Placement& placement, const TopicImage& topic, PartitionIndex index,
+void begin_move(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                 const std::vector<BrokerId>& wanted);
 [[nodiscard]] bool is_moving(const PartitionImage& partition);
 // Adds the record that ends the move, if it is time.

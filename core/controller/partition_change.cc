@@ -70,7 +70,7 @@ LiveBrokers live_brokers(const Operation& operation) {
   return live;
 }
 
-DecidedPartition::DecidedPartition(const PartitionImage& partition, const LiveBrokers& live, size_t needed)
+PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t needed)
     : before_(partition) {
   copies_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
@@ -84,13 +84,13 @@ DecidedPartition::DecidedPartition(const PartitionImage& partition, const LiveBr
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
-void DecidedPartition::elect(bool may_lose, BrokerId most) {
+void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId most) {
   if (now_.leader != kNoBroker) return;
-  BrokerId next = electable(now_);
-  if (next == kNoBroker && may_lose) {
-    const PartitionCopy* copy = find_copy(now_, most);
+  BrokerId next = choose_leader(now_);
+  if (next == kNoBroker && allow_unclean) {
+    const ReplicaStatus* copy = find_replica(now_, most);
     if (copy == nullptr || !copy->available) {
-      const auto first = std::ranges::find(copies_, true, &PartitionCopy::available);
+      const auto first = std::ranges::find(copies_, true, &ReplicaStatus::available);
       copy = first == copies_.end() ? nullptr : &*first;
     }
     if (copy == nullptr) return;
@@ -102,10 +102,10 @@ void DecidedPartition::elect(bool may_lose, BrokerId most) {
   now_.on_disk &= is_clean_;
 }
 
-std::optional<PartitionChange> DecidedPartition::change() const {
+std::optional<PartitionChange> PartitionChangeBuilder::change() const {
   std::vector<BrokerId> in_sync;
   std::vector<BrokerId> eligible;
-  for (const PartitionCopy& copy : copies_) {
+  for (const ReplicaStatus& copy : copies_) {
     if (copy.in_sync) in_sync.push_back(copy.broker);
     if (copy.eligible) eligible.push_back(copy.broker);
   }
@@ -126,8 +126,8 @@ ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, c
   const DurabilityPolicy promise = operation.promise_of(topic);
   // A new controller gives no records up while a broker that has them all may only be slow to speak.
   const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
-  return {.needed = effective_min_isr(promise.min_in_sync, partition.replicas().size(), partition.adding().size()),
-          .may_lose = promise.may_lose_records && std::ranges::none_of(partition.isr(), is_awaited) &&
+  return {.needed = effective_min_isr(promise.min_isr, partition.replicas().size(), partition.adding().size()),
+          .allow_unclean = promise.unclean_election && std::ranges::none_of(partition.isr(), is_awaited) &&
                       std::ranges::none_of(partition.elr(), is_awaited)};
 }
 
@@ -140,36 +140,36 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
                         contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !has_part) return std::nullopt;
 
-  DecidedPartition decided(partition, live, promise.needed);
-  PartitionStanding& now = decided.now();
-  PartitionCopy* copy = find_copy(now, broker);
+  PartitionChangeBuilder decided(partition, live, promise.needed);
+  LeaderAndIsr& now = decided.now();
+  ReplicaStatus* copy = find_replica(now, broker);
   if (copy != nullptr) copy->available = event.what == What::serves && has_copy(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
       // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
       // one.
-      const PartitionCopy* leader = find_copy(now, now.leader);
+      const ReplicaStatus* leader = find_replica(now, now.leader);
       if (leader != nullptr && !leader->available) remove_from_isr(now, leader->broker);
-      begin_life(now, broker, life_end(partition, event));
+      on_broker_restart(now, broker, life_end(partition, event));
       break;
     }
     case What::gone: remove_from_isr(now, broker); break;
     case What::stops: {
       remove_from_isr(now, broker);
-      decided.elect(promise.may_lose, promise.most);
+      decided.elect(promise.allow_unclean, promise.most);
       return now.leader == kNoBroker ? std::nullopt : decided.change();
     }
     case What::serves:
     case What::election: break;
     case What::preferred_election: {
-      PartitionCopy& preferred = now.copies.front();
+      ReplicaStatus& preferred = now.copies.front();
       const bool has_all = preferred.in_sync || is_planted(ControllerBug::preferred_leads_early);
       if (now.leader == preferred.broker || !has_all || !preferred.available) return std::nullopt;
       lead(now, preferred.broker);
       break;
     }
   }
-  decided.elect(promise.may_lose, promise.most);
+  decided.elect(promise.allow_unclean, promise.most);
   return decided.change();
 }
 
@@ -178,7 +178,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 // for good.
 void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise) {
   partition.on_disk = promise.persisted && partition.replicas().size() > 1;
-  if (partition.isr().size() >= effective_min_isr(promise.min_in_sync, partition.replicas().size(), 0)) return;
+  if (partition.isr().size() >= effective_min_isr(promise.min_isr, partition.replicas().size(), 0)) return;
   ReplicaSets sets = *partition.sets;
   for (const BrokerId id : partition.replicas()) {
     if (!contains(partition.isr(), id)) sets.brokers.push_back(id);
@@ -230,9 +230,9 @@ void change_promise(Operation& operation, const TopicImage& topic, const Durabil
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;
-    DecidedPartition decided(partition, {}, 1);
+    PartitionChangeBuilder decided(partition, {}, 1);
     update_min_isr(decided.now(),
-                   effective_min_isr(now.min_in_sync, partition.replicas().size(), partition.adding().size()));
+                   effective_min_isr(now.min_isr, partition.replicas().size(), partition.adding().size()));
     if (!now.persisted) {
       become_replicated(decided.now());
     } else if (!before.persisted) {

@@ -73,30 +73,30 @@ struct PartitionChange {
 };
 
 // The partition in the words of the rules, and back. It may not outlive its arguments.
-class DecidedPartition {
+class PartitionChangeBuilder {
  public:
-  DecidedPartition(const PartitionImage& partition, const LiveBrokers& live, size_t needed);
-  DecidedPartition(const DecidedPartition&) = delete;
-  DecidedPartition& operator=(const DecidedPartition&) = delete;
+  PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t needed);
+  PartitionChangeBuilder(const PartitionChangeBuilder&) = delete;
+  PartitionChangeBuilder& operator=(const PartitionChangeBuilder&) = delete;
 
-  PartitionStanding& now() { return now_; }
-  // Whoever may lead does, if there is no leader. `may_lose`: any copy that is there may, rather than nobody; `most` if
+  LeaderAndIsr& now() { return now_; }
+  // Whoever may lead does, if there is no leader. `allow_unclean`: any copy that is there may, rather than nobody; `most` if
   // that is there.
-  void elect(bool may_lose, BrokerId most = kNoBroker);
+  void elect(bool allow_unclean, BrokerId most = kNoBroker);
   // None: nothing has changed.
   [[nodiscard]] std::optional<PartitionChange> change() const;
 
  private:
   const PartitionImage& before_;
-  std::vector<PartitionCopy> copies_;
-  PartitionStanding now_;
+  std::vector<ReplicaStatus> copies_;
+  LeaderAndIsr now_;
   bool is_clean_ = true;
 };
 
 // What a topic's settings say of its partitions.
 struct ElectionPolicy {
   size_t needed = 1;          // replicas in sync; leaders count in the same way
-  bool may_lose = false;      // unclean.leader.election.enable
+  bool allow_unclean = false;      // unclean.leader.election.enable
   BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (remaining_copies.h)
 };
 ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);

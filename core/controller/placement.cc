@@ -26,7 +26,7 @@ void shuffle(std::vector<T>& all, Prng& prng) {
 
 }  // namespace
 
-Placement::Placement(const Operation& operation) : image_(operation.image) {
+ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.image) {
   std::map<std::optional<std::string>, Rack> by_name;
   for (const auto& [id, broker] : operation.image.brokers()) {
     if (broker->shutting_down || broker->directories.empty()) continue;
@@ -41,7 +41,7 @@ Placement::Placement(const Operation& operation) : image_(operation.image) {
   for (Rack& rack : racks_) shuffle(rack.brokers, prng);
 }
 
-Refusal Placement::allow(size_t partition_count) {
+Refusal ReplicaPlacer::allow(size_t partition_count) {
   partition_count_ += std::min(partition_count, limits::kPartitionsPerRequestMax + 1);
   if (partition_count_ > limits::kPartitionsPerRequestMax) {
     return {ErrorCode::policy_violation,
@@ -55,7 +55,7 @@ Refusal Placement::allow(size_t partition_count) {
   return {};
 }
 
-int Placement::default_factor(const SettingValues& node) const {
+int ReplicaPlacer::default_factor(const SettingValues& node) const {
   const auto factor = static_cast<int>(node.get(settings::kDefaultReplicationFactor));
   if (node.origin(settings::kDefaultReplicationFactor.name) != SettingOrigin::default_value) return factor;
   return std::min(factor, std::max(1, static_cast<int>(unfenced_count_)));
@@ -63,7 +63,7 @@ int Placement::default_factor(const SettingValues& node) const {
 
 // Leaders and followers go round the rack's brokers, each for themselves. After each round the followers skip one, so
 // that the partitions of a broker that fails do not all go to the same other one.
-const BrokerImage* Placement::take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only) {
+const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only) {
   const size_t size = rack.brokers.size();
   const size_t first = taken.empty() ? rack.next : rack.follower_count + rack.follower_count / size;
   for (size_t step = 0; step < size; ++step) {
@@ -77,7 +77,7 @@ const BrokerImage* Placement::take(Rack& rack, const std::vector<BrokerId>& take
   return nullptr;
 }
 
-Refusal Placement::place(int replica_count, std::vector<BrokerId>& replicas) {
+Refusal ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas) {
   replicas.clear();
   if (replica_count <= 0) return {ErrorCode::invalid_replication_factor, "The replication factor must be positive."};
   if (unfenced_count_ == 0) {
@@ -107,7 +107,7 @@ Refusal Placement::place(int replica_count, std::vector<BrokerId>& replicas) {
   return {};
 }
 
-BrokerId Placement::place_another(const std::vector<BrokerId>& replicas) {
+BrokerId ReplicaPlacer::place_another(const std::vector<BrokerId>& replicas) {
   const auto has_replica = [&](const Rack& rack) {
     return std::ranges::any_of(rack.brokers, [&](const BrokerImage* broker) {
       return std::ranges::find(replicas, broker->id) != replicas.end();
@@ -159,7 +159,7 @@ std::string address_of(const BrokerImage& broker) {
   return broker.listeners.front().host + ":" + std::to_string(broker.listeners.front().port);
 }
 
-void Placement::count_replicas() {
+void ReplicaPlacer::count_replicas() {
   for (const auto& [id, broker] : image_.brokers()) {
     for (const Uuid& directory : broker->directories) replica_counts_.emplace(directory, 0);
   }
@@ -174,7 +174,7 @@ void Placement::count_replicas() {
 }
 
 // Cordoned directories get no replicas as long as there are others.
-Uuid Placement::directory_on(BrokerId id) {
+Uuid ReplicaPlacer::directory_on(BrokerId id) {
   const BrokerImage* broker = image_.find_broker(id);
   if (broker == nullptr || broker->directories.empty()) return kMigratingDirectory;
   if (broker->directories.size() == 1) return broker->directories.front();
@@ -190,7 +190,7 @@ Uuid Placement::directory_on(BrokerId id) {
   return *chosen;
 }
 
-std::optional<PartitionImage> Placement::new_partition(std::span<const BrokerId> replicas) {
+std::optional<PartitionImage> ReplicaPlacer::new_partition(std::span<const BrokerId> replicas) {
   ReplicaSets sets;
   sets.brokers.assign(replicas.begin(), replicas.end());
   sets.list_ends.fill(static_cast<uint16_t>(replicas.size()));

@@ -14,9 +14,9 @@
 namespace ottla {
 
 // The registered brokers, in a random order for each operation.
-class Placement {
+class ReplicaPlacer {
  public:
-  explicit Placement(const Operation& operation);
+  explicit ReplicaPlacer(const Operation& operation);
 
   // Checks the cluster's limit before partitions are placed, so that requests for too many cost nothing. Partitions of
   // a topic that is refused later count as well.

@@ -25,7 +25,7 @@ const UncleanRecovery::Copy* UncleanRecovery::Partition::most(const MetadataImag
   for (const auto& [id, copy] : copies) {
     const BrokerImage* broker = image.find_broker(id);
     if (broker == nullptr || broker->epoch != copy.broker_epoch || !is_active(image, id)) continue;
-    if (most == nullptr || has_more(copy.has, most->has)) most = &copy;
+    if (most == nullptr || is_more_complete(copy.has, most->has)) most = &copy;
   }
   return most;
 }

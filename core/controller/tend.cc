@@ -22,20 +22,20 @@ namespace {
 // New copies that begin at a time, so that a cluster that grows goes on with its other work.
 constexpr size_t kGrowingMax = 500;
 
-size_t wanted_copies(const Operation& operation, const Placement& placement, const TopicImage& topic) {
+size_t wanted_copies(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
   const auto setting = [&](const settings::IntegerSetting& one) {
     return static_cast<size_t>(operation.node.get(one));
   };
   if (topic.name == kOffsetsTopic) return setting(settings::kOffsetsTopicReplicationFactor);
   if (topic.name == kTransactionsTopic) return setting(settings::kTransactionStateLogReplicationFactor);
-  return topic.default_replication_factor ? static_cast<size_t>(placement.default_factor(operation.node)) : 0;
+  return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
 }
 
-void grow(Operation& operation, Placement& placement, const TopicImage& topic, PartitionIndex index, size_t copies) {
+void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t copies) {
   const PartitionImage& partition = *topic.find(index);
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
   while (wanted.size() < copies) {
-    const BrokerId another = placement.place_another(wanted);
+    const BrokerId another = placer.place_another(wanted);
     if (another == kNoBroker) break;
     wanted.push_back(another);
   }
@@ -43,14 +43,14 @@ void grow(Operation& operation, Placement& placement, const TopicImage& topic, P
   // The brokers that were there lead everything so far. The first replica is the preferred leader.
   const auto first = static_cast<std::ptrdiff_t>(static_cast<size_t>(index.value()) % wanted.size());
   std::rotate(wanted.begin(), wanted.begin() + first, wanted.end());
-  begin_move(operation, placement, topic, index, wanted);
+  begin_move(operation, placer, topic, index, wanted);
 }
 
 // Returns false if no records may be lost in this topic.
 bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const ElectionPolicy promise = promise_of(operation, topic, partition);
-  if (!promise.may_lose) return false;
+  if (!promise.allow_unclean) return false;
   const auto elected = change(partition, live, promise, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
   return true;
@@ -65,13 +65,13 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
   if (!left->is_over(operation.image, partition, operation.sessions.clock())) return;
   ElectionPolicy promise = promise_of(operation, topic, partition);
   promise.most = remains.most(operation.image, topic.id, index);
-  promise.may_lose = promise.most != kNoBroker;
+  promise.allow_unclean = promise.most != kNoBroker;
   const auto elected = change(partition, live, promise, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
 }
 
 // Returns false if every broker that is there has the directory with its copy.
-bool replace_directories(Operation& operation, Placement& placement, const LiveBrokers& live, const TopicImage& topic,
+bool replace_directories(Operation& operation, ReplicaPlacer& placer, const LiveBrokers& live, const TopicImage& topic,
                          PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   if (partition.isr().size() == partition.replicas().size()) return false;
@@ -80,12 +80,12 @@ bool replace_directories(Operation& operation, Placement& placement, const LiveB
                  .adding = list(partition.adding()),
                  .removing = list(partition.removing()),
                  .directories = {partition.directories().begin(), partition.directories().end()}};
-  DecidedPartition decided(partition, live, promise_of(operation, topic, partition).needed);
+  PartitionChangeBuilder decided(partition, live, promise_of(operation, topic, partition).needed);
   for (const LiveBroker& broker : live) {
-    PartitionCopy* copy = find_copy(decided.now(), broker.id);
+    ReplicaStatus* copy = find_replica(decided.now(), broker.id);
     if (copy == nullptr || copy->in_sync || has_copy(partition, broker)) continue;
     copy->eligible = false;
-    now.directories[static_cast<size_t>(copy - decided.now().copies.data())] = placement.directory_on(broker.id);
+    now.directories[static_cast<size_t>(copy - decided.now().copies.data())] = placer.directory_on(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;
   PartitionChange change = decided.change().value_or(PartitionChange());
@@ -98,22 +98,22 @@ bool replace_directories(Operation& operation, Placement& placement, const LiveB
 
 void tend(Operation& operation, bool balances) {
   const LiveBrokers live = live_brokers(operation);
-  Placement placement(operation);
+  ReplicaPlacer placer(operation);
   size_t growing = 0;
   operation.image.for_each_topic([&](const TopicImage& topic) {
-    const size_t copies = wanted_copies(operation, placement, topic);
+    const size_t copies = wanted_copies(operation, placer, topic);
     for (size_t at = 0; at < topic.partitions.size(); ++at) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];
       if (partition.leader == kNoBroker) {
         if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
           recover(operation, live, topic, index);
-      } else if (replace_directories(operation, placement, live, topic, index)) {
+      } else if (replace_directories(operation, placer, live, topic, index)) {
         // What else there is to do for it has its turn next time.
       } else if (is_moving(partition)) {
         end_move(operation, live, topic, index);
       } else if (partition.replicas().size() < copies) {
-        if (growing++ < kGrowingMax) grow(operation, placement, topic, index, copies);
+        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, copies);
       } else if (balances && partition.leader != partition.replicas().front()) {
         const auto elected = change(partition, live, promise_of(operation, topic, partition),
                                     {PartitionEvent::What::preferred_election});

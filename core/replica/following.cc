@@ -102,7 +102,7 @@ bool PartitionFollower::take(const ReplicationBatches::Partition& copied, Log& l
 std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(const Log& log) {
   if (!is_open_) return std::nullopt;
   const ReplicaEnds ends =
-      ends_to_tell({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
+      ends_to_report({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
   if (told_ == ends && told_question_ == question_) return std::nullopt;
   told_ = ends;
   told_question_ = question_;

@@ -31,7 +31,7 @@ std::optional<Offset> end_of(BytesView batches) {
 
 // --- The partition
 
-void PartitionLeader::take_image(const PartitionImage& image, int64_t min_in_sync) {
+void PartitionLeader::take_image(const PartitionImage& image, int64_t min_isr) {
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
   if (asked_.has_value() && image.partition_epoch > asked_->partition_epoch) forget_request();
   std::vector<Follower> followers;
@@ -60,11 +60,11 @@ void PartitionLeader::take_image(const PartitionImage& image, int64_t min_in_syn
   on_disk_ = image.on_disk;
   replica_count_ = image.replicas().size();
   adding_count_ = image.adding().size();
-  set_min_isr(min_in_sync);
+  set_min_isr(min_isr);
 }
 
-void PartitionLeader::set_min_isr(int64_t min_in_sync) {
-  needed_ = effective_min_isr(min_in_sync, replica_count_, adding_count_);
+void PartitionLeader::set_min_isr(int64_t min_isr) {
+  needed_ = effective_min_isr(min_isr, replica_count_, adding_count_);
 }
 
 void PartitionLeader::begin_epoch(Offset start, const Own& own) {

@@ -58,8 +58,8 @@ class PartitionLeader {
   PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index) : self_(self), topic_(topic), index_(index) {}
 
   // The next version of the partition, which answers what was asked for under an older one.
-  void take_image(const PartitionImage& image, int64_t min_in_sync);
-  void set_min_isr(int64_t min_in_sync);
+  void take_image(const PartitionImage& image, int64_t min_isr);
+  void set_min_isr(int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
   void begin_epoch(Offset start, const Own& own);
   [[nodiscard]] bool has_begun() const { return begun_; }

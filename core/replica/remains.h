@@ -18,7 +18,7 @@ struct ReplicaLogInfo {
 };
 
 // Whether `a` has more than `b`: the longest log of the newest epoch has the most.
-inline bool has_more(const ReplicaLogInfo& a, const ReplicaLogInfo& b) {
+inline bool is_more_complete(const ReplicaLogInfo& a, const ReplicaLogInfo& b) {
   return std::pair(a.last_epoch, a.log_end) > std::pair(b.last_epoch, b.log_end);
 }
 

@@ -96,8 +96,8 @@ ReplicatedLog& Replica::replicated() {
 
 void Replica::take_settings(const TopicSettings& settings) {
   log_.set_settings(settings.log);
-  min_in_sync_ = settings.min_in_sync;
-  if (as_leader_ != nullptr) as_leader_->set_min_isr(min_in_sync_);
+  min_isr_ = settings.min_isr;
+  if (as_leader_ != nullptr) as_leader_->set_min_isr(min_isr_);
   mark_moved();
   advance();
 }
@@ -110,7 +110,7 @@ void Replica::take_image(const PartitionImage& image, const TopicSettings& setti
   leader_ = image.leader;
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
-  min_in_sync_ = settings.min_in_sync;
+  min_isr_ = settings.min_isr;
   in_sync_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
   take_copies(image, is_new_epoch);
   take_settings(settings);

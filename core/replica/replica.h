@@ -162,7 +162,7 @@ class Replica {
   BrokerId leader_ = kNoBroker;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
-  int32_t min_in_sync_ = 1;
+  int32_t min_isr_ = 1;
   bool in_sync_ = false;                  // this broker is in the in-sync set
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other copies
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads

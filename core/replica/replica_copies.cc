@@ -12,7 +12,7 @@ void Replica::take_copies(const PartitionImage& image, bool is_new_epoch) {
     as_leader_.reset();
   } else {
     if (as_leader_ == nullptr) as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index);
-    as_leader_->take_image(image, min_in_sync_);
+    as_leader_->take_image(image, min_isr_);
   }
   if (leads() || leader_ == kNoBroker) {
     as_follower_.reset();

@@ -10,13 +10,13 @@ namespace {
 
 // With fewer than needed in sync, or without a leader, nothing is acknowledged. So whoever leaves the set then goes on
 // having all that was.
-void update_elr(PartitionStanding& partition) {
-  const auto in_sync = std::ranges::count_if(partition.copies, &PartitionCopy::in_sync);
+void update_elr(LeaderAndIsr& partition) {
+  const auto in_sync = std::ranges::count_if(partition.copies, &ReplicaStatus::in_sync);
   const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.needed;
-  for (PartitionCopy& copy : partition.copies) copy.eligible &= !copy.in_sync && !acknowledges;
+  for (ReplicaStatus& copy : partition.copies) copy.eligible &= !copy.in_sync && !acknowledges;
 }
 
-void set_in_sync(PartitionCopy& copy, bool in_sync) {
+void set_in_sync(ReplicaStatus& copy, bool in_sync) {
   copy.eligible |= copy.in_sync;
   copy.in_sync = in_sync;
 }
@@ -41,7 +41,7 @@ Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& o
 
 // Always both, each as it is. A topic may become persisted at any moment, and the leader believes then that the synced
 // end is on the disk.
-ReplicaEnds ends_to_tell(const ReplicaEnds& has, bool persisted) {
+ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted) {
   if (is_planted(ReplicaBug::tells_one_end) && !persisted) return {has.log_end, has.log_end};
   return has;
 }
@@ -53,8 +53,8 @@ ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said) {
   return is_planted(ReplicaBug::believes_earlier_epochs) ? said : ReplicaEnds();
 }
 
-size_t effective_min_isr(int64_t min_in_sync, size_t replicas, size_t adding) {
-  const auto wanted = static_cast<size_t>(std::max<int64_t>(min_in_sync, 1));
+size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
+  const auto wanted = static_cast<size_t>(std::max<int64_t>(min_isr, 1));
   return std::min(wanted, std::max<size_t>(replicas - std::min(adding, replicas), 1));
 }
 
@@ -92,31 +92,31 @@ bool may_forget_request(AlterIsrResult answer) {
 
 // --- The controller
 
-PartitionCopy* find_copy(const PartitionStanding& partition, BrokerId broker) {
-  const auto found = std::ranges::find(partition.copies, broker, &PartitionCopy::broker);
+ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker) {
+  const auto found = std::ranges::find(partition.copies, broker, &ReplicaStatus::broker);
   return found == partition.copies.end() ? nullptr : &*found;
 }
 
-void set_isr(PartitionStanding& partition, std::span<const BrokerId> members) {
-  for (PartitionCopy& copy : partition.copies) {
+void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members) {
+  for (ReplicaStatus& copy : partition.copies) {
     set_in_sync(copy, std::ranges::find(members, copy.broker) != members.end());
   }
   update_elr(partition);
 }
 
-void update_min_isr(PartitionStanding& partition, size_t needed) {
+void update_min_isr(LeaderAndIsr& partition, size_t needed) {
   partition.needed = needed;
   if (!is_planted(ReplicaBug::eligible_outlive_min)) update_elr(partition);
 }
 
 // A copy that is alone stays in sync: nobody else has more, and the partition waits for it.
-void remove_from_isr(PartitionStanding& partition, BrokerId broker) {
+void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
   if (partition.leader == broker && broker != kNoBroker) {
     partition.last_leader = broker;
     partition.leader = kNoBroker;
     partition.new_epoch = true;
   }
-  PartitionCopy* copy = find_copy(partition, broker);
+  ReplicaStatus* copy = find_replica(partition, broker);
   if (copy == nullptr || partition.copies.size() == 1) return;
   set_in_sync(*copy, false);
   update_elr(partition);
@@ -124,55 +124,55 @@ void remove_from_isr(PartitionStanding& partition, BrokerId broker) {
 
 // The kernel keeps what a killed process wrote. If its end cost a place among the eligible, a kill and a power cut
 // would be enough to leave the partition without a leader until the controller has compared what is left of it.
-void begin_life(PartitionStanding& partition, BrokerId broker, ShutdownKind last) {
+void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
   bool has_all = last == ShutdownKind::killed;
   if (last == ShutdownKind::power_lost) {
     has_all = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
               is_planted(ReplicaBug::believes_every_memory);
   }
-  if (PartitionCopy* copy = find_copy(partition, broker)) copy->eligible &= has_all;
+  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible &= has_all;
 }
 
-BrokerId electable(const PartitionStanding& partition) {
-  for (const auto fits : {&PartitionCopy::in_sync, &PartitionCopy::eligible}) {
-    for (const PartitionCopy& copy : partition.copies) {
+BrokerId choose_leader(const LeaderAndIsr& partition) {
+  for (const auto fits : {&ReplicaStatus::in_sync, &ReplicaStatus::eligible}) {
+    for (const ReplicaStatus& copy : partition.copies) {
       if (copy.*fits && copy.available) return copy.broker;
     }
   }
   return kNoBroker;
 }
 
-void lead(PartitionStanding& partition, BrokerId broker) {
+void lead(LeaderAndIsr& partition, BrokerId broker) {
   partition.leader = broker;
   partition.new_epoch = true;
-  if (PartitionCopy* copy = find_copy(partition, broker)) set_in_sync(*copy, true);
+  if (ReplicaStatus* copy = find_replica(partition, broker)) set_in_sync(*copy, true);
   update_elr(partition);
 }
 
 // A replica whose broker has started again may have lost its tail since it spoke.
-bool may_add(int64_t opened, int64_t now) { return opened == now || is_planted(ReplicaBug::ignores_restarts); }
+bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now || is_planted(ReplicaBug::ignores_restarts); }
 
 // Those that stay must be able to bear what the whole set could.
-bool may_take_away(const PartitionStanding& partition, BrokerId broker) {
+bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   size_t in_sync = 0;
-  for (const PartitionCopy& copy : partition.copies) in_sync += copy.in_sync && copy.broker != broker ? 1 : 0;
+  for (const ReplicaStatus& copy : partition.copies) in_sync += copy.in_sync && copy.broker != broker ? 1 : 0;
   return in_sync >= (is_planted(ReplicaBug::moves_to_too_few) ? 1 : partition.needed);
 }
 
 // A new leader epoch begins. Otherwise a copy that is deleted and made anew would be taken for the old one, by what
 // that had said.
-void take_away(PartitionStanding& partition, BrokerId broker) {
+void remove_replica(LeaderAndIsr& partition, BrokerId broker) {
   remove_from_isr(partition, broker);
-  if (PartitionCopy* copy = find_copy(partition, broker)) copy->eligible = false;
+  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible = false;
   if (!is_planted(ReplicaBug::moves_in_old_epoch)) partition.new_epoch = true;
 }
 
 // Disks are believed when the leader has heard that all of them have what was acknowledged.
-void become_persisted(PartitionStanding& partition) {
+void become_persisted(LeaderAndIsr& partition) {
   partition.on_disk = is_planted(ReplicaBug::believes_disks_at_once);
 }
 
-void become_replicated(PartitionStanding& partition) { partition.on_disk = false; }
+void become_replicated(LeaderAndIsr& partition) { partition.on_disk = false; }
 
 }  // namespace ottla

@@ -44,7 +44,7 @@ bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start
 // ends in the leader's log, and `own` is where there.epoch ends in the follower's.
 Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& own);
 // What a follower tells its leader.
-ReplicaEnds ends_to_tell(const ReplicaEnds& has, bool persisted);
+ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted);
 
 // --- Leading
 
@@ -59,7 +59,7 @@ struct KnownReplica {
 ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said);
 // How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
 // until they are there, a partition needs no more than it had before.
-size_t effective_min_isr(int64_t min_in_sync, size_t replicas, size_t adding);
+size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding);
 bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed);
 // The high watermark after something has moved. It never goes back.
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted);
@@ -78,7 +78,7 @@ bool may_forget_request(AlterIsrResult answer);
 
 // --- The controller
 
-struct PartitionCopy {
+struct ReplicaStatus {
   BrokerId broker = kNoBroker;
   bool in_sync = false;
   bool eligible = false;   // it is not in sync, and has every record that was acknowledged
@@ -86,8 +86,8 @@ struct PartitionCopy {
 };
 
 // What the controller decides about. The functions below change it.
-struct PartitionStanding {
-  std::span<PartitionCopy> copies;  // in the order of preference
+struct LeaderAndIsr {
+  std::span<ReplicaStatus> copies;  // in the order of preference
   BrokerId leader = kNoBroker;
   BrokerId last_leader = kNoBroker;  // while there is none
   bool new_epoch = false;            // a leader epoch begins
@@ -102,25 +102,25 @@ enum class ShutdownKind : uint8_t {
   disk_lost,
 };
 
-PartitionCopy* find_copy(const PartitionStanding& partition, BrokerId broker);
+ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker);
 // The in-sync set becomes `members`, or what is eligible is worked out again for another `needed`.
-void set_isr(PartitionStanding& partition, std::span<const BrokerId> members);
-void update_min_isr(PartitionStanding& partition, size_t needed);
+void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members);
+void update_min_isr(LeaderAndIsr& partition, size_t needed);
 // The broker is fenced, stops, or has a new life.
-void remove_from_isr(PartitionStanding& partition, BrokerId broker);
+void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
 // The broker has registered a new life, which ends the earlier one whether or not anybody has missed it.
-void begin_life(PartitionStanding& partition, BrokerId broker, ShutdownKind last);
+void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last);
 // Who may lead without losing an acknowledged record; kNoBroker if nobody may.
-BrokerId electable(const PartitionStanding& partition);
-void lead(PartitionStanding& partition, BrokerId broker);
+BrokerId choose_leader(const LeaderAndIsr& partition);
+void lead(LeaderAndIsr& partition, BrokerId broker);
 // Whether the leader's request may be granted for this replica: `opened` is the registration that the leader knows of
 // it, and `now` the latest.
-bool may_add(int64_t opened, int64_t now);
-// Whether the partition can do without this copy. If so, take_away() comes before the copy leaves the assignment.
-bool may_take_away(const PartitionStanding& partition, BrokerId broker);
-void take_away(PartitionStanding& partition, BrokerId broker);
+bool may_add_to_isr(int64_t opened, int64_t now);
+// Whether the partition can do without this copy. If so, remove_replica() comes before the copy leaves the assignment.
+bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker);
+void remove_replica(LeaderAndIsr& partition, BrokerId broker);
 // The topic's durability changes.
-void become_persisted(PartitionStanding& partition);
-void become_replicated(PartitionStanding& partition);
+void become_persisted(LeaderAndIsr& partition);
+void become_replicated(LeaderAndIsr& partition);
 
 }  // namespace ottla

@@ -56,9 +56,9 @@ DurabilityPolicy DurabilityPolicies::read(const ConfigMap* configs) const {
       if (own != configs->end()) (void)topic.set(name, own->second, SettingOrigin::topic);
     }
   }
-  return {.min_in_sync = topic.get(settings::kMinInsyncReplicas),
+  return {.min_isr = topic.get(settings::kMinInsyncReplicas),
           .persisted = LogSettings(topic, shared_).persisted,
-          .may_lose_records = topic.get(settings::kUncleanLeaderElectionEnable)};
+          .unclean_election = topic.get(settings::kUncleanLeaderElectionEnable)};
 }
 
 }  // namespace ottla

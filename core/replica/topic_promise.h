@@ -20,9 +20,9 @@ std::span<const std::string_view> shared_settings();
 bool is_shared_setting(std::string_view node_setting);
 
 struct DurabilityPolicy {
-  int64_t min_in_sync = 1;        // min.insync.replicas
+  int64_t min_isr = 1;        // min.insync.replicas
   bool persisted = false;         // ottla.durability, or flush.messages=1
-  bool may_lose_records = false;  // unclean.leader.election.enable
+  bool unclean_election = false;  // unclean.leader.election.enable
 
   friend bool operator==(const DurabilityPolicy&, const DurabilityPolicy&) = default;
 };

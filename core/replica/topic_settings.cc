@@ -14,7 +14,7 @@ TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues&
 
   TopicSettings result;
   result.log = std::make_shared<const LogSettings>(log);
-  result.min_in_sync = static_cast<int32_t>(topic.get(settings::kMinInsyncReplicas));
+  result.min_isr = static_cast<int32_t>(topic.get(settings::kMinInsyncReplicas));
   return std::make_shared<const TopicSettings>(std::move(result));
 }
 

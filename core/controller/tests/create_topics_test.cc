@@ -283,7 +283,7 @@ TEST(CopiesNobodyNamed, are_noted_in_the_log) {
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
 
-TEST(Placement, spreads_leaders_and_racks_evenly) {
+TEST(ReplicaPlacer, spreads_leaders_and_racks_evenly) {
   TestCluster cluster(0);
   for (int id = 1; id <= 6; ++id) cluster.start_broker(id, id % 2 == 0 ? "even" : "odd");
   Request::Topic topic = topic_of("spread", 60, 2);
@@ -303,7 +303,7 @@ TEST(Placement, spreads_leaders_and_racks_evenly) {
   }
 }
 
-TEST(Placement, spreads_leaders_where_every_broker_has_a_copy) {
+TEST(ReplicaPlacer, spreads_leaders_where_every_broker_has_a_copy) {
   TestCluster cluster(3);
   Request::Topic topic = topic_of("everywhere", 9, 3);
   Request request;
@@ -316,7 +316,7 @@ TEST(Placement, spreads_leaders_where_every_broker_has_a_copy) {
   for (int id = 1; id <= 3; ++id) EXPECT_EQ(leaders[BrokerId(id)], 3) << id;
 }
 
-TEST(Placement, takes_fenced_brokers_last_and_never_as_leaders) {
+TEST(ReplicaPlacer, takes_fenced_brokers_last_and_never_as_leaders) {
   TestCluster cluster(2);
   ASSERT_EQ(cluster.ask({TestCluster::registration(3, 200)}).error, ErrorCode::none);
   const auto create = [&](std::string_view name, int16_t replicas) {
@@ -337,7 +337,7 @@ TEST(Placement, takes_fenced_brokers_last_and_never_as_leaders) {
   EXPECT_EQ(create("four", 4), ErrorCode::invalid_replication_factor);
 }
 
-TEST(Placement, fails_without_an_unfenced_broker) {
+TEST(ReplicaPlacer, fails_without_an_unfenced_broker) {
   TestCluster cluster(0);
   Request::Topic topic = topic_of("a");
   Request request;

@@ -115,7 +115,7 @@ TEST(PartitionChange, lets_any_copy_lead_only_where_records_may_be_lost) {
   const PartitionImage partition = partition_of({"", {2}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(3)}};
   EXPECT_FALSE(change(partition, live, {.needed = 2}, {What::election}).has_value());
-  const auto elected = change(partition, live, {.needed = 2, .may_lose = true}, {What::election});
+  const auto elected = change(partition, live, {.needed = 2, .allow_unclean = true}, {What::election});
   ASSERT_TRUE(elected.has_value());
   EXPECT_EQ(elected->leader, BrokerId(3));
   EXPECT_EQ(elected->recovering, true);
@@ -125,7 +125,7 @@ TEST(PartitionChange, lets_the_copy_with_the_most_lead_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
   const auto leader = [&](int32_t most) {
-    return change(partition, live, {.needed = 2, .may_lose = true, .most = BrokerId(most)}, {What::election})->leader;
+    return change(partition, live, {.needed = 2, .allow_unclean = true, .most = BrokerId(most)}, {What::election})->leader;
   };
   EXPECT_EQ(leader(3), BrokerId(3));
   EXPECT_EQ(leader(2), BrokerId(1)) << "it does not live";

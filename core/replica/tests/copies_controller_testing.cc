@@ -113,7 +113,7 @@ void CopiesWorld::take_new_disk(size_t broker) {
 
 // Less is promised of a replicated topic, for older records, too.
 bool CopiesWorld::change_durability() {
-  if (persisted_ && lost_.size() >= kMinInSync) return false;
+  if (persisted_ && lost_.size() >= kMinIsr) return false;
   persisted_ = !persisted_;
   using Request = wire::IncrementalAlterConfigsRequest;
   Request::Config config;

@@ -130,7 +130,7 @@ bool CopiesWorld::all_on_disk() const {
 bool CopiesWorld::bears(size_t broker, bool disk) const {
   if (all_on_disk() && !disk) return true;
   const auto counts = [&](const auto& lost) { return lost.first != broker && (lost.second.disk || !all_on_disk()); };
-  return static_cast<size_t>(std::ranges::count_if(lost_, counts)) + 1 < kMinInSync;
+  return static_cast<size_t>(std::ranges::count_if(lost_, counts)) + 1 < kMinIsr;
 }
 
 bool CopiesWorld::cut_power(size_t broker) {

@@ -31,7 +31,7 @@ namespace ottla::replica_testing {
 class CopiesWorld {
  public:
   static constexpr size_t kBrokers = 3;
-  static constexpr size_t kMinInSync = 2;
+  static constexpr size_t kMinIsr = 2;
 
   struct Options {
     bool persisted = false;

@@ -79,7 +79,7 @@ bool is_promised(const State& s, int b, Life end) {
   bool counts = end == disk_lost;  // a power cut takes nothing from a topic that is, and was, persisted
   for (int v = 0; v <= s.latest; ++v) counts |= !s.versions[v].persisted;
   for (const Readable& readable : s.readable) counts |= readable.record.id != 0 && !readable.on_disk;
-  return !counts || size(s.lost | only(b)) < latest(s).min_in_sync;
+  return !counts || size(s.lost | only(b)) < latest(s).min_isr;
 }
 
 // --- What can happen
@@ -149,8 +149,8 @@ class World {
     for (int b = 0; b < kBrokers && !changed.has_leader; ++b) {
       BrokerId chosen = kNoBroker;
       const Partition led =
-          after(changed, (living() | changed.in_sync) & only(b), b, [&](PartitionStanding& partition) {
-            chosen = electable(partition);
+          after(changed, (living() | changed.in_sync) & only(b), b, [&](LeaderAndIsr& partition) {
+            chosen = choose_leader(partition);
             if (chosen != kNoBroker) ottla::lead(partition, chosen);
           });
       if (chosen != id(b)) continue;
@@ -188,9 +188,9 @@ class World {
     if (orders_.durability_changes) change_durability();
     if (!orders_.min_changes) return;
     Partition next = partition;
-    next.min_in_sync = static_cast<uint8_t>(3 - partition.min_in_sync);
+    next.min_isr = static_cast<uint8_t>(3 - partition.min_isr);
     next = after(next, living(), 0, [&](auto& standing) { update_min_isr(standing, needed(next)); });
-    decides({"min.insync.replicas becomes %d", next.min_in_sync - 1}, next);
+    decides({"min.insync.replicas becomes %d", next.min_isr - 1}, next);
   }
 
   // Nobody has everything for certain. When all have told where their logs end, the one with the most leads.
@@ -209,7 +209,7 @@ class World {
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.assigned, b)) continue;
       if (now_.brokers[b].life != up || now_.brokers[b].image < now_.latest) return;
-      if (most < 0 || has_more(remains(b), remains(most))) most = b;
+      if (most < 0 || is_more_complete(remains(b), remains(most))) most = b;
     }
     const Partition led = changed([&](auto& standing) {
       ottla::lead(standing, id(most));
@@ -222,7 +222,7 @@ class World {
     const int leader = latest(now_).leader;
     const Set added = now_.request.in_sync & ~latest(now_).in_sync;
     bool grants = true;
-    for (int b = 0; b < kBrokers; ++b) grants &= !has(added, b) || may_add(has(now_.request.outdated, b) ? 1 : 2, 2);
+    for (int b = 0; b < kBrokers; ++b) grants &= !has(added, b) || may_add_to_isr(has(now_.request.outdated, b) ? 1 : 2, 2);
     if (!grants) {
       can({"the controller refuses what %d asked for", leader}, [&](State& next) {
         next.request = {};
@@ -243,8 +243,8 @@ class World {
       bool may_leave = true;
       Partition next = changed([&](auto& standing) {
         if (!leaves) return;
-        may_leave = may_take_away(standing, id(b));
-        take_away(standing, id(b));
+        may_leave = may_remove_replica(standing, id(b));
+        remove_replica(standing, id(b));
       });
       if (!may_leave) continue;
       next.assigned ^= only(b);
@@ -254,7 +254,7 @@ class World {
 
   void change_durability() {
     const Partition& partition = latest(now_);
-    if (partition.persisted && size(now_.lost) >= partition.min_in_sync) return;
+    if (partition.persisted && size(now_.lost) >= partition.min_isr) return;
     Partition next = changed(
         [&](auto& standing) { partition.persisted ? become_replicated(standing) : become_persisted(standing); });
     next.persisted = !partition.persisted;
@@ -297,7 +297,7 @@ class World {
   void start(int b) {
     constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost, ShutdownKind::disk_lost};
     const ShutdownKind last = kEnds[now_.brokers[b].life];
-    const Partition next = changed([&](auto& standing) { begin_life(standing, id(b), last); });
+    const Partition next = changed([&](auto& standing) { on_broker_restart(standing, id(b), last); });
     decides({"%d starts again", b}, next, [&](State& then) {
       Broker& broker = then.brokers[b];
       broker.life = up;
@@ -357,7 +357,7 @@ class World {
       if (follows && may_join(f, partition.persisted)) may |= only(f);
     }
     for (Set in_sync = 1; in_sync <= kEverybody; ++in_sync) {
-      const bool on_disk = partition.on_disk || (synced && size(in_sync) >= partition.min_in_sync);
+      const bool on_disk = partition.on_disk || (synced && size(in_sync) >= partition.min_isr);
       if (!has(in_sync, b) || (in_sync & ~may) != 0 || (calm_ && (partition.in_sync & ~in_sync) != 0)) continue;
       if (in_sync == partition.in_sync && on_disk == partition.on_disk) continue;
       can({"%d asks for the in-sync set ", b, 0, in_sync}, [&](State& next) {
@@ -385,7 +385,7 @@ class World {
         advance(next, b);
       });
     }
-    const Ends has_now = packed(ends_to_tell(ends(broker), partition.persisted));
+    const Ends has_now = packed(ends_to_report(ends(broker), partition.persisted));
     if (std::memcmp(&has_now, &leader.said[b], sizeof has_now) == 0) return;
     can({"%d tells %d its ends", b, l}, [&](State& next) {
       next.brokers[l].said[b] = has_now;
@@ -410,7 +410,7 @@ class World {
       next.brokers[b].follows = 1;
       next.brokers[l].followers |= only(b);
       next.brokers[l].outdated &= ~only(b);
-      next.brokers[l].said[b] = packed(ends_to_tell(ends(broker), image(now_, b).persisted));
+      next.brokers[l].said[b] = packed(ends_to_report(ends(broker), image(now_, b).persisted));
       advance(next, l);
     });
   }
@@ -473,7 +473,7 @@ explore_testing::Found try_orders(const Orders& orders, uint64_t states_max) {
                        .persisted = orders.persisted,
                        .in_sync = kEverybody,
                        .eligible = 0,
-                       .min_in_sync = 2,
+                       .min_isr = 2,
                        .assigned = kEverybody,
                        .on_disk = orders.persisted};
   const auto steps = [&](const State& s, auto tell) { World(s, orders, false, tell).everything(); };

@@ -40,7 +40,7 @@ struct Ends {
 // As the metadata log has it. Each change is a new version: a partition epoch.
 struct Partition {
   uint8_t leader : 2, has_leader : 1, leader_epoch : 4, persisted : 1;  // has_leader 0: `leader` was the last
-  uint8_t in_sync : 3, eligible : 3, min_in_sync : 2;
+  uint8_t in_sync : 3, eligible : 3, min_isr : 2;
   uint8_t assigned : 3, on_disk : 5;
 };
 
@@ -106,7 +106,7 @@ inline ReplicaEnds ends(const Broker& broker) {
 }
 
 inline size_t needed(const Partition& partition) {
-  return effective_min_isr(partition.min_in_sync, static_cast<size_t>(size(partition.assigned)), 0);
+  return effective_min_isr(partition.min_isr, static_cast<size_t>(size(partition.assigned)), 0);
 }
 
 inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Partition& partition) {
@@ -119,10 +119,10 @@ inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Part
 
 inline BrokerId id(int broker) { return BrokerId(broker + 1); }
 
-// What becomes of the partition by a change(PartitionStanding&). `living`: whom the controller takes to be alive. The
+// What becomes of the partition by a change(LeaderAndIsr&). `living`: whom the controller takes to be alive. The
 // broker `first` is preferred as leader.
 inline Partition after(const Partition& before, Set living, int first, auto change) {
-  std::array<PartitionCopy, kBrokers> copies;
+  std::array<ReplicaStatus, kBrokers> copies;
   size_t count = 0;
   for (int i = 0; i < kBrokers; ++i) {
     const int b = (first + i) % kBrokers;
@@ -132,7 +132,7 @@ inline Partition after(const Partition& before, Set living, int first, auto chan
                        .eligible = has(before.eligible, b),
                        .available = has(living, b)};
   }
-  PartitionStanding standing{.copies = std::span(copies).first(count),
+  LeaderAndIsr standing{.copies = std::span(copies).first(count),
                              .leader = before.has_leader ? id(before.leader) : kNoBroker,
                              .last_leader = before.has_leader ? kNoBroker : id(before.leader),
                              .on_disk = before.on_disk != 0,
@@ -140,7 +140,7 @@ inline Partition after(const Partition& before, Set living, int first, auto chan
   change(standing);
   Partition after = before;
   after.in_sync = after.eligible = 0;
-  for (const PartitionCopy& copy : standing.copies) {
+  for (const ReplicaStatus& copy : standing.copies) {
     const Set one = only(copy.broker.value() - 1);
     after.in_sync |= copy.in_sync ? one : 0;
     after.eligible |= copy.eligible ? one : 0;
