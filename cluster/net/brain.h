@@ -15,12 +15,12 @@
 
 namespace ottla {
 
-class Brain {
+class ProtocolHandler {
  public:
-  Brain() = default;
-  Brain(const Brain&) = delete;
-  Brain& operator=(const Brain&) = delete;
-  virtual ~Brain() = default;
+  ProtocolHandler() = default;
+  ProtocolHandler(const ProtocolHandler&) = delete;
+  ProtocolHandler& operator=(const ProtocolHandler&) = delete;
+  virtual ~ProtocolHandler() = default;
 
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;

@@ -7,8 +7,8 @@
 
 namespace ottla {
 
-Host::Host(Loop& loop, Brain& brain, JobThreads& threads, const SettingValues* settings, LogSink& sink)
-    : loop_(loop), brain_(brain), sink_(sink), caps_(settings), desk_(threads, [&loop] { loop.wake(); }) {
+Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink)
+    : loop_(loop), handler_(handler), sink_(sink), caps_(settings), desk_(threads, [&loop] { loop.wake(); }) {
   loop_.join(*this);
 }
 
@@ -44,7 +44,7 @@ bool Host::wants_turn() const {
 
 Instant Host::next_deadline() const {
   if (paused_) return Instant::never();
-  Instant deadline = brain_.next_deadline();
+  Instant deadline = handler_.next_deadline();
   if (!closing_.empty()) deadline = std::min(deadline, closing_.front().first);
   for (const auto& listener : listeners_) {
     if (listener->ready()) deadline = std::min(deadline, listener->not_before);
@@ -55,7 +55,7 @@ Instant Host::next_deadline() const {
 void Host::turn(Instant now) {
   ++counts_.turns;
   poked_ = false;
-  brain_.tick(now, wall_now());
+  handler_.tick(now, wall_now());
   finish_jobs();
   if (peers_ != nullptr) peers_->tell_news();
   close_overdue(now);
@@ -69,14 +69,14 @@ void Host::turn(Instant now) {
   }
   serving_.clear();
   shake_hands();
-  brain_.take_effects(effects_);
+  handler_.take_effects(effects_);
   perform(now);
-  brain_.turn_ended(monotonic_now());
+  handler_.turn_ended(monotonic_now());
 }
 
 void Host::finish_jobs() {
   desk_.take_finished(finished_);
-  for (auto& [id, result] : finished_) brain_.completed(id, std::move(result));
+  for (auto& [id, result] : finished_) handler_.completed(id, std::move(result));
   finished_.clear();
 }
 
@@ -112,14 +112,14 @@ void Host::shake_hands() {
     connection->shakes_hands = false;
     ClientAddress address = connection->address();
     address.certified_name = connection->tls()->peer_name();
-    brain_.client_opened(connection->id(), connection->listener(), address);
+    handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
 }
 
 // Drops a connection that the brain has not closed.
 void Host::drop(ClientSocket& connection) {
-  brain_.client_closed(connection.id());
+  handler_.client_closed(connection.id());
   forget(connection);
 }
 
@@ -161,7 +161,7 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
   }
   const ConnectionId id(next_id_++);
   const TlsServer* const tls = listener.guard.tls.get();
-  if (tls == nullptr) brain_.client_opened(id, listener.id(), accepted.address);
+  if (tls == nullptr) handler_.client_opened(id, listener.id(), accepted.address);
   ClientSocket::Owner& owner = *this;
   const int socket = accepted.socket.number();
   auto connection = std::make_unique<ClientSocket>(id, listener.id(), std::move(accepted.address),
@@ -169,7 +169,7 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
   if (tls != nullptr) {
     connection->encrypt(tls->accept(socket));
     connection->shakes_hands = true;
-    brain_.client_arrived(id, connection->address());
+    handler_.client_arrived(id, connection->address());
   }
   connection->is_beyond_cap = is_beyond_cap;
   connection->may_be_peer =
@@ -233,14 +233,14 @@ bool Host::read_from(ClientSocket& connection) {
       schedule(connection);
       return true;
     }
-    const std::span<uint8_t> into = brain_.receive_buffer(connection.id());
+    const std::span<uint8_t> into = handler_.receive_buffer(connection.id());
     if (into.empty()) {
       schedule(connection);  // the brain may have room in the next turn
       return true;
     }
     const ClientSocket::Read read = connection.read(into);
     if (read.ended) return false;
-    if (read.size != 0) brain_.client_received(connection.id(), read.size);
+    if (read.size != 0) handler_.client_received(connection.id(), read.size);
     total += read.size;
   }
   return true;
@@ -250,7 +250,7 @@ bool Host::read_from(ClientSocket& connection) {
 bool Host::send_to(ClientSocket& connection) {
   const OutputQueue::Sent sent = connection.send(kSendMax);
   if (sent.size != 0 && !connection.closing) {
-    brain_.client_sent(connection.id(), sent.size);
+    handler_.client_sent(connection.id(), sent.size);
     // The brain may want to read from this client again, or may have waited for this.
     if (connection.reading_stopped || draining_) poked_ = true;
   }
@@ -258,7 +258,7 @@ bool Host::send_to(ClientSocket& connection) {
   const bool done = connection.closing && sent.state == OutputQueue::State::empty;
   if (!done && sent.state != OutputQueue::State::broken) return true;
   if (!connection.closing) {
-    brain_.client_closed(connection.id());
+    handler_.client_closed(connection.id());
     poked_ = true;
   }
   forget(connection);

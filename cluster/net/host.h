@@ -45,7 +45,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   static constexpr Duration kClosingMax = Duration::from_s(10);
 
   // The arguments must outlive the host. `settings` may be null: then there are no limits on connections.
-  Host(Loop& loop, Brain& brain, JobThreads& threads, const SettingValues* settings, LogSink& sink);
+  Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink);
   ~Host() override;
 
   // Accepts clients from a listening socket (socket.h).
@@ -103,7 +103,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   void close_overdue(Instant now);
 
   Loop& loop_;
-  Brain& brain_;
+  ProtocolHandler& handler_;
   LogSink& sink_;
   PeerCarrier* peers_ = nullptr;
   ConnectionCaps caps_;

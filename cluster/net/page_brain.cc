@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-void PageBrain::tick(Instant now, Timestamp) {
+void MetricsHandler::tick(Instant now, Timestamp) {
   now_ = now;
   for (auto at = requests_.begin(); at != requests_.end();) {
     if (at->second.deadline > now) {
@@ -16,17 +16,17 @@ void PageBrain::tick(Instant now, Timestamp) {
   }
 }
 
-Instant PageBrain::next_deadline() const {
+Instant MetricsHandler::next_deadline() const {
   Instant deadline = Instant::never();
   for (const auto& [id, waiting] : requests_) deadline = std::min(deadline, waiting.deadline);
   return deadline;
 }
 
-void PageBrain::client_opened(ConnectionId connection, ListenerId, const ClientAddress&) {
+void MetricsHandler::client_opened(ConnectionId connection, ListenerId, const ClientAddress&) {
   requests_.emplace(connection.value(), Waiting{{}, now_ + kRequestTime});
 }
 
-void PageBrain::client_received(ConnectionId connection, size_t size) {
+void MetricsHandler::client_received(ConnectionId connection, size_t size) {
   const auto at = requests_.find(connection.value());
   if (at == requests_.end()) return;  // it is answered already
   std::string& head = at->second.head;
@@ -41,7 +41,7 @@ void PageBrain::client_received(ConnectionId connection, size_t size) {
   requests_.erase(connection.value());
 }
 
-void PageBrain::answer(ConnectionId connection, std::string_view request_line) {
+void MetricsHandler::answer(ConnectionId connection, std::string_view request_line) {
   const size_t blank = request_line.find(' ');
   const std::string_view method = request_line.substr(0, blank);
   std::string_view target = blank == std::string_view::npos ? std::string_view() : request_line.substr(blank + 1);
@@ -52,7 +52,7 @@ void PageBrain::answer(ConnectionId connection, std::string_view request_line) {
   send(connection, "200 OK", page_(), head);
 }
 
-void PageBrain::send(ConnectionId connection, std::string_view status, std::string_view body, bool head_only) {
+void MetricsHandler::send(ConnectionId connection, std::string_view status, std::string_view body, bool head_only) {
   std::string text = "HTTP/1.1 ";
   text += status;
   text +=

@@ -12,10 +12,10 @@
 
 namespace ottla {
 
-class PageBrain final : public Brain {
+class MetricsHandler final : public ProtocolHandler {
  public:
   // `page` is called for each request, and returns text in Prometheus' format 0.0.4.
-  PageBrain(std::string path, std::function<std::string()> page) : path_(std::move(path)), page_(std::move(page)) {}
+  MetricsHandler(std::string path, std::function<std::string()> page) : path_(std::move(path)), page_(std::move(page)) {}
 
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;

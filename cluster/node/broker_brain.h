@@ -12,11 +12,11 @@
 
 namespace ottla {
 
-class BrokerBrain final : public Brain, public PeerListener {
+class BrokerHandler final : public ProtocolHandler, public PeerListener {
  public:
   using Claimed = std::function<void(const PeerNode& stranger)>;
   // `claimed` hears of nodes of other clusters that take this one for theirs.
-  BrokerBrain(Broker& broker, const SettingValues& settings, Claimed claimed)
+  BrokerHandler(Broker& broker, const SettingValues& settings, Claimed claimed)
       : broker_(broker), settings_(settings), claimed_(std::move(claimed)) {}
 
   void tick(Instant now, Timestamp wall) override { broker_.tick(now, wall); }

@@ -7,7 +7,7 @@
 namespace ottla {
 
 // Clients come too early. They are told to go, and try again.
-class ClusterFinder::BusyBrain final : public Brain {
+class ClusterFinder::RejectingHandler final : public ProtocolHandler {
  public:
   void tick(Instant, Timestamp) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
@@ -33,8 +33,8 @@ ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
       links_(links),
       options_(std::move(options)),
       is_member_(!options_.self.cluster.empty()),
-      brain_(std::make_unique<BusyBrain>()) {
-  host_ = std::make_unique<Host>(loop, *brain_, *options_.threads, nullptr, *options_.sink);
+      handler_(std::make_unique<RejectingHandler>()) {
+  host_ = std::make_unique<Host>(loop, *handler_, *options_.threads, nullptr, *options_.sink);
   host_->connect_peers(links);
   for (const VoterAddress& voter : options_.voters) voters_.push_back({.at = voter});
   links.set_self(options_.self);

@@ -53,7 +53,7 @@ class ClusterFinder final : private LoopMember {
   static constexpr Duration kTwinPatience = Duration::from_s(10);  // as in ClusterJoiner
   // How long a node that belongs to a cluster waits for the ids of the others. It gets to know them later, too.
   static constexpr Duration kMemberPatience = Duration::from_s(2);
-  class BusyBrain;
+  class RejectingHandler;
   struct Voter {
     VoterAddress at;
     bool is_asked = false;  // and has not answered yet
@@ -74,7 +74,7 @@ class ClusterFinder final : private LoopMember {
   Options options_;
   const bool is_member_;     // of a cluster, from the beginning
   bool is_founded_ = false;  // there is a cluster, so it need not wait for all
-  std::unique_ptr<BusyBrain> brain_;
+  std::unique_ptr<RejectingHandler> handler_;
   std::unique_ptr<Host> host_;
   std::vector<Voter> voters_;
   std::optional<Found> found_;

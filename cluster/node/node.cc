@@ -57,11 +57,11 @@ Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingV
 struct Node::Parts {
   std::vector<std::unique_ptr<Disk>> disks;
   std::unique_ptr<Broker> broker;
-  std::optional<BrokerBrain> brain;
+  std::optional<BrokerHandler> handler;
   std::unique_ptr<Host> host;
   std::unique_ptr<CertificateKeeper> certificates;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
-  std::unique_ptr<PageBrain> page;
+  std::unique_ptr<MetricsHandler> page;
   std::unique_ptr<Host> page_host;
   std::vector<std::string> listeners;
   std::string bootstrap;
@@ -196,19 +196,19 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& stranger) {
     all.be_claimed(stranger, settings, started);
   };
-  parts->brain.emplace(*parts->broker, settings, claimed);
-  parts->host = std::make_unique<Host>(loop, *parts->brain, *options.threads, &settings, *options.sink);
+  parts->handler.emplace(*parts->broker, settings, claimed);
+  parts->host = std::make_unique<Host>(loop, *parts->handler, *options.threads, &settings, *options.sink);
   if (options.links != nullptr) {
     const PeerNode self{.cluster = parts->broker->cluster_id(),
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
                         .incarnation = parts->broker->incarnation(),
                         .features = {},
                         .address = address_for_nodes(settings, controllers, clients)};
-    options.links->start(self, *parts->brain);
+    options.links->start(self, *parts->handler);
     parts->host->connect_peers(*options.links);
   }
   if (is_reachable) {
-    const auto find = [&all](BrokerId node) { return all.brain->registered_address(node); };
+    const auto find = [&all](BrokerId node) { return all.handler->registered_address(node); };
     parts->addresses =
         std::make_unique<AddressBook>(loop, *options.threads, *parts->disks.front(), *parts->broker, find);
   }
@@ -240,7 +240,7 @@ void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListene
 void Node::Parts::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
                                 FileDescriptor socket) {
   metrics_address = endpoint_text("http", std::string(read_endpoint(address)->host), local_port(socket)) + "/metrics";
-  page = std::make_unique<PageBrain>("/metrics", [this, links = options.links] {
+  page = std::make_unique<MetricsHandler>("/metrics", [this, links = options.links] {
     std::string text;
     broker->write_metrics(text);
     write_host_metrics(text, host->counts());
@@ -283,7 +283,7 @@ const std::vector<std::string>& Node::listeners() const { return parts_->listene
 NodeOrigin Node::origin() const { return parts_->origin; }
 const std::string& Node::bootstrap() const { return parts_->bootstrap; }
 const std::string& Node::local_address() const { return parts_->local_address; }
-std::string Node::address_of(BrokerId node) const { return parts_->brain->registered_address(node); }
+std::string Node::address_of(BrokerId node) const { return parts_->handler->registered_address(node); }
 const std::string& Node::metrics_address() const { return parts_->metrics_address; }
 const Broker& Node::broker() const { return *parts_->broker; }
 

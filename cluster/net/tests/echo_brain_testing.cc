@@ -2,7 +2,7 @@
 
 namespace ottla {
 
-void EchoBrain::client_received(ConnectionId connection, size_t size) {
+void EchoHandler::client_received(ConnectionId connection, size_t size) {
   received_in_turn += size;
   received_in_turn_max = std::max(received_in_turn_max, received_in_turn);
   size_t start = 0;
@@ -33,7 +33,7 @@ void EchoBrain::client_received(ConnectionId connection, size_t size) {
   flush(size);
 }
 
-void EchoBrain::completed(JobId id, JobResult result) {
+void EchoHandler::completed(JobId id, JobResult result) {
   job_threads.insert(finished<ThreadJob>(*result).thread);
   const ConnectionId connection = jobs_.at(id.value());
   jobs_.erase(id.value());

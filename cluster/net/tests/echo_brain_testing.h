@@ -20,7 +20,7 @@
 
 namespace ottla {
 
-class EchoBrain final : public Brain {
+class EchoHandler final : public ProtocolHandler {
  public:
   static constexpr size_t kUnsentMax = size_t{1} << 20;
 

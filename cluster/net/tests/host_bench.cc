@@ -32,9 +32,9 @@ struct FrameHead {
   uint32_t kind;
 };
 
-class LeastBrain final : public Brain {
+class MinimalHandler final : public ProtocolHandler {
  public:
-  explicit LeastBrain(FilePtr file) : file_(std::move(file)) { buffer_.resize(size_t{2} * 1024 * 1024); }
+  explicit MinimalHandler(FilePtr file) : file_(std::move(file)) { buffer_.resize(size_t{2} * 1024 * 1024); }
 
   void tick(Instant, Timestamp) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
@@ -175,8 +175,8 @@ class Bench {
     SilentSink sink;
     JobThreads threads(1);
     Loop loop;
-    LeastBrain brain(disk_->create("log").value());
-    Host host(loop, brain, threads, nullptr, sink);
+    MinimalHandler handler(disk_->create("log").value());
+    Host host(loop, handler, threads, nullptr, sink);
     auto socket = listen_at("127.0.0.1", 0, {}).value();
     port_ = local_port(socket);
     host.listen(ListenerId(0), "BENCH", std::move(socket), {});

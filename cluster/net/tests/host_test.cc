@@ -37,9 +37,9 @@ TEST(Host, tells_the_brain_the_address_of_a_client) {
   TestClient client(host.port(1), "127.0.0.9");
   client.send("x");
   EXPECT_EQ(client.receive(1), "x");
-  host.on_loop([](Host&, EchoBrain& brain) {
-    EXPECT_EQ(brain.clients.size(), 1U);
-    const EchoBrain::Client& seen = brain.clients.begin()->second;
+  host.on_loop([](Host&, EchoHandler& handler) {
+    EXPECT_EQ(handler.clients.size(), 1U);
+    const EchoHandler::Client& seen = handler.clients.begin()->second;
     EXPECT_EQ(seen.address.text, "127.0.0.9");
     EXPECT_NE(seen.address.port, 0);
     EXPECT_EQ(seen.listener, ListenerId(1));
@@ -52,8 +52,8 @@ TEST(Host, sends_all_answers_before_it_closes) {
   TestClient client(host.port());
   client.send("last words!never read");
   EXPECT_EQ(client.receive_all(), "last words");
-  EXPECT_TRUE(host.eventually([](Host& it, EchoBrain&) { return it.counts().connections == 0; }));
-  EXPECT_TRUE(host.on_loop([](Host&, EchoBrain& brain) { return brain.closed.empty(); }));
+  EXPECT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == 0; }));
+  EXPECT_TRUE(host.on_loop([](Host&, EchoHandler& handler) { return handler.closed.empty(); }));
 }
 
 TEST(Host, tells_the_brain_which_clients_left) {
@@ -64,8 +64,8 @@ TEST(Host, tells_the_brain_which_clients_left) {
   EXPECT_EQ(polite.receive(1) + rude.receive(1), "ab");
   polite.close();
   rude.abort();
-  EXPECT_TRUE(host.eventually([](Host& it, EchoBrain& brain) {
-    return brain.closed.size() == 2 && brain.clients.empty() && it.counts().connections == 0;
+  EXPECT_TRUE(host.eventually([](Host& it, EchoHandler& handler) {
+    return handler.closed.size() == 2 && handler.clients.empty() && it.counts().connections == 0;
   }));
 }
 
@@ -79,7 +79,7 @@ TEST(Host, reads_bytes_that_arrive_together_with_the_end) {
     const std::string answer = client.receive_all();
     EXPECT_EQ(answer, std::string("the end").substr(0, answer.size()));
   }
-  EXPECT_TRUE(host.eventually([](Host& it, EchoBrain&) { return it.counts().connections == 0; }));
+  EXPECT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == 0; }));
 }
 
 TEST(Host, sends_slices_of_files_between_bytes) {
@@ -89,7 +89,7 @@ TEST(Host, sends_slices_of_files_between_bytes) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoBrain& brain) { return brain.slice = {file, 1000, 3'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
   TestClient client(host.port());
   client.send("<F>FF?");
   const std::string slice = content.substr(1000, 3'000'000);
@@ -102,11 +102,11 @@ TEST(Host, closes_the_connection_when_a_file_is_shorter_than_its_slice) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of("short")).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoBrain& brain) { return brain.slice = {file, 0, 1000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 0, 1000}, 0; });
   TestClient client(host.port());
   client.send("F");
   EXPECT_EQ(client.receive_all(), "short");
-  EXPECT_TRUE(host.eventually([](Host&, EchoBrain& brain) { return brain.closed.size() == 1; }));
+  EXPECT_TRUE(host.eventually([](Host&, EchoHandler& handler) { return handler.closed.size() == 1; }));
 }
 
 TEST(Host, survives_a_client_that_leaves_in_the_middle_of_a_slice) {
@@ -115,14 +115,14 @@ TEST(Host, survives_a_client_that_leaves_in_the_middle_of_a_slice) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(pattern(8'000'000))).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoBrain& brain) { return brain.slice = {file, 0, 8'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 0, 8'000'000}, 0; });
   for (int i = 0; i < 10; ++i) {
     TestClient client(host.port());
     client.send("FFFF");
     EXPECT_EQ(client.receive(100).size(), 100U);
     client.abort();
   }
-  EXPECT_TRUE(host.eventually([](Host&, EchoBrain& brain) { return brain.closed.size() == 10; }));
+  EXPECT_TRUE(host.eventually([](Host&, EchoHandler& handler) { return handler.closed.size() == 10; }));
 }
 
 TEST(Host, runs_jobs_on_other_threads) {
@@ -132,9 +132,9 @@ TEST(Host, runs_jobs_on_other_threads) {
   std::string answer = client.receive(5);
   std::sort(answer.begin(), answer.end());
   EXPECT_EQ(answer, "abjjj");
-  host.on_loop([](Host&, EchoBrain& brain) {
-    EXPECT_FALSE(brain.job_threads.empty());
-    EXPECT_FALSE(brain.job_threads.contains(std::this_thread::get_id()));
+  host.on_loop([](Host&, EchoHandler& handler) {
+    EXPECT_FALSE(handler.job_threads.empty());
+    EXPECT_FALSE(handler.job_threads.contains(std::this_thread::get_id()));
     return 0;
   });
 }
@@ -142,14 +142,14 @@ TEST(Host, runs_jobs_on_other_threads) {
 TEST(Host, keeps_the_brains_deadlines) {
   EchoHost host;
   const Instant wanted = monotonic_now() + Duration::from_ms(60);
-  const size_t turns = host.on_loop([&](Host& it, EchoBrain& brain) {
-    brain.wake_at = wanted;
+  const size_t turns = host.on_loop([&](Host& it, EchoHandler& handler) {
+    handler.wake_at = wanted;
     it.poke();
-    return brain.turns;
+    return handler.turns;
   });
-  EXPECT_TRUE(host.eventually([](Host&, EchoBrain& brain) { return brain.wake_at == Instant::never(); }));
+  EXPECT_TRUE(host.eventually([](Host&, EchoHandler& handler) { return handler.wake_at == Instant::never(); }));
   EXPECT_GE(monotonic_now(), wanted);
-  EXPECT_LE(host.on_loop([&](Host&, EchoBrain& brain) { return brain.turns - turns; }), 10U);
+  EXPECT_LE(host.on_loop([&](Host&, EchoHandler& handler) { return handler.turns - turns; }), 10U);
 }
 
 TEST(Host, sleeps_when_nothing_happens) {
@@ -157,9 +157,9 @@ TEST(Host, sleeps_when_nothing_happens) {
   TestClient client(host.port());
   client.send("x");
   EXPECT_EQ(client.receive(1), "x");
-  const size_t turns = host.on_loop([](Host&, EchoBrain& brain) { return brain.turns; });
+  const size_t turns = host.on_loop([](Host&, EchoHandler& handler) { return handler.turns; });
   std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  EXPECT_LE(host.on_loop([&](Host&, EchoBrain& brain) { return brain.turns - turns; }), 2U);
+  EXPECT_LE(host.on_loop([&](Host&, EchoHandler& handler) { return handler.turns - turns; }), 2U);
 }
 
 TEST(Host, stops_reading_from_a_client_that_does_not_read) {
@@ -170,10 +170,10 @@ TEST(Host, stops_reading_from_a_client_that_does_not_read) {
   const std::string bytes = pattern(32'000'000);
   std::thread sender([&] { slow.send(bytes); });
   EXPECT_TRUE(host.eventually(
-      [](Host&, EchoBrain& brain) { return !brain.clients.empty() && brain.clients.begin()->second.stopped; }));
+      [](Host&, EchoHandler& handler) { return !handler.clients.empty() && handler.clients.begin()->second.stopped; }));
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  const size_t unsent = host.on_loop([](Host&, EchoBrain& brain) { return brain.clients.begin()->second.unsent; });
-  EXPECT_LE(unsent, EchoBrain::kUnsentMax + 512 * 1024);
+  const size_t unsent = host.on_loop([](Host&, EchoHandler& handler) { return handler.clients.begin()->second.unsent; });
+  EXPECT_LE(unsent, EchoHandler::kUnsentMax + 512 * 1024);
   // Other clients are served meanwhile.
   TestClient other(host.port());
   other.send("quick");
@@ -205,7 +205,7 @@ TEST(Host, shares_turns_among_fast_clients) {
   }
   for (std::thread& thread : threads) thread.join();
   // In a turn the host reads 256 KiB from a connection, and the last read may go beyond.
-  EXPECT_LE(host.on_loop([](Host&, EchoBrain& brain) { return brain.received_in_turn_max; }), kClients * 320 * 1024);
+  EXPECT_LE(host.on_loop([](Host&, EchoHandler& handler) { return handler.received_in_turn_max; }), kClients * 320 * 1024);
 }
 
 TEST(Host, serves_its_clients_after_it_stops_listening) {
@@ -213,7 +213,7 @@ TEST(Host, serves_its_clients_after_it_stops_listening) {
   TestClient before(host.port());
   before.send("x");
   EXPECT_EQ(before.receive(1), "x");
-  host.on_loop([](Host& it, EchoBrain&) { return it.stop_listening(), 0; });
+  host.on_loop([](Host& it, EchoHandler&) { return it.stop_listening(), 0; });
   EXPECT_FALSE(TestClient(host.port()).connected());
   before.send("y");
   EXPECT_EQ(before.receive(1), "y");
@@ -273,10 +273,10 @@ TEST_F(HostCaps, refuse_a_client_whose_address_has_too_many_connections) {
   EXPECT_TRUE(served(seventh) && served(seventh_again));
   EXPECT_TRUE(TestClient(host.port(), "127.0.0.7").ended());
   EXPECT_TRUE(TestClient(host.port(), "127.0.0.8").ended());
-  EXPECT_EQ(host.on_loop([](Host& it, EchoBrain&) { return it.counts().turned_away; }), 3U);
+  EXPECT_EQ(host.on_loop([](Host& it, EchoHandler&) { return it.counts().turned_away; }), 3U);
   // A client that leaves makes room.
   first.close();
-  EXPECT_TRUE(host.eventually([](Host& it, EchoBrain&) { return it.counts().connections == 2; }));
+  EXPECT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == 2; }));
   TestClient again(host.port(), "127.0.0.5");
   EXPECT_TRUE(served(again));
 }
@@ -300,7 +300,7 @@ TEST_F(HostCaps, change_while_it_runs) {
   TestClient second(host.port());
   second.send("x");
   EXPECT_TRUE(waits(second));
-  host.on_loop([&](Host& it, EchoBrain&) {
+  host.on_loop([&](Host& it, EchoHandler&) {
     set("max.connections", "2");
     it.poke();
     return 0;
@@ -318,16 +318,16 @@ TEST(HostCrowd, five_thousand_idle_connections_never_wake_the_loop) {
     idle.push_back(std::make_unique<TestClient>(host.port(), ("127.0.1." + std::to_string(1 + i % 50)).c_str()));
     if (!idle.back()->connected()) GTEST_SKIP() << "this machine cannot hold " << kIdle << " connections";
   }
-  ASSERT_TRUE(host.eventually([](Host& it, EchoBrain&) { return it.counts().connections == kIdle; }));
+  ASSERT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == kIdle; }));
   TestClient busy(host.port());
   constexpr size_t kRoundTrips = 1000;
-  const size_t turns = host.on_loop([](Host&, EchoBrain& brain) { return brain.turns; });
+  const size_t turns = host.on_loop([](Host&, EchoHandler& handler) { return handler.turns; });
   for (size_t i = 0; i < kRoundTrips; ++i) {
     busy.send("x");
     ASSERT_EQ(busy.receive(1), "x");
   }
   // A round trip takes a turn or two. host_bench measures how long it takes among idle connections.
-  EXPECT_LE(host.on_loop([&](Host&, EchoBrain& brain) { return brain.turns - turns; }), 4 * kRoundTrips);
+  EXPECT_LE(host.on_loop([&](Host&, EchoHandler& handler) { return handler.turns - turns; }), 4 * kRoundTrips);
 }
 
 TEST(HostCrowd, serves_thousands_of_clients_that_come_and_go) {
@@ -341,8 +341,8 @@ TEST(HostCrowd, serves_thousands_of_clients_that_come_and_go) {
     }
     if (i % 3 == 0) client.abort();
   }
-  EXPECT_TRUE(host.eventually([](Host& it, EchoBrain& brain) {
-    return it.counts().connections == 0 && it.counts().accepted == 2000 && brain.clients.empty();
+  EXPECT_TRUE(host.eventually([](Host& it, EchoHandler& handler) {
+    return it.counts().connections == 0 && it.counts().accepted == 2000 && handler.clients.empty();
   }));
 }
 

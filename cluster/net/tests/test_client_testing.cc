@@ -84,7 +84,7 @@ EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const Listen
 }
 
 EchoHost::~EchoHost() {
-  on_loop([this](Host&, EchoBrain&) { return stop_ = true; });
+  on_loop([this](Host&, EchoHandler&) { return stop_ = true; });
   thread_.join();
 }
 
@@ -92,7 +92,7 @@ void EchoHost::run(const SettingValues* settings, size_t listeners, const Listen
                    std::promise<void>& started) {
   JobThreads threads(2);
   Loop loop;
-  Host host(loop, brain, threads, settings, sink);
+  Host host(loop, handler, threads, settings, sink);
   for (size_t at = 0; at < listeners; ++at) {
     auto socket = listen_at("127.0.0.1", 0, {.backlog = 1000});
     OTTLA_ASSERT(socket.ok(), socket.error().text);

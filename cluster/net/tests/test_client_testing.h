@@ -51,7 +51,7 @@ class SilentSink final : public LogSink {
   std::atomic<int> said{0};
 };
 
-// An EchoBrain behind a listener at a free port. Its loop has its own thread.
+// An EchoHandler behind a listener at a free port. Its loop has its own thread.
 class EchoHost {
  public:
   explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1, const ListenerGuard& guard = {});
@@ -63,7 +63,7 @@ class EchoHost {
   // Runs `work` on the loop's thread, between turns, and returns its result.
   template <class Work>
   auto on_loop(Work work) {
-    std::packaged_task<decltype(work(std::declval<Host&>(), brain))()> task([&] { return work(*host_, brain); });
+    std::packaged_task<decltype(work(std::declval<Host&>(), handler))()> task([&] { return work(*host_, handler); });
     auto result = task.get_future();
     {
       // With the lock held, the loop cannot run the task and be destroyed before wake() returns.
@@ -83,7 +83,7 @@ class EchoHost {
     return false;
   }
 
-  EchoBrain brain;  // belongs to the loop's thread
+  EchoHandler handler;  // belongs to the loop's thread
   SilentSink sink;
 
  private:

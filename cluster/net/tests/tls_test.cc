@@ -95,7 +95,7 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
   EchoHost host(nullptr, 1, guard());
-  host.on_loop([&](Host&, EchoBrain& brain) { return brain.slice = {file, 1000, 3'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
   SecretClient client(host.port(), {.trusted = localhost_pem()});
   ASSERT_TRUE(client.is_greeted()) << client.trouble();
   client.send("<F>FF?");
@@ -124,12 +124,12 @@ TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_brain_close_it) {
   SecretClient good(host.port(), {.trusted = localhost_pem()});
   good.send("x");
   EXPECT_EQ(good.receive(1), "x");
-  host.on_loop([](Host& it, EchoBrain& brain) {
-    EXPECT_EQ(brain.clients.size(), 1U);
-    EXPECT_EQ(brain.in_handshake.size(), 1U);
-    EXPECT_EQ(brain.closed.size(), 1U);
+  host.on_loop([](Host& it, EchoHandler& handler) {
+    EXPECT_EQ(handler.clients.size(), 1U);
+    EXPECT_EQ(handler.in_handshake.size(), 1U);
+    EXPECT_EQ(handler.closed.size(), 1U);
     EXPECT_EQ(it.counts().connections, 2U);
-    brain.close_handshakes();
+    handler.close_handshakes();
     it.poke();
     return 0;
   });

@@ -46,7 +46,7 @@ LinkedNode::LinkedNode(Loop& loop, JobThreads& threads, int32_t id, uint8_t proc
   auto socket = listen_at("127.0.0.1", port, {});
   EXPECT_TRUE(socket.ok());
   port_ = local_port(*socket);
-  host_ = std::make_unique<Host>(loop, brain_, threads, nullptr, sink);
+  host_ = std::make_unique<Host>(loop, handler_, threads, nullptr, sink);
   host_->connect_peers(*links_);
   host_->listen(ListenerId(0), "PEERS", std::move(*socket), {});
   PeerNode self{

@@ -72,7 +72,7 @@ class LinkedNode {
  private:
   int32_t id_;
   uint16_t port_ = 0;
-  EchoBrain brain_;
+  EchoHandler handler_;
   std::unique_ptr<Links> links_;
   std::unique_ptr<Host> host_;
 };
