@@ -36,11 +36,11 @@ Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topi
                                                          ", but the request forbids another number."};
     }
   } else {
-    if (!is_moving(*partition)) return {ErrorCode::no_reassignment_in_progress, {}};
+    if (!is_reassigning(*partition)) return {ErrorCode::no_reassignment_in_progress, {}};
     wanted = replicas_without(partition->adding());
   }
-  const bool changes = is_moving(*partition) || !std::ranges::equal(wanted, partition->replicas());
-  if (changes) begin_move(operation, placer, *topic, index, wanted);
+  const bool changes = is_reassigning(*partition) || !std::ranges::equal(wanted, partition->replicas());
+  if (changes) start_reassignment(operation, placer, *topic, index, wanted);
   return {};
 }
 

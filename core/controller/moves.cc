@@ -4,9 +4,9 @@
 
 namespace ottla {
 
-bool is_moving(const PartitionImage& partition) { return !partition.adding().empty() || !partition.removing().empty(); }
+bool is_reassigning(const PartitionImage& partition) { return !partition.adding().empty() || !partition.removing().empty(); }
 
-void begin_move(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
+void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                 const std::vector<BrokerId>& wanted) {
   const PartitionImage& partition = *topic.find(index);
   Assignment now{.replicas = wanted, .adding = {}, .removing = {}, .directories = {}};
@@ -35,10 +35,10 @@ void begin_move(Operation& operation, ReplicaPlacer& placer, const TopicImage& t
   add_change(topic.id, index, change, operation.records);
 }
 
-void end_move(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
+void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
-  if (!is_moving(partition) || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
+  if (!is_reassigning(partition) || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
   Assignment after;
   for (const BrokerId id : partition.replicas()) {
     if (contains(partition.removing(), id)) continue;

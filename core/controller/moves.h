@@ -13,10 +13,10 @@ namespace ottla {
 
 // Adds the record by which the partition begins to move to `wanted`. If that only changes the order of its replicas,
 // this is all.
-void begin_move(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
+void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                 const std::vector<BrokerId>& wanted);
-[[nodiscard]] bool is_moving(const PartitionImage& partition);
+[[nodiscard]] bool is_reassigning(const PartitionImage& partition);
 // Adds the record that ends the move, if it is time.
-void end_move(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index);
+void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index);
 
 }  // namespace ottla

@@ -43,7 +43,7 @@ void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, 
   // The brokers that were there lead everything so far. The first replica is the preferred leader.
   const auto first = static_cast<std::ptrdiff_t>(static_cast<size_t>(index.value()) % wanted.size());
   std::rotate(wanted.begin(), wanted.begin() + first, wanted.end());
-  begin_move(operation, placer, topic, index, wanted);
+  start_reassignment(operation, placer, topic, index, wanted);
 }
 
 // Returns false if no records may be lost in this topic.
@@ -110,8 +110,8 @@ void tend(Operation& operation, bool balances) {
           recover(operation, live, topic, index);
       } else if (replace_directories(operation, placer, live, topic, index)) {
         // What else there is to do for it has its turn next time.
-      } else if (is_moving(partition)) {
-        end_move(operation, live, topic, index);
+      } else if (is_reassigning(partition)) {
+        maybe_complete_reassignment(operation, live, topic, index);
       } else if (partition.replicas().size() < copies) {
         if (growing++ < kGrowingMax) grow(operation, placer, topic, index, copies);
       } else if (balances && partition.leader != partition.replicas().front()) {

@@ -299,7 +299,7 @@ TEST_F(Topics, leaders_are_elected_for_one_partition_for_some_and_for_all) {
 }
 
 // The requests of reassignments, and the followers that catch up.
-class Moves : public Topics {
+class Reassignments : public Topics {
  protected:
   using Ids = std::vector<int32_t>;
   void SetUp() override {
@@ -343,7 +343,7 @@ class Moves : public Topics {
   }
 };
 
-TEST_F(Moves, only_the_order_changes_at_once) {
+TEST_F(Reassignments, only_the_order_changes_at_once) {
   const PartitionImage before = partition();
   const Ids there = ids(before.replicas());
   EXPECT_EQ(move(Ids{there[1], there[0]}), ErrorCode::none);
@@ -352,7 +352,7 @@ TEST_F(Moves, only_the_order_changes_at_once) {
   EXPECT_EQ(partition().leader, before.leader);
 }
 
-TEST_F(Moves, a_replica_leaves_when_the_new_one_is_in_sync) {
+TEST_F(Reassignments, a_replica_leaves_when_the_new_one_is_in_sync) {
   const Ids there = ids(partition().replicas());
   const int32_t third = 6 - there[0] - there[1];
   EXPECT_EQ(move(Ids{third, there[1]}), ErrorCode::none);
@@ -369,7 +369,7 @@ TEST_F(Moves, a_replica_leaves_when_the_new_one_is_in_sync) {
   EXPECT_EQ(partition().leader, BrokerId(third));
 }
 
-TEST_F(Moves, are_taken_back) {
+TEST_F(Reassignments, are_taken_back) {
   const Ids there = ids(partition().replicas());
   EXPECT_EQ(move(std::nullopt), ErrorCode::no_reassignment_in_progress);
   EXPECT_EQ(move(Ids{6 - there[0] - there[1]}), ErrorCode::none);
@@ -381,7 +381,7 @@ TEST_F(Moves, are_taken_back) {
 }
 
 // All brokers but the new one have other disks now. What it has read of the partition is all that is left.
-TEST_F(Moves, are_not_taken_back_from_the_last_copy_that_is_left) {
+TEST_F(Reassignments, are_not_taken_back_from_the_last_copy_that_is_left) {
   const Ids there = ids(partition().replicas());
   const BrokerId third(6 - there[0] - there[1]);
   EXPECT_EQ(move(Ids{there[0], there[1], third.value()}), ErrorCode::none);
@@ -397,7 +397,7 @@ TEST_F(Moves, are_not_taken_back_from_the_last_copy_that_is_left) {
 }
 
 // Otherwise the partition would need more replicas in sync than it had before it began to grow.
-TEST_F(Moves, a_replica_that_is_not_wanted_any_more_goes_before_it_is_in_sync) {
+TEST_F(Reassignments, a_replica_that_is_not_wanted_any_more_goes_before_it_is_in_sync) {
   const Ids there = ids(partition().replicas());
   const int32_t third = 6 - there[0] - there[1];
   EXPECT_EQ(move(Ids{there[0]}), ErrorCode::none);
@@ -410,7 +410,7 @@ TEST_F(Moves, a_replica_that_is_not_wanted_any_more_goes_before_it_is_in_sync) {
   EXPECT_EQ(partition().leader, BrokerId(there[0]));
 }
 
-TEST_F(Moves, what_is_impossible_is_refused) {
+TEST_F(Reassignments, what_is_impossible_is_refused) {
   EXPECT_EQ(move(Ids{9}), ErrorCode::invalid_replica_assignment);
   EXPECT_EQ(move(Ids{1, 2, 3}, false), ErrorCode::invalid_replication_factor);
   RegisterBroker controller = TestCluster::registration(4, 1);
