@@ -39,7 +39,7 @@ class FilesRead final : public Job {
 
 }  // namespace
 
-CertificateKeeper::CertificateKeeper(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
+CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
                                      std::vector<ListenerKeys> kept, std::function<std::string()> renew)
     : loop_(loop),
       settings_(settings),
@@ -53,9 +53,9 @@ CertificateKeeper::CertificateKeeper(Loop& loop, JobThreads& threads, const Sett
   loop_.join(*this);
 }
 
-CertificateKeeper::~CertificateKeeper() { loop_.leave(*this); }
+CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
 
-void CertificateKeeper::turn(Instant now) {
+void CertificateReloader::turn(Instant now) {
   desk_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
     for (ListenerKeys& keys : kept_) take(keys, finished<FilesRead>(*result).texts());
@@ -79,7 +79,7 @@ void CertificateKeeper::turn(Instant now) {
 
 // A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it
 // whole.
-void CertificateKeeper::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
+void CertificateReloader::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
   bool has_changed = false;
   for (auto& [path, text] : keys.files) {
     if (const auto now = read.find(path); now != read.end())

@@ -15,13 +15,13 @@
 
 namespace ottla {
 
-class CertificateKeeper final : private LoopMember {
+class CertificateReloader final : private LoopMember {
  public:
   // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew`
   // makes new files if that is due, on another thread, and returns what went wrong.
-  CertificateKeeper(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
+  CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
                     std::vector<ListenerKeys> kept, std::function<std::string()> renew = nullptr);
-  ~CertificateKeeper() override;
+  ~CertificateReloader() override;
 
  private:
   static constexpr Duration kInterval = Duration::from_s(10);

@@ -30,15 +30,15 @@ class SecretsWrite final : public Job {
 
 }  // namespace
 
-Doorkeeper::Doorkeeper(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink)
+NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink)
     : loop_(loop), links_(links), files_(files), sink_(sink), desk_(threads, [&loop] { loop.wake(); }) {
   links_.set_authenticator(*this);
   loop_.join(*this);
 }
 
-Doorkeeper::~Doorkeeper() { loop_.leave(*this); }
+NodeAuthenticator::~NodeAuthenticator() { loop_.leave(*this); }
 
-Result<void, std::string> Doorkeeper::open() {
+Result<void, std::string> NodeAuthenticator::open() {
   const SecureFolder& folder = files_.folder();
   if (folder.has(secure_file::kNodesAuthority) && folder.has(secure_file::kAuthority)) {
     OTTLA_TRY(nodes_authority_, folder.read(secure_file::kNodesAuthority));
@@ -66,7 +66,7 @@ Result<void, std::string> Doorkeeper::open() {
   return {};
 }
 
-Result<void, std::string> Doorkeeper::attend(const Node& node, BrokerId id) {
+Result<void, std::string> NodeAuthenticator::attend(const Node& node, BrokerId id) {
   const SecureFolder& folder = files_.folder();
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
@@ -87,26 +87,26 @@ Result<void, std::string> Doorkeeper::attend(const Node& node, BrokerId id) {
   return folder.write(secure_file::kAddress, node.local_address());
 }
 
-std::unique_ptr<TlsSession> Doorkeeper::begin_tls(int socket, TlsSession::Side side) {
+std::unique_ptr<TlsSession> NodeAuthenticator::begin_tls(int socket, TlsSession::Side side) {
   OTTLA_ASSERT(server_ != nullptr);
   return side == TlsSession::Side::server ? server_->accept(socket) : client_->connect(socket, "");
 }
 
-std::optional<NodeIdentity> Doorkeeper::find_member(const std::string& subject) const {
+std::optional<NodeIdentity> NodeAuthenticator::find_member(const std::string& subject) const {
   auto pass = read_pass(subject);
   if (!pass || pass->cluster != self_.cluster || !members_.has(*pass)) return std::nullopt;
   return pass;
 }
 
-bool Doorkeeper::votes(BrokerId node) const { return std::ranges::count(node_->broker().voters(), node) != 0; }
+bool NodeAuthenticator::votes(BrokerId node) const { return std::ranges::count(node_->broker().voters(), node) != 0; }
 
 // --- Turns
 
-bool Doorkeeper::wants_turn() const {
+bool NodeAuthenticator::wants_turn() const {
   return desk_.any_finished() || (node_ != nullptr && node_->broker().image()->end() > members_.end);
 }
 
-void Doorkeeper::turn(Instant now) {
+void NodeAuthenticator::turn(Instant now) {
   bool may_write = true;  // after a failure, the next look tries again
   desk_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
@@ -127,7 +127,7 @@ void Doorkeeper::turn(Instant now) {
   desk_.start(JobId(1), std::make_unique<SecretsWrite>(files_.folder(), std::exchange(unwritten_, {})));
 }
 
-void Doorkeeper::follow_members() {
+void NodeAuthenticator::follow_members() {
   const MetadataImage& image = *node_->broker().image();
   if (image.end() < members_.end || image.end() == Offset(0)) return;
   Members now{.end = image.end(), .admitted = {}, .votes_alone = node_->broker().voters() == std::vector{self_.id}};
@@ -138,7 +138,7 @@ void Doorkeeper::follow_members() {
   if (members_.end != before.end) links_.drop_former_members();
 }
 
-void Doorkeeper::ask_a_voter() {
+void NodeAuthenticator::ask_a_voter() {
   if (has_authorities() || asks_ || !node_->ready()) return;
   std::vector<BrokerId> others = node_->broker().voters();
   const bool is_voter = std::erase(others, self_.id) != 0;
@@ -165,7 +165,7 @@ void Doorkeeper::ask_a_voter() {
   links_.send_certificate_request(node_->address_of(others[asked_count_++ % others.size()]), errand, hear);
 }
 
-void Doorkeeper::complain(std::string_view what, const std::string& why) {
+void NodeAuthenticator::complain(std::string_view what, const std::string& why) {
   if (std::exchange(complaint_, why) != why) sink_.warn(what, {{"why", why}});
 }
 

@@ -24,11 +24,11 @@ inline constexpr Duration kInvitationTime = Duration::from_s(int64_t{30} * 60);
 // What the controller keeps of an invitation's secret.
 std::string hash_of_invitation(const std::string& secret);
 
-class Doorkeeper final : public PeerAuthenticator, private LoopMember {
+class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
  public:
   // All outlive this object.
-  Doorkeeper(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink);
-  ~Doorkeeper() override;
+  NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink);
+  ~NodeAuthenticator() override;
 
   // Reads the node's files, before the links are used. Errors are sentences for people.
   Result<void, std::string> open();

@@ -14,7 +14,7 @@ std::string hash_of_invitation(const std::string& secret) {
   return hex_encode(hash.view());
 }
 
-CertificateResponse Doorkeeper::serve(const NodeIdentity& asker, const CertificateRequest& errand) {
+CertificateResponse NodeAuthenticator::serve(const NodeIdentity& asker, const CertificateRequest& errand) {
   if (node_ == nullptr || !node_->ready()) return {.refusal = "the node is starting or stopping; try again"};
   const BrokerId controller = node_->broker().quorum().leader;
   if (errand.what == CertificateRequest::What::invite && controller != self_.id) {
@@ -34,7 +34,7 @@ CertificateResponse Doorkeeper::serve(const NodeIdentity& asker, const Certifica
   return {.nodes_authority = nodes_authority_, .clients_authority = clients_authority_};
 }
 
-CertificateResponse Doorkeeper::invite(const NodeIdentity& asker, const std::string& hash) {
+CertificateResponse NodeAuthenticator::invite(const NodeIdentity& asker, const std::string& hash) {
   const Instant now = monotonic_now();
   std::erase_if(invitations_, [&](const auto& each) { return each.second.ends <= now; });
   if (invitations_.size() >= limits::kInvitationsMax)
@@ -44,7 +44,7 @@ CertificateResponse Doorkeeper::invite(const NodeIdentity& asker, const std::str
   return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
 }
 
-Result<RegisterBroker, std::string> Doorkeeper::redeem(const CertificateRequest& errand) {
+Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& errand) {
   const auto invitation = invitations_.extract(hash_of_invitation(errand.secret));
   // A node that was removed must not come back by an invitation that it has made before.
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
@@ -67,7 +67,7 @@ Result<RegisterBroker, std::string> Doorkeeper::redeem(const CertificateRequest&
                         .is_invited = true};
 }
 
-CertificateResponse Doorkeeper::admit(const CertificateRequest& errand, const ControllerResponse& response) {
+CertificateResponse NodeAuthenticator::admit(const CertificateRequest& errand, const ControllerResponse& response) {
   const auto* registered = std::get_if<BrokerRegistered>(&response.what);
   if (registered == nullptr) return {.refusal = "the controller says: " + response.message};
   const auto answer = certify(errand, {self_.cluster, registered->id, registered->epoch});
@@ -76,7 +76,7 @@ CertificateResponse Doorkeeper::admit(const CertificateRequest& errand, const Co
   return *answer;
 }
 
-Result<CertificateResponse, std::string> Doorkeeper::certify(const CertificateRequest& errand, const NodeIdentity& pass) const {
+Result<CertificateResponse, std::string> NodeAuthenticator::certify(const CertificateRequest& errand, const NodeIdentity& pass) const {
   OTTLA_TRY(const CertificateFacts of_nodes, read_certificate(nodes_authority_));
   OTTLA_TRY(const CertificateFacts of_clients, read_certificate(clients_authority_));
   CertificateResponse answer{

@@ -59,7 +59,7 @@ struct Node::Parts {
   std::unique_ptr<Broker> broker;
   std::optional<BrokerHandler> handler;
   std::unique_ptr<Host> host;
-  std::unique_ptr<CertificateKeeper> certificates;
+  std::unique_ptr<CertificateReloader> certificates;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
   std::unique_ptr<MetricsHandler> page;
   std::unique_ptr<Host> page_host;
@@ -189,7 +189,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
 
   std::vector<ListenerKeys> certificates;
   for (const BoundListener& client : clients) certificates.push_back(client.keys);
-  parts->certificates = std::make_unique<CertificateKeeper>(loop, *options.threads, settings, *options.sink,
+  parts->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
                                                             std::move(certificates), options.renew_certificate);
 
   Parts& all = *parts;

@@ -115,7 +115,7 @@ class Program {
   }
 
   [[nodiscard]] std::optional<StartError> failure() const {
-    if (doorkeeper_ && !doorkeeper_->dismissal().empty()) return StartError{doorkeeper_->dismissal()};
+    if (authenticator_ && !authenticator_->dismissal().empty()) return StartError{authenticator_->dismissal()};
     return nodes_->failed();
   }
 
@@ -137,18 +137,18 @@ class Program {
     auto nodes = LocalNodes::start(loop_, options, node_count_);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);
-    if (!doorkeeper_) return {};
-    return doorkeeper_->attend(*nodes_->node(1), BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
+    if (!authenticator_) return {};
+    return authenticator_->attend(*nodes_->node(1), BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
   }
 
   // An invited node has the id that its certificate names.
   Result<void, std::string> guard_links() {
-    OTTLA_TRY_DONE(doorkeeper_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
+    OTTLA_TRY_DONE(authenticator_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
     SettingValues& node = loaded_.values;
-    if (doorkeeper_->id() == kNoBroker || node.origin(settings::kNodeId.name) != SettingOrigin::default_value)
+    if (authenticator_->id() == kNoBroker || node.origin(settings::kNodeId.name) != SettingOrigin::default_value)
       return {};
     OTTLA_ASSERT(
-        node.set(settings::kNodeId.name, std::to_string(doorkeeper_->id().value()), SettingOrigin::start).ok());
+        node.set(settings::kNodeId.name, std::to_string(authenticator_->id().value()), SettingOrigin::start).ok());
     return {};
   }
 
@@ -183,7 +183,7 @@ class Program {
   JobThreads threads_;
   Loop loop_;
   std::unique_ptr<Links> links_;  // several nodes of one process have none
-  std::optional<Doorkeeper> doorkeeper_;
+  std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<LocalNodes> nodes_;
   bool stopping_ = false;
 };
