@@ -101,7 +101,7 @@ Outcome perform(const OperationContext& context, const ControllerRequest& reques
 // Fences a broker that has fallen silent. Makes no records if that is done already.
 Outcome fence(const OperationContext& context, BrokerId broker);
 // Looks after partitions: ends moves, makes copies on new brokers and, if it `balances`, gives leaderships back.
-Outcome tend(const OperationContext& context, bool balances);
+Outcome reconcile_partitions(const OperationContext& context, bool balances);
 // Makes the first records of an empty metadata log.
 Outcome bootstrap(const OperationContext& context);
 // Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.

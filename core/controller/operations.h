@@ -44,7 +44,7 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
 // Adds the records that take a broker out of service, if it is in it.
 void fence_broker(Operation& operation, BrokerId broker);
 // Looks after the partitions of a cluster with several brokers. `balances`: preferred replicas become leaders.
-void tend(Operation& operation, bool balances);
+void reconcile_partitions(Operation& operation, bool balances);
 // Adds the first records of an empty metadata log.
 void bootstrap(Operation& operation);
 void make_secure(Operation& operation, const AdminCredentials& admin);

@@ -127,10 +127,10 @@ Outcome fence(const OperationContext& context, BrokerId broker) {
   return {std::move(operation.records), {}};
 }
 
-Outcome tend(const OperationContext& context, bool balances) {
+Outcome reconcile_partitions(const OperationContext& context, bool balances) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  operations::tend(operation, balances);
+  operations::reconcile_partitions(operation, balances);
   return {std::move(operation.records), {}};
 }
 

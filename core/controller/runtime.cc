@@ -12,7 +12,7 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kTendInterval = Duration::from_s(1);
+constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kSpreadMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
 constexpr size_t kReadSize = limits::kMiB;             // of one read of the log
 
@@ -59,7 +59,7 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
   if ((leading_ && !decides_) || is_behind_) advance();
   if (decides_ && !failed_) {
     fence_silent_brokers();  // as of the last tick
-    if (now >= next_tending()) tend_partitions();
+    if (now >= next_reconcile()) reconcile();
   }
   sessions_.tick(now);
   waiting_.expire(now_, [&](const Waiting& late) {
@@ -154,23 +154,23 @@ void ControllerRuntime::fence_silent_brokers() {
   }
 }
 
-Instant ControllerRuntime::next_tending() const {
-  const bool has_work = latest()->end() != tended_end_ || sessions_.remains().has_open();
-  return decides_ && latest()->brokers().size() > 1 && has_work ? tend_at_ : Instant::never();
+Instant ControllerRuntime::next_reconcile() const {
+  const bool has_work = latest()->end() != reconciled_end_ || sessions_.remains().has_open();
+  return decides_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
 }
 
-void ControllerRuntime::tend_partitions() {
-  tend_at_ = now_ + kTendInterval;
+void ControllerRuntime::reconcile() {
+  reconcile_at_ = now_ + kReconcileInterval;
   const bool balances = now_ >= balance_at_;
   if (balances) {
     balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
   }
-  const Outcome outcome = tend(context(), balances && options_.node->get(settings::kAutoLeaderRebalanceEnable));
+  const Outcome outcome = reconcile_partitions(context(), balances && options_.node->get(settings::kAutoLeaderRebalanceEnable));
   if (!outcome.records.empty()) {
     (void)append(outcome.records);  // if the log takes nothing now, the next look finds the same
     return;
   }
-  if (balances) tended_end_ = latest()->end();
+  if (balances) reconciled_end_ = latest()->end();
   tell_what_waits();
 }
 

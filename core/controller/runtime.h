@@ -67,7 +67,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return std::min({waiting_.next_deadline(), spreading_.next_deadline(), sessions_.next_deadline(), next_tending()});
+    return std::min({waiting_.next_deadline(), spreading_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
   }
 
   // Decides at once and answers later. The answer is not_controller when this node does not lead.
@@ -143,8 +143,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void end_session(BrokerId broker, const Incarnation& incarnation);
   void fence_silent_brokers();
   // Looks after the partitions, until a look has found nothing more to do.
-  void tend_partitions();
-  [[nodiscard]] Instant next_tending() const;
+  void reconcile();
+  [[nodiscard]] Instant next_reconcile() const;
   void stop_with(std::string why);
 
   Options options_;
@@ -169,9 +169,9 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   std::map<BrokerId, Incarnation> ended_;  // that nobody has replaced
   BrokerSessions sessions_;
-  Instant tend_at_;
+  Instant reconcile_at_;
   Instant balance_at_;
-  Offset tended_end_{0};  // of the image in which there was nothing more to do
+  Offset reconciled_end_{0};  // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
   CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
   CommitQueue<Waiting> spreading_;  // committed changes of rights, which wait until all brokers have them

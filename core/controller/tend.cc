@@ -96,7 +96,7 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 
 }  // namespace
 
-void tend(Operation& operation, bool balances) {
+void reconcile_partitions(Operation& operation, bool balances) {
   const LiveBrokers live = live_brokers(operation);
   ReplicaPlacer placer(operation);
   size_t growing = 0;
