@@ -116,7 +116,7 @@ Result<void, std::string> check_host_name(const std::string& name) {
   return Failure("\"" + name + "\" cannot stand in a certificate; expects a host's name or address, without a port");
 }
 
-Result<std::string, std::string> certify_server(const std::string& authority, const std::string& public_key,
+Result<std::string, std::string> issue_server_certificate(const std::string& authority, const std::string& public_key,
                                                 const std::vector<std::string>& names, int days) {
   if (names.empty() || names.size() > limits::kCertificateNamesMax)
     return Failure("a certificate needs 1 to " + std::to_string(limits::kCertificateNamesMax) + " names");
@@ -128,12 +128,12 @@ Result<std::string, std::string> certify_server(const std::string& authority, co
   return certify(authority, public_key, {.name = names.front(), .uses = "serverAuth", .names = list, .days = days});
 }
 
-Result<std::string, std::string> certify_node(const std::string& authority, const std::string& public_key,
+Result<std::string, std::string> issue_node_certificate(const std::string& authority, const std::string& public_key,
                                               const std::string& name) {
   return certify(authority, public_key, {.name = name, .uses = "serverAuth,clientAuth", .days = kNodeDays});
 }
 
-Result<CertificateFacts, std::string> read_certificate(const std::string& text) {
+Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
   const auto read = SslMemory(text).next_certificate();
   int days = 0;
@@ -142,7 +142,7 @@ Result<CertificateFacts, std::string> read_certificate(const std::string& text) 
     ssl->ERR_clear_error();
     return Failure(std::string("expects a certificate in PEM"));
   }
-  return CertificateFacts{pem_of(read.get()), subject_of(read.get()), fingerprint_of(read.get()),
+  return CertificateInfo{pem_of(read.get()), subject_of(read.get()), fingerprint_of(read.get()),
                           Duration::from_s(int64_t{days} * kDay + seconds)};
 }
 

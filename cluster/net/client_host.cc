@@ -135,9 +135,9 @@ void ClientHost::look_at(ClientConnectionId id, short events) {
 }
 
 // Returns true when the handshake is done.
-bool ClientHost::shake_hands(ClientConnectionId id, Socket& socket) {
+bool ClientHost::continue_handshake(ClientConnectionId id, Socket& socket) {
   using Outcome = TlsSession::Outcome;
-  const Outcome outcome = socket.tls->shake_hands();
+  const Outcome outcome = socket.tls->continue_handshake();
   if (outcome == Outcome::done) return true;
   socket.writes_next = outcome == Outcome::wants_write;
   if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) {
@@ -150,7 +150,7 @@ bool ClientHost::shake_hands(ClientConnectionId id, Socket& socket) {
 }
 
 bool ClientHost::finish_connecting(ClientConnectionId id, Socket& socket) {
-  if (socket.tls != nullptr) return shake_hands(id, socket) && begin_talking(id, socket);
+  if (socket.tls != nullptr) return continue_handshake(id, socket) && begin_talking(id, socket);
   int error = 0;
   socklen_t size = sizeof(error);
   if (::getsockopt(socket.descriptor.number(), SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0) {
@@ -159,7 +159,7 @@ bool ClientHost::finish_connecting(ClientConnectionId id, Socket& socket) {
   }
   if (tls_ == nullptr) return begin_talking(id, socket);
   socket.tls = tls_->connect(socket.descriptor.number(), socket.endpoint.host);
-  return shake_hands(id, socket) && begin_talking(id, socket);
+  return continue_handshake(id, socket) && begin_talking(id, socket);
 }
 
 bool ClientHost::begin_talking(ClientConnectionId id, Socket& socket) {

@@ -63,7 +63,7 @@ class ClientHost {
   void wait(Instant until);
   void look_at(ClientConnectionId id, short events);
   bool finish_connecting(ClientConnectionId id, Socket& socket);
-  bool shake_hands(ClientConnectionId id, Socket& socket);
+  bool continue_handshake(ClientConnectionId id, Socket& socket);
   bool begin_talking(ClientConnectionId id, Socket& socket);
   int64_t receive(Socket& socket);
   void read_from(ClientConnectionId id);

@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-void ConnectionCaps::Counter::add(Instant now) {
+void ConnectionQuotas::Counter::add(Instant now) {
   ++open;
   if (now - window_start >= kWindow) {
     window_start = now;
@@ -16,13 +16,13 @@ void ConnectionCaps::Counter::add(Instant now) {
   ++in_window;
 }
 
-Instant ConnectionCaps::Counter::room_at(int64_t open_max, int64_t rate_max, Instant now) const {
+Instant ConnectionQuotas::Counter::room_at(int64_t open_max, int64_t rate_max, Instant now) const {
   if (open >= open_max) return Instant::never();
   const bool counts = now - window_start < kWindow;
   return counts && in_window >= std::max<int64_t>(rate_max, 1) ? window_start + kWindow : now;
 }
 
-Instant ConnectionCaps::may_accept_at(std::string_view listener, Instant now) const {
+Instant ConnectionQuotas::may_accept_at(std::string_view listener, Instant now) const {
   if (settings_ == nullptr) return now;
   const Instant room = all_.room_at(settings_->get(settings::kMaxConnections),
                                     settings_->get(settings::kMaxConnectionCreationRate), now);
@@ -33,7 +33,7 @@ Instant ConnectionCaps::may_accept_at(std::string_view listener, Instant now) co
                                            settings_->get(settings::kMaxConnectionCreationRate, listener), now));
 }
 
-bool ConnectionCaps::count_opened(std::string_view listener, const std::string& address, Instant now) {
+bool ConnectionQuotas::count_opened(std::string_view listener, const std::string& address, Instant now) {
   int64_t& of_address = addresses_[address];
   if (of_address >= address_max(address)) {
     if (of_address == 0) addresses_.erase(address);
@@ -45,14 +45,14 @@ bool ConnectionCaps::count_opened(std::string_view listener, const std::string& 
   return true;
 }
 
-void ConnectionCaps::count_closed(std::string_view listener, const std::string& address) {
+void ConnectionQuotas::count_closed(std::string_view listener, const std::string& address) {
   --all_.open;
   --listeners_.find(listener)->second.open;
   const auto at = addresses_.find(address);
   if (--at->second == 0) addresses_.erase(at);
 }
 
-int64_t ConnectionCaps::address_max(std::string_view address) const {
+int64_t ConnectionQuotas::address_max(std::string_view address) const {
   if (settings_ == nullptr) return std::numeric_limits<int64_t>::max();
   SettingList overrides(settings_->get(settings::kMaxConnectionsPerIpOverrides));
   while (const auto part = overrides.next()) {

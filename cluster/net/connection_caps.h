@@ -18,10 +18,10 @@
 
 namespace ottla {
 
-class ConnectionCaps {
+class ConnectionQuotas {
  public:
   // `settings` must outlive this; null means no limits.
-  explicit ConnectionCaps(const SettingValues* settings) : settings_(settings) {}
+  explicit ConnectionQuotas(const SettingValues* settings) : settings_(settings) {}
 
   // When the listener may accept its next connection: `now`, later, or never() if a connection must close first.
   [[nodiscard]] Instant may_accept_at(std::string_view listener, Instant now) const;

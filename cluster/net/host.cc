@@ -8,14 +8,14 @@
 namespace ottla {
 
 Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink)
-    : loop_(loop), handler_(handler), sink_(sink), caps_(settings), desk_(threads, [&loop] { loop.wake(); }) {
+    : loop_(loop), handler_(handler), sink_(sink), caps_(settings), submitter_(threads, [&loop] { loop.wake(); }) {
   loop_.join(*this);
 }
 
 Host::~Host() { loop_.leave(*this); }
 
 void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
-                  ListenerGuard guard) {
+                  ListenerSecurity guard) {
   listener_names_.emplace(id.value(), name);
   listeners_.push_back(std::make_unique<Listener>(id, std::move(name), std::move(socket), options, loop_.port(),
                                                   [this] { poked_ = true; }));
@@ -38,8 +38,8 @@ HostCounts Host::counts() const {
 
 bool Host::wants_turn() const {
   if (paused_) return false;
-  return poked_ || !scheduled_.empty() || !shaking_.empty() || desk_.any_finished() ||
-         (peers_ != nullptr && peers_->has_news());
+  return poked_ || !scheduled_.empty() || !shaking_.empty() || submitter_.any_finished() ||
+         (peers_ != nullptr && peers_->has_events());
 }
 
 Instant Host::next_deadline() const {
@@ -57,7 +57,7 @@ void Host::turn(Instant now) {
   poked_ = false;
   handler_.tick(now, wall_now());
   finish_jobs();
-  if (peers_ != nullptr) peers_->tell_news();
+  if (peers_ != nullptr) peers_->deliver_events();
   close_overdue(now);
   for (const auto& listener : listeners_) accept_clients(*listener, now);
   serving_.swap(scheduled_);
@@ -68,14 +68,14 @@ void Host::turn(Instant now) {
     serve(*connection);
   }
   serving_.clear();
-  shake_hands();
+  continue_handshake();
   handler_.take_effects(effects_);
   perform(now);
   handler_.turn_ended(monotonic_now());
 }
 
 void Host::finish_jobs() {
-  desk_.take_finished(finished_);
+  submitter_.take_finished(finished_);
   for (auto& [id, result] : finished_) handler_.completed(id, std::move(result));
   finished_.clear();
 }
@@ -90,7 +90,7 @@ void Host::schedule(ClientSocket& connection) {
   }
 }
 
-void Host::shake_hands() {
+void Host::continue_handshake() {
   if (shaking_.empty()) return;
   const Instant until = monotonic_now() + kHandshakesEachTurn;
   while (!shaking_.empty() && monotonic_now() < until) {
@@ -98,7 +98,7 @@ void Host::shake_hands() {
     shaking_.pop_front();
     if (connection == nullptr) continue;
     connection->scheduled = false;
-    const ClientSocket::Handshake outcome = connection->shake_hands();
+    const ClientSocket::Handshake outcome = connection->continue_handshake();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
       if (connection->tls()->is_refused() && refusals_.may_tell(monotonic_now())) {
@@ -130,7 +130,7 @@ void Host::accept_clients(Listener& listener, Instant now) {
   for (int taken = 0; taken < kAcceptMax; ++taken) {
     const Instant room_at = caps_.may_accept_at(listener.name(), now);
     // The nodes of a secure cluster call at the clients' port, and must not wait until a client leaves.
-    const bool takes_nodes = listener.guard.tls != nullptr && peers_ != nullptr && peers_->is_guarded();
+    const bool takes_nodes = listener.guard.tls != nullptr && peers_ != nullptr && peers_->authenticates_peers();
     const bool is_beyond_cap = takes_nodes && room_at == Instant::never();
     listener.not_before = is_beyond_cap ? now : room_at;
     if (listener.not_before > now) return;
@@ -173,7 +173,7 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
   }
   connection->is_beyond_cap = is_beyond_cap;
   connection->may_be_peer =
-      peers_ != nullptr && (peers_->is_guarded() || (tls == nullptr && !listener.guard.has_logins));
+      peers_ != nullptr && (peers_->authenticates_peers() || (tls == nullptr && !listener.guard.has_sasl));
   schedule(*connection);
   connections_.emplace(id.value(), std::move(connection));
 }
@@ -266,7 +266,7 @@ bool Host::send_to(ClientSocket& connection) {
 }
 
 void Host::perform(Instant now) {
-  for (auto& [id, job] : effects_.jobs) desk_.start(id, std::move(job));
+  for (auto& [id, job] : effects_.jobs) submitter_.start(id, std::move(job));
   for (Output& output : effects_.outputs) {
     ClientSocket* connection = find(output.connection);
     if (connection == nullptr) continue;

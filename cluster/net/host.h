@@ -50,12 +50,12 @@ class Host final : public LoopMember, private ClientSocket::Owner {
 
   // Accepts clients from a listening socket (socket.h).
   void listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
-              ListenerGuard guard = {});
+              ListenerSecurity guard = {});
   void stop_listening() { listeners_.clear(); }
   // The same, but the ports stay open: another host can go on with the sockets.
   std::vector<FileDescriptor> release_listeners();
   // From now on, every listener also takes connections from other nodes. The carrier must outlive the host.
-  void connect_peers(PeerCarrier& peers) { peers_ = &peers; }
+  void connect_peers(PeerTransport& peers) { peers_ = &peers; }
 
   // Gives the brain a turn soon. Call it after asking something of the brain between turns.
   void poke() { poked_ = true; }
@@ -88,7 +88,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
 
   void became_ready(ClientSocket& connection) override { schedule(connection); }
   void schedule(ClientSocket& connection);
-  void shake_hands();
+  void continue_handshake();
   void drop(ClientSocket& connection);
   void finish_jobs();
   void accept_clients(Listener& listener, Instant now);
@@ -105,10 +105,10 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   Loop& loop_;
   ProtocolHandler& handler_;
   LogSink& sink_;
-  PeerCarrier* peers_ = nullptr;
-  ConnectionCaps caps_;
-  JobThreads::Desk desk_;
-  JobThreads::Desk::Finished finished_;
+  PeerTransport* peers_ = nullptr;
+  ConnectionQuotas caps_;
+  JobThreads::Submitter submitter_;
+  JobThreads::Submitter::Finished finished_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unordered_map<uint32_t, std::string> listener_names_;  // also of listeners that are closed
   Connections connections_;

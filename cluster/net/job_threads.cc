@@ -27,35 +27,35 @@ void JobThreads::work() {
     if (queue_.empty()) return;
     Entry entry = std::move(queue_.front());
     queue_.pop_front();
-    Desk& desk = *entry.desk;
-    ++desk.stepping_;
+    Submitter& submitter = *entry.submitter;
+    ++submitter.stepping_;
     Job::Step step = Job::Step::more;
     do {
       lock.unlock();
       step = entry.job->step();
       lock.lock();
-    } while (step == Job::Step::more && queue_.empty() && !desk.closed_);
-    if (desk.closed_) {
+    } while (step == Job::Step::more && queue_.empty() && !submitter.closed_);
+    if (submitter.closed_) {
       entry.job.reset();
     } else if (step == Job::Step::more) {
       queue_.push_back(std::move(entry));
     } else {
-      desk.finished_.emplace_back(entry.id, std::move(entry.job));
-      if (!desk.any_finished_.exchange(true, std::memory_order_release)) desk.tell_();
+      submitter.finished_.emplace_back(entry.id, std::move(entry.job));
+      if (!submitter.any_finished_.exchange(true, std::memory_order_release)) submitter.tell_();
     }
-    --desk.stepping_;
-    if (desk.closed_) stepped_.notify_all();
+    --submitter.stepping_;
+    if (submitter.closed_) stepped_.notify_all();
   }
 }
 
-JobThreads::Desk::~Desk() {
+JobThreads::Submitter::~Submitter() {
   std::unique_lock lock(threads_.mutex_);
   closed_ = true;
-  std::erase_if(threads_.queue_, [this](const Entry& entry) { return entry.desk == this; });
+  std::erase_if(threads_.queue_, [this](const Entry& entry) { return entry.submitter == this; });
   threads_.stepped_.wait(lock, [this] { return stepping_ == 0; });
 }
 
-void JobThreads::Desk::start(JobId id, std::unique_ptr<Job> job) {
+void JobThreads::Submitter::start(JobId id, std::unique_ptr<Job> job) {
   {
     const std::lock_guard lock(threads_.mutex_);
     threads_.queue_.push_back({this, id, std::move(job)});
@@ -63,7 +63,7 @@ void JobThreads::Desk::start(JobId id, std::unique_ptr<Job> job) {
   threads_.added_.notify_one();
 }
 
-void JobThreads::Desk::take_finished(Finished& into) {
+void JobThreads::Submitter::take_finished(Finished& into) {
   into.clear();
   if (!any_finished()) return;
   const std::lock_guard lock(threads_.mutex_);

@@ -22,7 +22,7 @@ namespace ottla {
 
 class JobThreads {
  public:
-  class Desk;
+  class Submitter;
 
   // Throws std::system_error when the system has no more threads.
   explicit JobThreads(size_t count);
@@ -32,7 +32,7 @@ class JobThreads {
 
  private:
   struct Entry {
-    Desk* desk;
+    Submitter* submitter;
     JobId id;
     std::unique_ptr<Job> job;
   };
@@ -49,16 +49,16 @@ class JobThreads {
 };
 
 // Only the owner's thread may use a desk.
-class JobThreads::Desk {
+class JobThreads::Submitter {
  public:
   using Finished = std::vector<std::pair<JobId, JobResult>>;
 
   // `tell` is called on one of the threads when the first job is ready for take_finished().
-  Desk(JobThreads& threads, std::function<void()> tell) : threads_(threads), tell_(std::move(tell)) {}
+  Submitter(JobThreads& threads, std::function<void()> tell) : threads_(threads), tell_(std::move(tell)) {}
   // Drops the jobs that wait, and waits for the steps that run. `tell` is not called any more.
-  ~Desk();
-  Desk(const Desk&) = delete;
-  Desk& operator=(const Desk&) = delete;
+  ~Submitter();
+  Submitter(const Submitter&) = delete;
+  Submitter& operator=(const Submitter&) = delete;
 
   void start(JobId id, std::unique_ptr<Job> job);
   [[nodiscard]] bool any_finished() const { return any_finished_.load(std::memory_order_acquire); }

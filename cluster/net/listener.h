@@ -16,9 +16,9 @@ namespace ottla {
 
 // Keeps strangers out. A listener with TLS or logins accepts links between nodes only if these have a guard of their
 // own.
-struct ListenerGuard {
+struct ListenerSecurity {
   std::shared_ptr<const TlsServer> tls{};  // null: plain text. The brain hears of a client after its handshake
-  bool has_logins = false;                 // which are the brain's affair
+  bool has_sasl = false;                 // which are the brain's affair
 };
 
 class Listener {
@@ -41,7 +41,7 @@ class Listener {
   // Gives the socket away, still open, which ends this one.
   FileDescriptor release() { return std::move(socket_); }
 
-  ListenerGuard guard;
+  ListenerSecurity guard;
 
   // The owner accepts no client before this time. never() means until it changes this.
   Instant not_before;

@@ -14,18 +14,18 @@ namespace ottla {
 // The first bytes of a connection from another node. As a request of Kafka's protocol they would have a negative size.
 inline constexpr std::array<uint8_t, 8> kPeerGreeting{0x89, 'O', 'T', 'T', 'L', 'A', '\r', '\n'};
 
-class PeerCarrier {
+class PeerTransport {
  public:
-  virtual ~PeerCarrier() = default;
+  virtual ~PeerTransport() = default;
 
   // Takes over a connection that begins with the greeting, which is still unread.
   virtual void take(AcceptedSocket connection) = 0;
   // Whether links prove who is at their ends. Then every listener may take them.
-  [[nodiscard]] virtual bool is_guarded() const { return false; }
-  // Whether tell_news() has something to tell.
-  [[nodiscard]] virtual bool has_news() const = 0;
+  [[nodiscard]] virtual bool authenticates_peers() const { return false; }
+  // Whether deliver_events() has something to tell.
+  [[nodiscard]] virtual bool has_events() const = 0;
   // Tells the broker what came from other nodes. The host calls it in its turn, after tick().
-  virtual void tell_news() = 0;
+  virtual void deliver_events() = 0;
   // Sends these, or drops what it cannot send. Leaves the vector empty.
   virtual void send(std::vector<PeerEnvelope>& messages) = 0;
 };

@@ -172,7 +172,7 @@ Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration silence
   FileDescriptor socket(::socket(to.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
   if (!socket.is_open()) return Failure(errno);
   set(socket.number(), IPPROTO_TCP, TCP_NODELAY, kOn);
-  limit_silence(socket, silence_max);
+  set_keepalive_timeout(socket, silence_max);
   const auto* address = reinterpret_cast<const sockaddr*>(&to.address);
   if (::connect(socket.number(), address, to.size) != 0 && errno != EINPROGRESS) return Failure(errno);
   return socket;
@@ -180,7 +180,7 @@ Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration silence
 
 // The first option is for a connection on which something waits for its acknowledgement, the others are for a quiet
 // one.
-void limit_silence(const FileDescriptor& socket, Duration silence_max) {
+void set_keepalive_timeout(const FileDescriptor& socket, Duration silence_max) {
   set(socket.number(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(silence_max.ms()));
   set(socket.number(), SOL_SOCKET, SO_KEEPALIVE, kOn);
   set(socket.number(), IPPROTO_TCP, TCP_KEEPIDLE, kOn);

@@ -61,6 +61,6 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // Returns errno if it cannot even begin.
 Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration silence_max);
 // An accepted socket breaks then, too.
-void limit_silence(const FileDescriptor& socket, Duration silence_max);
+void set_keepalive_timeout(const FileDescriptor& socket, Duration silence_max);
 
 }  // namespace ottla

@@ -17,9 +17,9 @@ StreamSocket::~StreamSocket() {
   if (socket_.is_open()) ::shutdown(socket_.number(), SHUT_RDWR);
 }
 
-StreamSocket::Handshake StreamSocket::shake_hands() {
+StreamSocket::Handshake StreamSocket::continue_handshake() {
   using Outcome = TlsSession::Outcome;
-  const Outcome outcome = tls_->shake_hands();
+  const Outcome outcome = tls_->continue_handshake();
   if (outcome == Outcome::done) return Handshake::done;
   if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) return Handshake::failed;
   outcome == Outcome::wants_read ? wait_until_readable() : wait_until_writable();

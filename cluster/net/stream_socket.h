@@ -47,7 +47,7 @@ class StreamSocket {
   // From now on everything goes through TLS. The handshake comes first.
   void encrypt(std::unique_ptr<TlsSession> tls) { tls_ = std::move(tls); }
   enum class Handshake : uint8_t { done, waits, failed };
-  Handshake shake_hands();
+  Handshake continue_handshake();
   [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text
 
   // Why it is broken, as errno says it; 0 if it is not, or if the other side has closed it.

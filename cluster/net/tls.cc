@@ -287,7 +287,7 @@ TlsSession::Outcome TlsSession::judge(int result) {
   return Outcome::failed;
 }
 
-TlsSession::Outcome TlsSession::shake_hands() {
+TlsSession::Outcome TlsSession::continue_handshake() {
   OpenSsl::get().ERR_clear_error();
   wire_.may_receive = kReceiveMax;
   return judge(OpenSsl::get().SSL_do_handshake(ssl_));

@@ -34,7 +34,7 @@ class TlsSession {
   TlsSession& operator=(const TlsSession&) = delete;
 
   // The handshake must be done before anything else is called.
-  Outcome shake_hands();
+  Outcome continue_handshake();
   Moved read(std::span<uint8_t> into);
   // Writes one record at most. After wants_write, the caller must offer the same bytes again, or more. The system holds
   // the record back to fill its packets if bytes are left, or if the caller promises that more follow.

@@ -52,16 +52,16 @@ std::map<BrokerId, std::string> read_address_book(Disk& disk) {
 }
 
 AddressBook::AddressBook(Loop& loop, JobThreads& threads, Disk& disk, const Broker& broker, FindAddress find)
-    : loop_(loop), desk_(threads, [&loop] { loop.wake(); }), disk_(disk), broker_(broker), find_(std::move(find)) {
+    : loop_(loop), submitter_(threads, [&loop] { loop.wake(); }), disk_(disk), broker_(broker), find_(std::move(find)) {
   loop_.join(*this);
 }
 
 AddressBook::~AddressBook() { loop_.leave(*this); }
 
-bool AddressBook::wants_turn() const { return desk_.any_finished() || (!writes_ && broker_.image()->end() != seen_); }
+bool AddressBook::wants_turn() const { return submitter_.any_finished() || (!writes_ && broker_.image()->end() != seen_); }
 
 void AddressBook::turn(Instant) {
-  desk_.take_finished(finished_);
+  submitter_.take_finished(finished_);
   if (!finished_.empty()) writes_ = false;
   if (writes_) return;
   seen_ = broker_.image()->end();
@@ -72,7 +72,7 @@ void AddressBook::turn(Instant) {
   if (text == written_) return;
   written_ = text;
   writes_ = true;
-  desk_.start(JobId(1), std::make_unique<BookWrite>(disk_, std::move(text)));
+  submitter_.start(JobId(1), std::make_unique<BookWrite>(disk_, std::move(text)));
 }
 
 }  // namespace ottla

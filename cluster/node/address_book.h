@@ -36,8 +36,8 @@ class AddressBook final : private LoopMember {
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
 
   Loop& loop_;
-  JobThreads::Desk desk_;
-  JobThreads::Desk::Finished finished_;
+  JobThreads::Submitter submitter_;
+  JobThreads::Submitter::Finished finished_;
   Disk& disk_;
   const Broker& broker_;
   FindAddress find_;

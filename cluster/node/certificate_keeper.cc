@@ -46,7 +46,7 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
       sink_(sink),
       kept_(std::move(kept)),
       renew_(std::move(renew)),
-      desk_(threads, [&loop] { loop.wake(); }),
+      submitter_(threads, [&loop] { loop.wake(); }),
       look_at_(monotonic_now()) {
   std::erase_if(kept_, [](const ListenerKeys& one) { return one.files.empty(); });
   if (kept_.empty()) look_at_ = Instant::never();
@@ -56,7 +56,7 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
 CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
 
 void CertificateReloader::turn(Instant now) {
-  desk_.take_finished(finished_);
+  submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
     for (ListenerKeys& keys : kept_) take(keys, finished<FilesRead>(*result).texts());
     const std::string& trouble = finished<FilesRead>(*result).trouble();
@@ -74,7 +74,7 @@ void CertificateReloader::turn(Instant now) {
   }
   is_reading_ = true;
   look_at_ = Instant::never();
-  desk_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
+  submitter_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
 }
 
 // A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it

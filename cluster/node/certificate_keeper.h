@@ -27,7 +27,7 @@ class CertificateReloader final : private LoopMember {
   static constexpr Duration kInterval = Duration::from_s(10);
 
   void turn(Instant now) override;
-  [[nodiscard]] bool wants_turn() const override { return desk_.any_finished(); }
+  [[nodiscard]] bool wants_turn() const override { return submitter_.any_finished(); }
   [[nodiscard]] Instant next_deadline() const override { return look_at_; }
   void take(ListenerKeys& keys, const ListenerKeys::Files& read);
 
@@ -37,8 +37,8 @@ class CertificateReloader final : private LoopMember {
   std::vector<ListenerKeys> kept_;
   std::function<std::string()> renew_;
   std::string trouble_;  // with that, as it was told last
-  JobThreads::Desk desk_;
-  JobThreads::Desk::Finished finished_;
+  JobThreads::Submitter submitter_;
+  JobThreads::Submitter::Finished finished_;
   Instant look_at_;
   uint64_t last_job_ = 0;
   bool is_reading_ = false;

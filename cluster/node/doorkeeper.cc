@@ -31,7 +31,7 @@ class SecretsWrite final : public Job {
 }  // namespace
 
 NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink)
-    : loop_(loop), links_(links), files_(files), sink_(sink), desk_(threads, [&loop] { loop.wake(); }) {
+    : loop_(loop), links_(links), files_(files), sink_(sink), submitter_(threads, [&loop] { loop.wake(); }) {
   links_.set_authenticator(*this);
   loop_.join(*this);
 }
@@ -71,7 +71,7 @@ Result<void, std::string> NodeAuthenticator::attend(const Node& node, BrokerId i
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
     OTTLA_TRY(const KeyPair keys, make_key_pair());
-    OTTLA_TRY(const std::string certificate, certify_node(nodes_authority_, keys.public_key, name_of({cluster, id})));
+    OTTLA_TRY(const std::string certificate, issue_node_certificate(nodes_authority_, keys.public_key, name_of({cluster, id})));
     OTTLA_TRY_DONE(folder.write(secure_file::kNode, certificate + keys.private_key));
     OTTLA_TRY_DONE(open());
   }
@@ -103,12 +103,12 @@ bool NodeAuthenticator::votes(BrokerId node) const { return std::ranges::count(n
 // --- Turns
 
 bool NodeAuthenticator::wants_turn() const {
-  return desk_.any_finished() || (node_ != nullptr && node_->broker().image()->end() > members_.end);
+  return submitter_.any_finished() || (node_ != nullptr && node_->broker().image()->end() > members_.end);
 }
 
 void NodeAuthenticator::turn(Instant now) {
   bool may_write = true;  // after a failure, the next look tries again
-  desk_.take_finished(finished_);
+  submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
     const auto& job = finished<SecretsWrite>(*result);
     unwritten_.insert(job.left().begin(), job.left().end());  // but for those that have a newer text
@@ -124,7 +124,7 @@ void NodeAuthenticator::turn(Instant now) {
   }
   if (writes_ || !may_write || unwritten_.empty()) return;
   writes_ = true;
-  desk_.start(JobId(1), std::make_unique<SecretsWrite>(files_.folder(), std::exchange(unwritten_, {})));
+  submitter_.start(JobId(1), std::make_unique<SecretsWrite>(files_.folder(), std::exchange(unwritten_, {})));
 }
 
 void NodeAuthenticator::follow_members() {

@@ -90,8 +90,8 @@ class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
   std::string complaint_;  // the last that was logged
   SecureFolder::Files unwritten_;
   bool writes_ = false;
-  JobThreads::Desk desk_;
-  JobThreads::Desk::Finished finished_;
+  JobThreads::Submitter submitter_;
+  JobThreads::Submitter::Finished finished_;
 };
 
 }  // namespace ottla

@@ -26,7 +26,7 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& asker, const Ce
                        " does not have the keys of the authorities yet; try again"};
   if (errand.what == CertificateRequest::What::invite) return invite(asker, errand.secret);
   if (errand.what == CertificateRequest::What::renew) {
-    const auto made = certify_server(clients_authority_, errand.server_key, errand.names, kServerCertificateDays);
+    const auto made = issue_server_certificate(clients_authority_, errand.server_key, errand.names, kServerCertificateDays);
     return made.ok() ? CertificateResponse{.server_certificate = *made} : CertificateResponse{.refusal = made.error()};
   }
   if (!votes(asker.id)) return {.refusal = "only a voter gets the keys of the authorities"};
@@ -77,13 +77,13 @@ CertificateResponse NodeAuthenticator::admit(const CertificateRequest& errand, c
 }
 
 Result<CertificateResponse, std::string> NodeAuthenticator::certify(const CertificateRequest& errand, const NodeIdentity& pass) const {
-  OTTLA_TRY(const CertificateFacts of_nodes, read_certificate(nodes_authority_));
-  OTTLA_TRY(const CertificateFacts of_clients, read_certificate(clients_authority_));
+  OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
+  OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));
   CertificateResponse answer{
       .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .login_secret = files_.login_secret()};
-  OTTLA_TRY(answer.node_certificate, certify_node(nodes_authority_, errand.node_key, name_of(pass)));
+  OTTLA_TRY(answer.node_certificate, issue_node_certificate(nodes_authority_, errand.node_key, name_of(pass)));
   OTTLA_TRY(answer.server_certificate,
-            certify_server(clients_authority_, errand.server_key, errand.names, kServerCertificateDays));
+            issue_server_certificate(clients_authority_, errand.server_key, errand.names, kServerCertificateDays));
   return answer;
 }
 

@@ -87,7 +87,7 @@ Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entr
   OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
   OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodesTrust));
   OTTLA_TRY(const std::string address, folder.read(secure_file::kAddress));
-  OTTLA_TRY(const CertificateFacts authority, read_certificate(trusted));
+  OTTLA_TRY(const CertificateInfo authority, read_certificate(trusted));
   OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
   Visitor visitor(std::move(tls), std::nullopt);
   const std::string secret = make_password(entropy);
@@ -97,7 +97,7 @@ Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entr
     answer = visitor.ask(answer->controller, errand);
   if (!answer.ok()) return Failure("does the node run? " + answer.error());
   if (!answer->refusal.empty()) return Failure(answer->refusal);
-  OTTLA_TRY(const CertificateFacts controller, read_certificate(answer->node_certificate));
+  OTTLA_TRY(const CertificateInfo controller, read_certificate(answer->node_certificate));
   const Token token{read_pass(controller.subject).value_or(NodeIdentity()), authority.fingerprint, secret};
   return Invitation{token.text(), answer->controller};
 }

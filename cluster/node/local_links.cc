@@ -53,7 +53,7 @@ void LocalLinks::take(AcceptedSocket connection) {
   sink_.warn("refused a node of another process: this cluster runs in one", {{"address", connection.address.text}});
 }
 
-void LocalLinks::tell_news() { tell(news_, listener_); }
+void LocalLinks::deliver_events() { tell(news_, listener_); }
 
 // The broker has just heard all news, so it speaks to the process that runs now.
 void LocalLinks::send(std::vector<PeerEnvelope>& messages) {

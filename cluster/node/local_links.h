@@ -47,10 +47,10 @@ class LocalLinks final : public Links {
   void set_self(PeerNode) override {}
   void start(PeerNode self, PeerListener& listener) override;
 
-  // --- PeerCarrier
+  // --- PeerTransport
   void take(AcceptedSocket connection) override;
-  [[nodiscard]] bool has_news() const override { return !news_.empty(); }
-  void tell_news() override;
+  [[nodiscard]] bool has_events() const override { return !news_.empty(); }
+  void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
  private:

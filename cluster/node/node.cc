@@ -159,7 +159,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.boot_id = boot_id();
   broker.admin = options.admin;
   broker.login_secret = options.login_secret;
-  broker.has_secure_links = !is_reachable || options.links->is_guarded();
+  broker.has_secure_links = !is_reachable || options.links->authenticates_peers();
   for (const BoundListener& listener : clients) {
     broker.listeners.push_back({listener.endpoint.name, listener.endpoint.advertised_host,
                                 listener.endpoint.advertised_port, false, listener.endpoint.mechanisms,
@@ -228,7 +228,7 @@ void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListene
     const Endpoint& endpoint = client.endpoint;
     listeners.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
     host->listen(ListenerId(id++), endpoint.name, std::move(client.socket), socket_options(settings),
-                 {.tls = std::move(client.keys.tls), .has_logins = !endpoint.mechanisms.empty()});
+                 {.tls = std::move(client.keys.tls), .has_sasl = !endpoint.mechanisms.empty()});
   }
   for (BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;

@@ -83,7 +83,7 @@ Result<void, std::string> make_authority_files(const SecureFolder& folder, std::
                                                std::string_view without, const std::string& name) {
   if (folder.has(with_key)) return {};
   OTTLA_TRY(const std::string authority, make_authority(name));
-  OTTLA_TRY(const CertificateFacts facts, read_certificate(authority));
+  OTTLA_TRY(const CertificateInfo facts, read_certificate(authority));
   OTTLA_TRY_DONE(folder.write(without, facts.pem));
   return folder.write(with_key, authority);
 }
@@ -239,7 +239,7 @@ Result<void, std::string> SecureFiles::renew_certificate() const {
   if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
   OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
   OTTLA_TRY(const KeyPair keys, make_key_pair());
-  OTTLA_TRY(const std::string certificate, certify_server(authority, keys.public_key, names_, kServerCertificateDays));
+  OTTLA_TRY(const std::string certificate, issue_server_certificate(authority, keys.public_key, names_, kServerCertificateDays));
   return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
 }
 

@@ -4,7 +4,7 @@
 // A link is opened when there is something to say. While it opens, messages wait. If a link ends, a new one is opened
 // at once, to learn whether the other process lives: when its machine refuses the connection, it does not.
 //
-// The loop runs the links, and the Host of the broker calls them as its PeerCarrier.
+// The loop runs the links, and the Host of the broker calls them as its PeerTransport.
 #pragma once
 
 #include <deque>
@@ -103,7 +103,7 @@ inline void tell(std::deque<PeerEvent>& waiting, PeerListener* listener) {
   }
 }
 
-class Links : public PeerCarrier {
+class Links : public PeerTransport {
  public:
   static constexpr Duration kPatience = Duration::from_s(1);
   // The arguments must outlive the links. A node has `patience` to open a link.

@@ -8,7 +8,7 @@
 namespace ottla {
 
 // Anybody can call this node, so these handshakes get only a part of a turn. The node's own calls always go on.
-void PeerLinks::shake_hands() {
+void PeerLinks::continue_handshake() {
   std::optional<Instant> until;
   for (const auto& [number, connection] : connections_) {
     PeerStream& stream = connection->stream();

@@ -63,7 +63,7 @@ PeerLinks::PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration pa
     : loop_(loop),
       patience_(patience),
       sink_(sink),
-      desk_(threads, [&loop] { loop.wake(); }),
+      submitter_(threads, [&loop] { loop.wake(); }),
       prng_(static_cast<uint64_t>(monotonic_now().ns())) {
   loop_.join(*this);
 }
@@ -86,7 +86,7 @@ void PeerLinks::start(PeerNode self, PeerListener& listener) {
 void PeerLinks::turn(Instant now) {
   for (const uint64_t number : closed_) connections_.erase(number);
   closed_.clear();
-  desk_.take_finished(finished_);
+  submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
     const std::deque<GoOn> waiting = std::move(lookups_.front().waiting);
     lookups_.pop_front();
@@ -102,12 +102,12 @@ void PeerLinks::turn(Instant now) {
     if (peer.next != nullptr && is_over(peer.next->opens_until, now)) next_failed(peer, false, true);
     if (peer.wants_link && peer.next == nullptr && peer.call_at <= now) call(peer, now);
   }
-  if (guard_ != nullptr) shake_hands();
+  if (guard_ != nullptr) continue_handshake();
   for (const auto& [number, connection] : connections_) connection->stream().flush(now);
 }
 
 bool PeerLinks::wants_turn() const {
-  return !closed_.empty() || desk_.any_finished() ||
+  return !closed_.empty() || submitter_.any_finished() ||
          std::any_of(connections_.begin(), connections_.end(), [](const auto& each) {
            return each.second->stream().wants_flush() || each.second->stream().wants_handshake();
          });
@@ -178,7 +178,7 @@ void PeerLinks::with_address(const std::string& text, GoOn go_on) {
 
 void PeerLinks::begin_lookup() {
   const auto endpoint = read_endpoint(lookups_.front().address);
-  desk_.start(JobId(++last_number_), std::make_unique<NameLookup>(std::string(endpoint->host), endpoint->port));
+  submitter_.start(JobId(++last_number_), std::make_unique<NameLookup>(std::string(endpoint->host), endpoint->port));
 }
 
 void PeerLinks::connect(Peer& peer, const SocketAddress& address) {
@@ -276,7 +276,7 @@ void PeerLinks::drop_a_stranger() {
 
 void PeerLinks::take(AcceptedSocket connection) {
   if (strangers_.size() >= limits::kPeerStrangersMax) drop_a_stranger();
-  limit_silence(connection.socket, kSilenceMax);
+  set_keepalive_timeout(connection.socket, kSilenceMax);
   const PeerConnection& opened = open_connection(std::move(connection.socket), PeerStream::Side::callee);
   strangers_.emplace(
       opened.number(),

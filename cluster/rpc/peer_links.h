@@ -35,11 +35,11 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   void drop_former_members() override;
   void send_certificate_request(const std::string& address, const CertificateRequest& errand, Answered<CertificateResponse> answered) override;
 
-  // --- PeerCarrier
+  // --- PeerTransport
   void take(AcceptedSocket connection) override;
-  [[nodiscard]] bool is_guarded() const override { return guard_ != nullptr; }
-  [[nodiscard]] bool has_news() const override { return !news_.empty(); }
-  void tell_news() override;
+  [[nodiscard]] bool authenticates_peers() const override { return guard_ != nullptr; }
+  [[nodiscard]] bool has_events() const override { return !news_.empty(); }
+  void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
  private:
@@ -133,7 +133,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   void answer_newcomer(PeerMessage answer);
 
   // --- In a secure cluster (peer_guarded.cc)
-  void shake_hands();
+  void continue_handshake();
   void turn_away(PeerConnection& connection, const std::string& why);
   // Why the other end cannot be this node; empty if it is, or if the cluster is not secure.
   [[nodiscard]] std::string doubt_about(const PeerConnection& connection, const PeerNode& claimed) const;
@@ -165,8 +165,8 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   Loop& loop_;
   const Duration patience_;
   LogSink& sink_;
-  JobThreads::Desk desk_;  // looks up names
-  JobThreads::Desk::Finished finished_;
+  JobThreads::Submitter submitter_;  // looks up names
+  JobThreads::Submitter::Finished finished_;
   // The first one runs. The others wait, because the disks need the same threads, and each lookup may take seconds.
   std::deque<Lookup> lookups_;
   PeerNode self_;

@@ -106,6 +106,6 @@ void PeerLinks::take_up(Peer& peer) {
   }
 }
 
-void PeerLinks::tell_news() { tell(news_, listener_); }
+void PeerLinks::deliver_events() { tell(news_, listener_); }
 
 }  // namespace ottla

@@ -80,7 +80,7 @@ PeerStream::Handshake PeerStream::go_on_with_handshake() {
     if (const Handshake greeted = greet(); greeted != Handshake::done) return greeted;
     encrypt(std::move(next_tls_));
   }
-  return shake_hands();
+  return continue_handshake();
 }
 
 void PeerStream::begin_talking() {

@@ -31,8 +31,8 @@ std::unique_ptr<Job> steps(int count, std::function<void()> work) {
 TEST(JobThreads, give_each_desk_its_own_jobs_back) {
   JobThreads threads(2);
   std::atomic<int> told_a{0};
-  JobThreads::Desk a(threads, [&] { ++told_a; });
-  JobThreads::Desk b(threads, [] {});
+  JobThreads::Submitter a(threads, [&] { ++told_a; });
+  JobThreads::Submitter b(threads, [] {});
   constexpr uint64_t kJobs = 500;
   std::atomic<uint64_t> stepped{0};
   for (uint64_t i = 0; i < kJobs; ++i) {
@@ -41,7 +41,7 @@ TEST(JobThreads, give_each_desk_its_own_jobs_back) {
   }
   std::vector<uint64_t> from_a;
   std::vector<uint64_t> from_b;
-  JobThreads::Desk::Finished finished;
+  JobThreads::Submitter::Finished finished;
   for (int waited = 0; from_a.size() + from_b.size() < 2 * kJobs && waited < 10'000; ++waited) {
     a.take_finished(finished);
     for (const auto& [id, job] : finished) from_a.push_back(id.value());
@@ -64,19 +64,19 @@ TEST(JobThreads, give_each_desk_its_own_jobs_back) {
 // A compaction may run for minutes, and a sync must not wait for it.
 TEST(JobThreads, let_short_jobs_pass_between_the_steps_of_long_ones) {
   JobThreads threads(1);
-  JobThreads::Desk desk(threads, [] {});
+  JobThreads::Submitter submitter(threads, [] {});
   std::atomic<int> long_steps{0};
   std::atomic<int> steps_before_short{-1};
   std::latch begun(1);
-  desk.start(JobId(1), steps(1000, [&] {
+  submitter.start(JobId(1), steps(1000, [&] {
                if (long_steps++ == 0) begun.wait();
              }));
-  desk.start(JobId(2), steps(1, [&] { steps_before_short = long_steps.load(); }));
+  submitter.start(JobId(2), steps(1, [&] { steps_before_short = long_steps.load(); }));
   begun.count_down();
-  JobThreads::Desk::Finished finished;
+  JobThreads::Submitter::Finished finished;
   size_t count = 0;
   for (int waited = 0; count < 2 && waited < 10'000; ++waited) {
-    desk.take_finished(finished);
+    submitter.take_finished(finished);
     count += finished.size();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
@@ -91,13 +91,13 @@ TEST(JobThreads, drop_the_waiting_jobs_of_a_desk_that_closes) {
   std::atomic<int> late_steps{0};
   std::atomic<bool> told{false};
   {
-    JobThreads::Desk desk(threads, [] {});
-    desk.start(JobId(1), steps(1'000'000, [&] {
+    JobThreads::Submitter submitter(threads, [] {});
+    submitter.start(JobId(1), steps(1'000'000, [&] {
                  if (!told.exchange(true)) begun.count_down();
                  if (stopped) ++late_steps;
                }));
     for (uint64_t i = 2; i < 100; ++i) {
-      desk.start(JobId(i), steps(1'000'000, [&] { late_steps += stopped ? 1 : 0; }));
+      submitter.start(JobId(i), steps(1'000'000, [&] { late_steps += stopped ? 1 : 0; }));
     }
     begun.wait();
   }

@@ -77,7 +77,7 @@ void TestClient::abort() {
   close();
 }
 
-EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const ListenerGuard& guard) {
+EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard) {
   std::promise<void> started;
   thread_ = std::thread([&] { run(settings, listeners, guard, started); });
   started.get_future().wait();
@@ -88,7 +88,7 @@ EchoHost::~EchoHost() {
   thread_.join();
 }
 
-void EchoHost::run(const SettingValues* settings, size_t listeners, const ListenerGuard& guard,
+void EchoHost::run(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard,
                    std::promise<void>& started) {
   JobThreads threads(2);
   Loop loop;

@@ -54,7 +54,7 @@ class SilentSink final : public LogSink {
 // An EchoHandler behind a listener at a free port. Its loop has its own thread.
 class EchoHost {
  public:
-  explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1, const ListenerGuard& guard = {});
+  explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1, const ListenerSecurity& guard = {});
   ~EchoHost();
   EchoHost(const EchoHost&) = delete;
   EchoHost& operator=(const EchoHost&) = delete;
@@ -87,7 +87,7 @@ class EchoHost {
   SilentSink sink;
 
  private:
-  void run(const SettingValues* settings, size_t listeners, const ListenerGuard& guard, std::promise<void>& started);
+  void run(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard, std::promise<void>& started);
 
   std::vector<uint16_t> ports_;
   Loop* loop_ = nullptr;

@@ -24,7 +24,7 @@ std::string localhost_pem() {
   return text.str();
 }
 
-ListenerGuard guard() {
+ListenerSecurity guard() {
   auto server = TlsServer::make({.certificates = localhost_pem(), .key = localhost_pem()});
   EXPECT_TRUE(server.ok()) << server.error();
   return {.tls = *server};
@@ -35,7 +35,7 @@ class SecretClient {
  public:
   SecretClient(uint16_t port, const TlsClient::Options& options, const std::string& host = "localhost")
       : plain_(port), tls_(TlsClient::make(options).value()), session_(tls_->connect(plain_.socket().number(), host)) {
-    greeted_ = session_->shake_hands();
+    greeted_ = session_->continue_handshake();
   }
 
   [[nodiscard]] bool is_greeted() const { return greeted_ == TlsSession::Outcome::done; }

@@ -26,7 +26,7 @@ class Linked {
     EXPECT_TRUE(messages.empty());
   }
   void hear() {
-    while (links_.has_news()) links_.tell_news();
+    while (links_.has_events()) links_.deliver_events();
   }
   PeerDiary diary;
 

@@ -15,7 +15,7 @@ class SimpleGuard final : public PeerAuthenticator {
  public:
   SimpleGuard(const std::string& authority, int32_t id) {
     const KeyPair keys = make_key_pair().value();
-    const std::string own = certify_node(authority, keys.public_key, std::to_string(id)).value() + keys.private_key;
+    const std::string own = issue_node_certificate(authority, keys.public_key, std::to_string(id)).value() + keys.private_key;
     server_ = TlsServer::make({.certificates = own, .key = own, .trusted = authority}).value();
     client_ = TlsClient::make({.trusted = authority, .checks_name = false, .own = id == 0 ? "" : own}).value();
   }
