@@ -5,13 +5,13 @@ namespace ottla {
 namespace {
 
 void write(const ForwardedRequest& asked, peer::ControllerRequest::Builder request) {
-  const auto& [api_key, api_version, body, of_node, principal, client_id, client_host, timeout_ms] = asked;
+  const auto& [api_key, api_version, body, is_internal, principal, client_id, client_host, timeout_ms] = asked;
   const auto& [type, name] = principal;
   auto to = request.initForwarded();
   to.setApiKey(api_key);
   to.setApiVersion(api_version);
   to.setBody(data_of(body));
-  to.setOfNode(of_node);
+  to.setOfNode(is_internal);
   to.setPrincipalType(text_of(type));
   to.setPrincipalName(text_of(name));
   to.setClientId(text_of(client_id));
@@ -109,7 +109,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
           .api_key = from.getApiKey(),
           .api_version = from.getApiVersion(),
           .body = read_data(from.getBody()),
-          .of_node = from.getOfNode(),
+          .is_internal = from.getOfNode(),
           .principal = {.type = read_text(from.getPrincipalType()), .name = read_text(from.getPrincipalName())},
           .client_id = read_text(from.getClientId()),
           .client_host = read_text(from.getClientHost()),

@@ -29,7 +29,7 @@ struct ForwardedRequest {
   int16_t api_key = 0;
   int16_t api_version = 0;
   Bytes body;
-  bool of_node = false;  // a node asks for itself, so access rules do not judge it
+  bool is_internal = false;  // a node asks for itself, so access rules do not judge it
   Principal principal = Principal::anonymous();
   std::string client_id;
   std::string client_host;  // "127.0.0.1"

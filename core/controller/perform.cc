@@ -98,7 +98,7 @@ Outcome perform(const OperationContext& context, const ControllerRequest& reques
   if (const auto* forwarded = std::get_if<ForwardedRequest>(&request.what)) {
     operation.version = forwarded->api_version;
     operation.client = forwarded;
-    if (!forwarded->of_node) operation.rules = context.rules;
+    if (!forwarded->is_internal) operation.rules = context.rules;
     run_forwarded(operation, *forwarded, outcome.response);
   } else if (const auto* registration = std::get_if<RegisterBroker>(&request.what)) {
     operations::register_broker(operation, *registration, outcome.response);

@@ -78,7 +78,7 @@ ForwardedRequest internal_topic_creation(const Services& services, const Request
   forwarded.api_key = Creation::kApi.key;
   forwarded.api_version = kVersion;
   forwarded.body = body.freeze();
-  forwarded.of_node = true;  // the topic is the cluster's, whoever needs it first
+  forwarded.is_internal = true;  // the topic is the cluster's, whoever needs it first
   forwarded.client_id = request.client_id();
   forwarded.timeout_ms = kInternalTopicWait.ms();
   return forwarded;
