@@ -86,8 +86,8 @@ void add_config_option(CLI::App& verb, std::string& file) {
 
 std::string client_file(const std::string& config, const std::string& bootstrap) {
   const SecureFolder folder(kDefaultData);
-  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminLogin);
-  return is_admin ? folder.path(secure_file::kAdminLogin) : config;
+  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminConfig);
+  return is_admin ? folder.path(secure_file::kAdminConfig) : config;
 }
 
 std::vector<Property> read_client_file(const std::string& file) {

@@ -59,8 +59,8 @@ std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
 
 // Where the user will log in: at --at, or else where the administrator does. The administrator's own keys stay out of
 // it.
-LoginFile find_entrance(const UserOptions& options) {
-  LoginFile entrance{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
+ClientConfigFile find_entrance(const UserOptions& options) {
+  ClientConfigFile entrance{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
   const std::map<std::string, std::string> own = own_settings(options);
   const bool trusts_pem = !own.contains("ssl.truststore.password");
   for (const auto& [name, value] : own) {
@@ -136,7 +136,7 @@ std::vector<AccessRule> rules_of(const UserOptions& options) {
 
 void add(const UserOptions& options) {
   PosixEntropy entropy;
-  LoginFile login = find_entrance(options);
+  ClientConfigFile login = find_entrance(options);
   login.password = make_password(entropy);
   const std::filesystem::path path = options.file.empty() ? options.name + ".properties" : options.file;
   const auto other = std::filesystem::path(path).replace_extension(".librdkafka.conf");

@@ -32,7 +32,7 @@ Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::O
   if (!bell.is_open()) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
   std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(bell)));
   try {
-    made->thread_ = start_quiet_thread([self = made.get()] { self->run(); });
+    made->thread_ = start_thread_without_signals([self = made.get()] { self->run(); });
   } catch (const std::system_error& error) {
     return Failure(no_resources("no thread is left", error.what()));
   }

@@ -79,8 +79,8 @@ class SharedClient final : ClientHost::Sharing {
   void run();
   void wake();
   int sleep(std::vector<pollfd>& sockets, int ms) override;
-  void let_in() override { mutex_.unlock(); }
-  void go_on_alone() override { mutex_.lock(); }
+  void release_lock() override { mutex_.unlock(); }
+  void acquire_lock() override { mutex_.lock(); }
   [[nodiscard]] bool is_connected();
   void tell_of_connection();
   [[nodiscard]] std::string why_not_connected();

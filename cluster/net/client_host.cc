@@ -55,9 +55,9 @@ Client::Options ClientHost::with_entropy(Client::Options options) {
 template <class Call>
 auto ClientHost::outside(Call&& call) {
   if (sharing_ == nullptr) return call();
-  sharing_->let_in();
+  sharing_->release_lock();
   auto result = call();
-  sharing_->go_on_alone();
+  sharing_->acquire_lock();
   return result;
 }
 

@@ -27,8 +27,8 @@ class ClientHost {
     virtual ~Sharing() = default;
     // Sleeps until one of the sockets is ready, or for `ms`, and returns what poll() returns.
     virtual int sleep(std::vector<pollfd>& sockets, int ms) = 0;
-    virtual void let_in() = 0;
-    virtual void go_on_alone() = 0;
+    virtual void release_lock() = 0;
+    virtual void acquire_lock() = 0;
   };
 
   explicit ClientHost(Client& client, Sharing* sharing = nullptr);

@@ -7,7 +7,7 @@ namespace ottla {
 // The delegated constructor completes the object first. So when a thread cannot be created, the destructor ends the
 // others.
 JobThreads::JobThreads(size_t count) : JobThreads() {
-  for (size_t i = 0; i < count; ++i) threads_.push_back(start_quiet_thread([this] { work(); }));
+  for (size_t i = 0; i < count; ++i) threads_.push_back(start_thread_without_signals([this] { work(); }));
 }
 
 JobThreads::~JobThreads() {

@@ -11,7 +11,7 @@ namespace ottla {
 
 // Throws std::system_error if the system has no thread left.
 template <class Work>
-std::thread start_quiet_thread(Work&& work) {
+std::thread start_thread_without_signals(Work&& work) {
   // A thread inherits the mask of the thread that creates it.
   struct Blocked {
     Blocked() {

@@ -14,7 +14,7 @@
 namespace ottla {
 namespace {
 
-std::string trust_lines(const LoginFile& login) {
+std::string trust_lines(const ClientConfigFile& login) {
   if (login.trusted.empty() && login.trusted_pem.empty()) return "";
   if (login.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n";
   std::string lines = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
@@ -24,7 +24,7 @@ std::string trust_lines(const LoginFile& login) {
 
 }  // namespace
 
-std::string text_of(const LoginFile& login) {
+std::string text_of(const ClientConfigFile& login) {
   return "# Settings with which programs of " + login.user +
          " log in. Java's clients, `ottla --config` and ottla.connect(config=...) read this file.\n"
          "bootstrap.servers=" +
@@ -35,7 +35,7 @@ std::string text_of(const LoginFile& login) {
          login.user + "\" password=\"" + login.password + "\";\n";
 }
 
-std::string librdkafka_text_of(const LoginFile& login) {
+std::string librdkafka_text_of(const ClientConfigFile& login) {
   return "bootstrap.servers=" + login.address +
          "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
          (login.trusted.empty() ? "" : "ssl.ca.location=" + login.trusted + "\n") +

@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-struct LoginFile {
+struct ClientConfigFile {
   std::string user;
   std::string password;
   std::string address;  // "host:port"
@@ -18,9 +18,9 @@ struct LoginFile {
   std::string settings{};     // further lines
 };
 // In the syntax of Java's clients, which `ottla --config` reads, too.
-std::string text_of(const LoginFile& login);
+std::string text_of(const ClientConfigFile& login);
 // The same for librdkafka and what is built on it, such as kcat.
-std::string librdkafka_text_of(const LoginFile& login);
+std::string librdkafka_text_of(const ClientConfigFile& login);
 
 // 24 letters and digits, which need no quotes anywhere.
 std::string make_password(Entropy& entropy);

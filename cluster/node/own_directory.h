@@ -15,16 +15,16 @@
 
 namespace ottla {
 
-struct OwnDirectory {
+struct ClaimedDirectory {
   std::string name;
   std::unique_ptr<Disk> disk;  // locked for its next owner; null if there is no such directory
 };
 // This very one, which is created if need be.
-Result<OwnDirectory, StartError> claim_directory(const std::string& name);
+Result<ClaimedDirectory, StartError> claim_directory(const std::string& name);
 // One that `node` has left behind; with kNoBroker, any node of a cluster. `first` is the name of the first directory.
 // Blocks.
-Result<OwnDirectory, StartError> find_left_directory(const std::string& first, BrokerId node);
+Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node);
 // A new or empty one. It is created if need be.
-Result<OwnDirectory, StartError> make_new_directory(const std::string& first);
+Result<ClaimedDirectory, StartError> make_new_directory(const std::string& first);
 
 }  // namespace ottla

@@ -164,8 +164,8 @@ class Program {
                                 : std::to_string(node_count_) + " nodes listen";
     std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners);
     if (!metrics.empty()) text += ", metrics at " + joined(metrics);
-    if (secure_.files && secure_.files->folder().has(secure_file::kAdminLogin)) {
-      text += ", the admin logs in with " + secure_.files->folder().path(secure_file::kAdminLogin);
+    if (secure_.files && secure_.files->folder().has(secure_file::kAdminConfig)) {
+      text += ", the admin logs in with " + secure_.files->folder().path(secure_file::kAdminConfig);
     }
     text += ", data in " + directories_text(loaded_.values) + ", ready after " +
             std::to_string((monotonic_now() - begun_).ms()) + " ms";

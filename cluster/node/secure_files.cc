@@ -201,12 +201,12 @@ Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& no
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
   for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
-  LoginFile login{
+  ClientConfigFile login{
       .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
   if (files->has_own_certificate_) {
     OTTLA_TRY(login.trusted_pem, folder.read(secure_file::kTrust));
   }
-  OTTLA_TRY_DONE(folder.write(secure_file::kAdminLogin, text_of(login)));
+  OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(login)));
   return folder.remove(secure_file::kNewPassword);
 }
 

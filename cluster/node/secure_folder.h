@@ -27,7 +27,7 @@ inline constexpr std::string_view kAddress = "address";  // where `ottla invite`
 inline constexpr std::string_view kInvited = "invited";  // a node that did not found the cluster notes its port here
 // Only the founder has these:
 inline constexpr std::string_view kNewPassword = "admin.new";  // until the cluster has it
-inline constexpr std::string_view kAdminLogin = "admin.properties";
+inline constexpr std::string_view kAdminConfig = "admin.properties";
 
 }  // namespace secure_file
 

@@ -16,8 +16,8 @@ auto misuse(std::string text) { return Failure(StartError{std::move(text), Error
 
 // A node that joins may have a directory beside those of others (own_directory.h). Only that tells whether it is
 // secure.
-Result<OwnDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
-  OTTLA_TRY(OwnDirectory own, find_left_directory(first_directory(node), chosen_id(node)));
+Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
+  OTTLA_TRY(ClaimedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
   if (own.disk == nullptr && is_invited) {
     OTTLA_TRY(own, make_new_directory(first_directory(node)));
   }

@@ -11,7 +11,7 @@
 namespace ottla {
 
 struct SecureStart {
-  OwnDirectory directory;                  // the first one, if it had to be opened already
+  ClaimedDirectory directory;                  // the first one, if it had to be opened already
   std::optional<SecureFiles> files;        // none: the node is not secure
   std::optional<Incarnation> incarnation;  // of a node that has just been admitted
 };
