@@ -1,4 +1,4 @@
-// What replicas of a partition say to each other (core/replica/messages.h).
+// What replicas of a partition say to each other (core/replica/replication_messages.h).
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {

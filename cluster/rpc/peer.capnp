@@ -389,7 +389,7 @@ struct ControllerResponse {
   }
 }
 
-# --- Copies of partitions. core/replica/messages.h says who sends what when.
+# --- Copies of partitions. core/replica/replication_messages.h says who sends what when.
 
 struct ReplicationStream {
   topic @0 :Uuid;

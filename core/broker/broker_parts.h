@@ -37,7 +37,7 @@
 #include "core/log/marks.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

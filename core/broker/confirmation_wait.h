@@ -11,7 +11,7 @@
 
 #include "core/broker/parking.h"
 #include "core/broker/services.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "core/replica/topic_promise.h"
+#include "core/replica/durability_policy.h"
 
 namespace ottla {
 namespace {

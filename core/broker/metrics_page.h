@@ -8,7 +8,7 @@
 #include "core/broker/metrics.h"
 #include "core/metadata/image.h"
 #include "core/raft/quorum.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/broker/services.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 #include "core/wire/arena.h"
 
 namespace ottla {

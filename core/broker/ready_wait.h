@@ -9,7 +9,7 @@
 #include "core/broker/parking.h"
 #include "core/broker/request.h"
 #include "core/broker/services.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -16,7 +16,7 @@
 #include "core/base/time.h"
 #include "core/controller/channel.h"
 #include "core/metadata/image.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

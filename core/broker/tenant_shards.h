@@ -15,7 +15,7 @@
 
 #include "core/broker/parking.h"
 #include "core/metadata/delta.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 #include "core/state_machine/coordinator_runtime.h"
 
 namespace ottla {

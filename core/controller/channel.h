@@ -17,8 +17,8 @@
 #include "core/metadata/image.h"
 #include "core/model/errors.h"
 #include "core/model/principal.h"
-#include "core/replica/remains.h"
-#include "core/replica/rules.h"
+#include "core/replica/replica_log_info.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 

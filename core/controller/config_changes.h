@@ -24,7 +24,7 @@ Refusal check_changes(const Operation& operation, const ConfigResource& resource
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
-// Several brokers need one value of each shared setting (core/replica/topic_promise.h). Sets those that the image
+// Several brokers need one value of each shared setting (core/replica/durability_policy.h). Sets those that the image
 // lacks, to the values of this node, and removes those of single brokers.
 void share_settings(Operation& operation);
 // Whether the setting is shared, and has to stay when a request returns others to their defaults.

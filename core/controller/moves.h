@@ -2,7 +2,7 @@
 //
 // A move begins with a record that has the old replicas and the new ones. It ends when all new ones are in sync. Those
 // that leave go then, in a new leader epoch, if enough of the others are in sync to bear what the whole set could
-// (may_remove_replica() of core/replica/rules.h). Until then the partition needs no more replicas in sync than before.
+// (may_remove_replica() of core/replica/replication_rules.h). Until then the partition needs no more replicas in sync than before.
 #pragma once
 
 #include "core/controller/operation.h"

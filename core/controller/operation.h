@@ -20,7 +20,7 @@
 #include "core/metadata/image.h"
 #include "core/metadata/records.h"
 #include "core/model/settings_values.h"
-#include "core/replica/topic_promise.h"
+#include "core/replica/durability_policy.h"
 #include "core/wire/arena.h"
 
 namespace ottla {

@@ -1,5 +1,5 @@
 // What becomes of a partition when something happens to a broker, or when somebody asks for an election. change() is a
-// pure function: it puts the partition into the words of the rules (core/replica/rules.h), which decide.
+// pure function: it puts the partition into the words of the rules (core/replica/replication_rules.h), which decide.
 // change_partitions() applies it to the whole cluster. A partition that gets a leader, even the same one, begins a new
 // leader epoch.
 //
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/controller/operation.h"
-#include "core/replica/rules.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-// What the controller has heard of partitions that nobody may lead any more (core/replica/remains.h): which copies
+// What the controller has heard of partitions that nobody may lead any more (core/replica/replica_log_info.h): which copies
 // there are, and where their logs end. Brokers say it with each heartbeat, so none of this is written down.
 //
 // A broker with a longer copy may still speak up. So the choice stays open until every broker with a copy has spoken,
@@ -14,7 +14,7 @@
 
 #include "core/base/time.h"
 #include "core/metadata/image.h"
-#include "core/replica/remains.h"
+#include "core/replica/replica_log_info.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 // say (rules.h), and lets readers see up to there. If the partition has no other copy, that is its own durable end. A
 // follower takes its leader's log and high watermark.
 //
-// What it does for other copies is in leading.h and following.h, and copy_traffic.h carries what they say. A partition
+// What it does for other copies is in partition_leader.h and partition_follower.h, and replication_traffic.h carries what they say. A partition
 // with a single copy has neither, and pays nothing for them.
 //
 //   loading      the log is being recovered or cut; requests wait for the notice that it is ready
@@ -26,8 +26,8 @@
 #include "core/log/replicated_log.h"
 #include "core/metadata/image.h"
 #include "core/model/errors.h"
-#include "core/replica/following.h"
-#include "core/replica/leading.h"
+#include "core/replica/partition_follower.h"
+#include "core/replica/partition_leader.h"
 #include "core/replica/topic_settings.h"
 
 namespace ottla {

@@ -6,7 +6,7 @@
 #include "core/io/whole_file.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

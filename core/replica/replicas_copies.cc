@@ -2,7 +2,7 @@
 // until somebody asks for it.
 #include <algorithm>
 
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

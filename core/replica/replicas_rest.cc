@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/model/settings_handles.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -10,7 +10,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/handlers.h"
 #include "core/model/topic_name.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 #include "core/wire/messages/35_describe_log_dirs.h"
 
 namespace ottla {

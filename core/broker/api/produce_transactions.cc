@@ -5,7 +5,7 @@
 #include "core/broker/api/produce_work.h"
 #include "core/broker/transaction_check.h"
 #include "core/model/settings_handles.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/controller/channel.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -2,7 +2,7 @@
 // it is, and cluster/rpc will translate it.
 //
 // A question has a number, which its sender chooses, and the time for which its sender waits. The answer has the same
-// number. What the metadata quorum and the replicas of partitions say (core/raft/messages.h, core/replica/messages.h)
+// number. What the metadata quorum and the replicas of partitions say (core/raft/messages.h, core/replica/replication_messages.h)
 // has neither, because whoever hears nothing asks again. Questions about a transaction are asked in parts if it has
 // many partitions, so that votes need not wait behind them.
 //
@@ -18,7 +18,7 @@
 #include "core/broker/transaction_check.h"
 #include "core/controller/channel.h"
 #include "core/raft/messages.h"
-#include "core/replica/messages.h"
+#include "core/replica/replication_messages.h"
 #include "core/transaction/marker_channel.h"
 
 namespace ottla {

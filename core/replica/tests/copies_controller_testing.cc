@@ -5,7 +5,7 @@
 
 #include "core/controller/partition_change.h"
 #include "core/metadata/delta.h"
-#include "core/replica/tests/copies_testing.h"
+#include "core/replica/tests/replication_testing.h"
 #include "core/wire/codec.h"
 #include "core/wire/messages/44_incremental_alter_configs.h"
 #include "core/wire/records/metadata_topics.h"

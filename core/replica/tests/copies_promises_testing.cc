@@ -1,7 +1,7 @@
 // The producers of CopiesWorld, and whether what they were promised holds.
 #include <algorithm>
 
-#include "core/replica/tests/copies_testing.h"
+#include "core/replica/tests/replication_testing.h"
 
 namespace ottla::replica_testing {
 

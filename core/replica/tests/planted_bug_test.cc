@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "core/base/tests/planted_testing.h"
-#include "core/replica/tests/copies_testing.h"
-#include "core/replica/tests/orders_testing.h"
+#include "core/replica/tests/replication_testing.h"
+#include "core/replica/tests/model_check_testing.h"
 
 namespace ottla::replica_testing {
 namespace {

@@ -19,7 +19,7 @@
 #include "core/log/tests/log_testing.h"
 #include "core/metadata/records.h"
 #include "core/replica/data_directories.h"
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 namespace ottla::replica_testing {
 

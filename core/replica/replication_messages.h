@@ -23,7 +23,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/uuid.h"
-#include "core/replica/rules.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 

@@ -28,10 +28,10 @@
 #include "core/metadata/image.h"
 #include "core/model/limits.h"
 #include "core/model/settings_values.h"
-#include "core/replica/copy_traffic.h"
-#include "core/replica/remains.h"
+#include "core/replica/replication_traffic.h"
+#include "core/replica/replica_log_info.h"
 #include "core/replica/replica.h"
-#include "core/replica/upkeep.h"
+#include "core/replica/log_maintenance.h"
 
 namespace ottla {
 

@@ -1,5 +1,5 @@
 // A broker with copies of partitions that another one has too. The test speaks for the other one.
-#include "core/replica/copy_traffic.h"
+#include "core/replica/replication_traffic.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // All partitions of a broker: how they follow the image, and the upkeep of their logs.
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "core/replica/upkeep.h"
+#include "core/replica/log_maintenance.h"
 
 #include <algorithm>
 #include <utility>

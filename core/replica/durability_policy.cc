@@ -1,4 +1,4 @@
-#include "core/replica/topic_promise.h"
+#include "core/replica/durability_policy.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/replica/tests/copies_testing.h"
+#include "core/replica/tests/replication_testing.h"
 
 #include <algorithm>
 

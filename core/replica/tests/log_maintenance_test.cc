@@ -1,5 +1,5 @@
 // The work on logs that no request asks for: retention and compaction.
-#include "core/replica/upkeep.h"
+#include "core/replica/log_maintenance.h"
 
 #include <gtest/gtest.h>
 

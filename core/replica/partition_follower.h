@@ -10,7 +10,7 @@
 
 #include "core/base/time.h"
 #include "core/log/log.h"
-#include "core/replica/messages.h"
+#include "core/replica/replication_messages.h"
 
 namespace ottla {
 

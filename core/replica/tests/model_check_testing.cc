@@ -1,11 +1,11 @@
-#include "core/replica/tests/orders_testing.h"
+#include "core/replica/tests/model_check_testing.h"
 
 #include <cstdio>
 #include <cstring>
 #include <utility>
 
-#include "core/replica/remains.h"
-#include "core/replica/tests/toy_partition_testing.h"
+#include "core/replica/replica_log_info.h"
+#include "core/replica/tests/model_state_testing.h"
 
 // Numbers go into fields of a few bits all the time, and fit.
 #pragma GCC diagnostic push

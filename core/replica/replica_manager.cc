@@ -1,4 +1,4 @@
-#include "core/replica/replicas.h"
+#include "core/replica/replica_manager.h"
 
 #include <algorithm>
 #include <utility>

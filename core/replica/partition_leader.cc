@@ -1,4 +1,4 @@
-#include "core/replica/leading.h"
+#include "core/replica/partition_leader.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "core/replica/rules.h"
+#include "core/replica/replication_rules.h"
 
 #include <algorithm>
 

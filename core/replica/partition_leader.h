@@ -17,8 +17,8 @@
 #include "core/log/log.h"
 #include "core/log/records_reader.h"
 #include "core/metadata/image.h"
-#include "core/replica/messages.h"
-#include "core/replica/rules.h"
+#include "core/replica/replication_messages.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/replica/tests/toy_partition_testing.h"
+#include "core/replica/tests/model_state_testing.h"
 
 #include <cstring>
 #include <utility>

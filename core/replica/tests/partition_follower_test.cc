@@ -1,5 +1,5 @@
 // A follower's log and what its leader sends.
-#include "core/replica/following.h"
+#include "core/replica/partition_follower.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 
 #include <cstdio>
 
-#include "core/replica/tests/copies_testing.h"
+#include "core/replica/tests/replication_testing.h"
 
 namespace ottla::replica_testing {
 namespace {

@@ -9,7 +9,7 @@
 #include <map>
 #include <vector>
 
-#include "core/replica/messages.h"
+#include "core/replica/replication_messages.h"
 #include "core/replica/replica.h"
 
 namespace ottla {

@@ -1,4 +1,4 @@
-#include "core/replica/copy_traffic.h"
+#include "core/replica/replication_traffic.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 // The leader of a partition with copies on the brokers 2 and 3: whom it believes, for whom it waits, and whom it asks
 // for.
-#include "core/replica/leading.h"
+#include "core/replica/partition_leader.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "core/replica/following.h"
+#include "core/replica/partition_follower.h"
 
 #include <algorithm>
 
 #include "core/replica/planted_bugs.h"
-#include "core/replica/rules.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/replica/rules.h"
+#include "core/replica/replication_rules.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/base/prng.h"
-#include "core/replica/tests/orders_testing.h"
+#include "core/replica/tests/model_check_testing.h"
 
 namespace ottla {
 namespace {

@@ -6,8 +6,8 @@
 #include <array>
 #include <bit>
 
-#include "core/replica/rules.h"
-#include "core/replica/tests/orders_testing.h"
+#include "core/replica/replication_rules.h"
+#include "core/replica/tests/model_check_testing.h"
 
 // Numbers go into fields of a few bits all the time, and fit.
 #pragma GCC diagnostic push
