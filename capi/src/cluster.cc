@@ -126,7 +126,7 @@ ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) noexcep
   while (true) {
     std::string lacks;
     ottla_error* error = with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
-      lacks = nodes.missing_copy();
+      lacks = nodes.under_replicated_partition();
       return ottla::Result<void, ottla::ClusterError>();
     });
     if (error != nullptr || lacks.empty()) return error;

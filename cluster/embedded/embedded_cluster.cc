@@ -354,10 +354,10 @@ Result<void, ClusterError> EmbeddedCluster::heal_link(int32_t one, int32_t other
   });
 }
 
-std::string EmbeddedCluster::missing_copy() {
+std::string EmbeddedCluster::under_replicated_partition() {
   std::string missing;
   parts_->thread->run_until([&](Loop&) {
-    missing = find_missing_copy(*parts_->nodes);
+    missing = find_under_replicated_partition(*parts_->nodes);
     return true;
   });
   return missing;

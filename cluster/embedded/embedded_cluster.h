@@ -62,7 +62,7 @@ class EmbeddedCluster {
   Result<void, ClusterError> heal_link(int32_t one, int32_t other);
 
   // Names a partition that lacks a copy, and says why; empty if all copies are in sync.
-  std::string missing_copy();
+  std::string under_replicated_partition();
 
   // With a permanent directory, answers the requests that have begun and syncs all data. With a temporary one, just
   // ends. The cluster is closed even when this fails. Call it once.

@@ -29,7 +29,7 @@ std::string trouble_of(const LocalNodes& nodes, const PartitionImage& partition,
 
 }  // namespace
 
-std::string find_missing_copy(const LocalNodes& nodes) {
+std::string find_under_replicated_partition(const LocalNodes& nodes) {
   std::string found;
   newest_image(nodes)->for_each_topic([&](const TopicImage& topic) {
     for (size_t at = 0; at < topic.partitions.size() && found.empty(); ++at) {

@@ -9,6 +9,6 @@ namespace ottla {
 
 // Names the first partition whose copies are not all in sync, and says why: "orders-0: its copy on node 3 is not in
 // sync". Empty if nothing is missing. Call it on the loop's thread.
-std::string find_missing_copy(const LocalNodes& nodes);
+std::string find_under_replicated_partition(const LocalNodes& nodes);
 
 }  // namespace ottla
