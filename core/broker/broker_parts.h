@@ -33,7 +33,7 @@
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
 #include "core/broker/transaction_coordinators.h"
-#include "core/controller/runtime.h"
+#include "core/controller/controller_runtime.h"
 #include "core/log/marks.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"

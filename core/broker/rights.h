@@ -1,7 +1,7 @@
 // What the client of a request may do. This is a handler's only way to a topic, a group or a transaction that the
 // client names, and each look-up asks for a right. `make walls` finds any other look-up in a handler. A group's
 // coordinator asks about its topics through GroupReply. Changes of the metadata are judged by the controller
-// (core/controller/perform.cc).
+// (core/controller/operation.cc).
 //
 //   const FoundTopic topic = Rights(services, *request).find_topic(AclOperation::read, asked.name.view());
 //   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);

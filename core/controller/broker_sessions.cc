@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 
 namespace ottla {
 

@@ -15,7 +15,7 @@
 #include <optional>
 
 #include "core/base/time.h"
-#include "core/controller/remaining_copies.h"
+#include "core/controller/unclean_recovery.h"
 #include "core/log/leadership_check.h"
 #include "core/metadata/image.h"
 

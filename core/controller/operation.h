@@ -3,7 +3,7 @@
 // records go into one batch, so either all of them take effect or none.
 //
 // The rules and error codes are Kafka's, the messages ours. Each operation has a file of its own. Code that several
-// need is in placement.h, partition_change.h and config_changes.h.
+// need is in replica_placer.h, partition_change.h and config_changes.h.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 #include "core/controller/planted_bugs.h"
 #include "core/wire/records/metadata_topics.h"
 

@@ -97,7 +97,7 @@ class PartitionChangeBuilder {
 struct ElectionPolicy {
   size_t needed = 1;          // replicas in sync; leaders count in the same way
   bool allow_unclean = false;      // unclean.leader.election.enable
-  BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (remaining_copies.h)
+  BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (unclean_recovery.h)
 };
 ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
 

@@ -1,4 +1,4 @@
-// A tenant is a replicated state machine that lives in the runtime (runtime.h): the coordinator of groups, the
+// A tenant is a replicated state machine that lives in the runtime (controller_runtime.h): the coordinator of groups, the
 // coordinator of transactions. It decides by its hard state, but never changes that directly. It writes records, and
 // only their replay changes hard state, both now and after every load. So a coordinator knows exactly what its log
 // says, after every prefix.

@@ -12,7 +12,7 @@
 
 #include "core/broker/broker.h"
 #include "core/broker/peers/controller_route.h"
-#include "core/controller/runtime.h"
+#include "core/controller/controller_runtime.h"
 #include "core/raft/quorum.h"
 #include "core/wire/messages/55_describe_quorum.h"
 #include "core/wire/messages/80_add_raft_voter.h"

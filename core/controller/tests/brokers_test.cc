@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 
 namespace ottla {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "core/controller/runtime.h"
+#include "core/controller/controller_runtime.h"
 #include "core/controller/tests/memory_log_testing.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/wire/arena.h"

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstdio>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"

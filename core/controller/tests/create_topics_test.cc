@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"

@@ -1,7 +1,7 @@
 // After random requests in random order, the controller's image, the published images and the log agree.
 #include <gtest/gtest.h>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/wire/registry.h"

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/model/limits.h"

@@ -1,8 +1,8 @@
-#include "core/controller/runtime.h"
+#include "core/controller/controller_runtime.h"
 
 #include <gtest/gtest.h>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/wire/records/metadata_settings.h"

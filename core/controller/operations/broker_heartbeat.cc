@@ -6,9 +6,9 @@
 // an operator that the metadata quorum, too, survives the loss of the next node.
 #include <algorithm>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 #include "core/controller/planted_bugs.h"
 #include "core/wire/records/metadata_nodes.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "core/controller/config_changes.h"
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/codec.h"
 

@@ -1,4 +1,4 @@
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 
 #include <algorithm>
 #include <map>

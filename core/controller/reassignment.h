@@ -7,7 +7,7 @@
 
 #include "core/controller/operation.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 
 namespace ottla {
 

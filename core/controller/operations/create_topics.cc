@@ -4,9 +4,9 @@
 #include <set>
 
 #include "core/controller/config_changes.h"
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 #include "core/metadata/snapshot.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"

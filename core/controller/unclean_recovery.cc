@@ -1,8 +1,8 @@
-#include "core/controller/remaining_copies.h"
+#include "core/controller/unclean_recovery.h"
 
 #include <algorithm>
 
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 
 namespace ottla {
 

@@ -1,5 +1,5 @@
 // Gives a broker a block of producer ids. No block is ever given twice.
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/planted_bugs.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_settings.h"

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "core/controller/config_changes.h"
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 
 namespace ottla::operations {
 

@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/model/settings_handles.h"
 #include "core/wire/records/metadata_topics.h"
 

@@ -1,8 +1,8 @@
 // AlterPartitionReassignments: gives a partition other replicas, or another order of them, or takes a move back.
 #include <algorithm>
 
-#include "core/controller/moves.h"
-#include "core/controller/operations.h"
+#include "core/controller/reassignment.h"
+#include "core/controller/operations/operations.h"
 
 namespace ottla::operations {
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "core/access/credentials.h"
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_security.h"
 

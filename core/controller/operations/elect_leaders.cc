@@ -4,7 +4,7 @@
 // that is known. Acknowledged records may be lost.
 #include <map>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 
 namespace ottla::operations {

@@ -1,5 +1,5 @@
 // Three copies, and all have lost what may have been acknowledged. The controller chooses among what is left.
-#include "core/controller/remaining_copies.h"
+#include "core/controller/unclean_recovery.h"
 
 #include <gtest/gtest.h>
 

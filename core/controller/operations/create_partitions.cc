@@ -1,9 +1,9 @@
 // CreatePartitions: adds partitions to a topic. They get as many replicas as its first partition has.
 #include <map>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 #include "core/metadata/snapshot.h"
 
 namespace ottla::operations {

@@ -2,7 +2,7 @@
 // each.
 #include <gtest/gtest.h>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/wire/records/metadata_settings.h"

@@ -1,4 +1,4 @@
-#include "core/controller/runtime.h"
+#include "core/controller/controller_runtime.h"
 
 #include <algorithm>
 #include <utility>

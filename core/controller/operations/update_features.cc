@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/metadata/features.h"
 #include "core/wire/records/metadata_settings.h"
 

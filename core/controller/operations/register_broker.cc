@@ -7,9 +7,9 @@
 #include <algorithm>
 
 #include "core/controller/config_changes.h"
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 #include "core/metadata/features.h"
 #include "core/metadata/snapshot.h"
 

@@ -2,15 +2,15 @@
 //
 //   elections  where records may be lost, any copy leads rather than none
 //   new disks  a copy whose directory its broker has lost begins anew in another one, where somebody else leads
-//   recovery   where too many copies were lost, the one with the most of what is left leads (remaining_copies.h)
+//   recovery   where too many copies were lost, the one with the most of what is left leads (unclean_recovery.h)
 //   moves      end, once the new copies are in sync
 //   growth     when brokers come, topics whose number of copies nobody named get more, up to what a new topic would
 //              have. So do the topics of the coordinators, up to their own settings
 //   balance    the preferred replicas lead again, once they are in sync
 #include <algorithm>
 
-#include "core/controller/moves.h"
-#include "core/controller/operations.h"
+#include "core/controller/reassignment.h"
+#include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"

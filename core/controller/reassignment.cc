@@ -1,4 +1,4 @@
-#include "core/controller/moves.h"
+#include "core/controller/reassignment.h"
 
 #include <algorithm>
 

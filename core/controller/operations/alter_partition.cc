@@ -1,9 +1,9 @@
 // AlterPartition: the leader of partitions asks for other in-sync sets, or says that their disks have all that was
 // acknowledged. It names the version of each partition that it knows, so a request that comes late, or twice, changes
 // nothing. A leader that asks for a set without itself cannot lead any more, and is replaced if somebody else may lead.
-#include "core/controller/operations.h"
+#include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
-#include "core/controller/placement.h"
+#include "core/controller/replica_placer.h"
 
 namespace ottla::operations {
 
