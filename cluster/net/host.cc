@@ -103,7 +103,7 @@ void Host::continue_handshake() {
     if (outcome == ClientSocket::Handshake::failed) {
       if (connection->tls()->is_refused() && refusals_.may_tell(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
-                                              {"why", connection->tls()->trouble()},
+                                              {"why", connection->tls()->error()},
                                               {"untold", refusals_.take_untold()}});
       }
       drop(*connection);

@@ -265,7 +265,7 @@ TlsSession::TlsSession(ssl_ctx_st* context, int socket, Side side)
 
 TlsSession::~TlsSession() {
   const OpenSsl& ssl = OpenSsl::get();
-  if (trouble_.empty()) ssl.SSL_shutdown(ssl_);  // tells the other side that nothing was cut off
+  if (error_.empty()) ssl.SSL_shutdown(ssl_);  // tells the other side that nothing was cut off
   ssl.SSL_free(ssl_);
   ssl.ERR_clear_error();
 }
@@ -278,12 +278,12 @@ TlsSession::Outcome TlsSession::judge(int result) {
     case SSL_ERROR_ZERO_RETURN: return Outcome::ended;
     default: break;
   }
-  trouble_ = take_error();
+  error_ = take_error();
   // A certificate that is not trusted has a reason of its own.
   const long verified = OpenSsl::get().SSL_get_verify_result(ssl_);
-  if (verified != X509_V_OK) trouble_ = OpenSsl::get().X509_verify_cert_error_string(verified);
-  is_refused_ = !trouble_.empty() && !trouble_.starts_with("unexpected eof");
-  if (trouble_.empty()) trouble_ = "the connection was lost";
+  if (verified != X509_V_OK) error_ = OpenSsl::get().X509_verify_cert_error_string(verified);
+  is_refused_ = !error_.empty() && !error_.starts_with("unexpected eof");
+  if (error_.empty()) error_ = "the connection was lost";
   return Outcome::failed;
 }
 

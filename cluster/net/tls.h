@@ -42,7 +42,7 @@ class TlsSession {
   // The subject of the other side's certificate, for which somebody trusted vouches; empty if it has shown none.
   [[nodiscard]] std::string peer_name() const;
   // Why it failed; empty if the other side only went away.
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
   // Whether one side has refused the other. Otherwise a failure is only a lost connection.
   [[nodiscard]] bool is_refused() const { return is_refused_; }
 
@@ -61,7 +61,7 @@ class TlsSession {
 
   Wire wire_;
   ssl_st* ssl_;
-  std::string trouble_;
+  std::string error_;
   bool is_refused_ = false;
 };
 

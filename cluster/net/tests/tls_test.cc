@@ -39,11 +39,11 @@ class SecretClient {
   }
 
   [[nodiscard]] bool is_greeted() const { return greeted_ == TlsSession::Outcome::done; }
-  [[nodiscard]] const std::string& trouble() const { return session_->trouble(); }
+  [[nodiscard]] const std::string& error() const { return session_->error(); }
   void send(std::string_view text) {
     while (!text.empty()) {
       const TlsSession::Moved moved = session_->write(BytesView::of(text));
-      ASSERT_EQ(moved.outcome, TlsSession::Outcome::done) << session_->trouble();
+      ASSERT_EQ(moved.outcome, TlsSession::Outcome::done) << session_->error();
       text.remove_prefix(moved.size);
     }
   }
@@ -73,7 +73,7 @@ class SecretClient {
 TEST(Tls, carries_bytes_both_ways) {
   EchoHost host(nullptr, 1, guard());
   SecretClient client(host.port(), {.trusted = localhost_pem()});
-  ASSERT_TRUE(client.is_greeted()) << client.trouble();
+  ASSERT_TRUE(client.is_greeted()) << client.error();
   client.send("hello");
   EXPECT_EQ(client.receive(5), "hello");
   const std::string much(300'000, 'm');
@@ -97,7 +97,7 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   EchoHost host(nullptr, 1, guard());
   host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
   SecretClient client(host.port(), {.trusted = localhost_pem()});
-  ASSERT_TRUE(client.is_greeted()) << client.trouble();
+  ASSERT_TRUE(client.is_greeted()) << client.error();
   client.send("<F>FF?");
   std::this_thread::sleep_for(std::chrono::milliseconds(50));
   const std::string slice = content.substr(1000, 3'000'000);
@@ -107,9 +107,9 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
 TEST(Tls, believes_only_a_certificate_that_it_trusts_for_the_name_that_it_called) {
   EchoHost host(nullptr, 1, guard());
   const uint16_t port = host.port();
-  EXPECT_EQ(SecretClient(port, {}).trouble(), "self-signed certificate");
-  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "elsewhere.example").trouble(), "hostname mismatch");
-  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.2").trouble(), "IP address mismatch");
+  EXPECT_EQ(SecretClient(port, {}).error(), "self-signed certificate");
+  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "elsewhere.example").error(), "hostname mismatch");
+  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.2").error(), "IP address mismatch");
   EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.1").is_greeted());
   EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem(), .checks_name = false}, "elsewhere.example").is_greeted());
 }
