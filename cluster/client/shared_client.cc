@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "cluster/net/quiet_thread.h"
+#include "cluster/net/thread_without_signals.h"
 #include "cluster/net/socket.h"
 #include "core/os/posix_clock.h"
 #include "core/wire/messages/03_metadata.h"

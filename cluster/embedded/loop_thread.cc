@@ -8,7 +8,7 @@
 #include <system_error>
 #include <utility>
 
-#include "cluster/net/quiet_thread.h"
+#include "cluster/net/thread_without_signals.h"
 #include "core/base/assert.h"
 
 namespace ottla {

@@ -20,13 +20,13 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/net/brain.h"
+#include "cluster/net/protocol_handler.h"
 #include "cluster/net/client_socket.h"
-#include "cluster/net/connection_caps.h"
+#include "cluster/net/connection_quotas.h"
 #include "cluster/net/job_threads.h"
 #include "cluster/net/listener.h"
 #include "cluster/net/loop.h"
-#include "cluster/net/peer_carrier.h"
+#include "cluster/net/peer_transport.h"
 #include "core/base/log_sink.h"
 #include "core/base/rare_lines.h"
 

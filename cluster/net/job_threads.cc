@@ -1,6 +1,6 @@
 #include "cluster/net/job_threads.h"
 
-#include "cluster/net/quiet_thread.h"
+#include "cluster/net/thread_without_signals.h"
 #include "core/base/assert.h"
 
 namespace ottla {

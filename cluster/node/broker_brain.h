@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/net/brain.h"
+#include "cluster/net/protocol_handler.h"
 #include "cluster/net/socket.h"
 #include "cluster/rpc/links.h"
 #include "core/model/settings_handles.h"

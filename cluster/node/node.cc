@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/net/host.h"
-#include "cluster/net/page_brain.h"
+#include "cluster/net/metrics_handler.h"
 #include "cluster/net/socket.h"
 #include "cluster/node/address_book.h"
 #include "cluster/node/broker_brain.h"

@@ -18,7 +18,7 @@
 
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
-#include "cluster/net/peer_carrier.h"
+#include "cluster/net/peer_transport.h"
 #include "cluster/rpc/peer_authenticator.h"
 #include "core/base/log_sink.h"
 #include "core/broker/peers/peer_message.h"

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "cluster/net/peer_carrier.h"
+#include "cluster/net/peer_transport.h"
 #include "core/model/limits.h"
 
 namespace ottla {

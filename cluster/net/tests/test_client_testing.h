@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "cluster/net/host.h"
-#include "cluster/net/tests/echo_brain_testing.h"
+#include "cluster/net/tests/echo_handler_testing.h"
 #include "core/os/file_descriptor.h"
 
 namespace ottla {

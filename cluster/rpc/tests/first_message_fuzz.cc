@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "cluster/net/loop.h"
-#include "cluster/net/peer_carrier.h"
+#include "cluster/net/peer_transport.h"
 #include "cluster/rpc/convert.h"
 #include "cluster/rpc/peer_connection.h"
 #include "core/base/bytes.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "cluster/net/host.h"
-#include "cluster/net/tests/echo_brain_testing.h"
+#include "cluster/net/tests/echo_handler_testing.h"
 #include "cluster/rpc/links.h"
 
 namespace ottla {

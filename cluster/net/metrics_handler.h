@@ -8,7 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "cluster/net/brain.h"
+#include "cluster/net/protocol_handler.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "cluster/net/tests/echo_brain_testing.h"
+#include "cluster/net/tests/echo_handler_testing.h"
 
 namespace ottla {
 

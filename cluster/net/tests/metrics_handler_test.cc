@@ -1,4 +1,4 @@
-#include "cluster/net/page_brain.h"
+#include "cluster/net/metrics_handler.h"
 
 #include <gtest/gtest.h>
 

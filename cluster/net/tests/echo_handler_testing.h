@@ -16,7 +16,7 @@
 #include <thread>
 #include <vector>
 
-#include "cluster/net/brain.h"
+#include "cluster/net/protocol_handler.h"
 
 namespace ottla {
 

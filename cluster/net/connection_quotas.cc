@@ -1,4 +1,4 @@
-#include "cluster/net/connection_caps.h"
+#include "cluster/net/connection_quotas.h"
 
 #include <algorithm>
 #include <limits>
