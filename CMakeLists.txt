@@ -77,7 +77,7 @@ include(.cmake/rooms.cmake)
 set(OTTLA_ALONE core/wire/internal_records.cc core/wire/registry.cc  # declare what the messages' files define
                 core/wire/tests/allocation_test.cc core/base/tests/alloc_count_testing.cc  # replace operator new
                 cluster/node/spdlog_sink.cc cluster/node/run_node.cc  # need spdlog, which libottla.so does without
-                cluster/node/invitation.cc cluster/node/secure_start.cc  # the same for Cap'n Proto's RPC
+                cluster/node/security/invitation.cc cluster/node/security/secure_start.cc  # the same for Cap'n Proto's RPC
                 core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set(OTTLA_INNER_ROOMS core/sim/world core/sim/lab)  # rooms that lie inside another room's folder
 ottla_room(core/base)

@@ -4,8 +4,8 @@
 
 #include "cluster/cli/cluster_client.h"
 #include "cluster/cli/verbs.h"
-#include "cluster/node/invitation.h"
-#include "cluster/node/login_file.h"
+#include "cluster/node/security/invitation.h"
+#include "cluster/node/security/client_config_file.h"
 #include "core/os/posix_entropy.h"
 
 namespace ottla::cli {

@@ -1,5 +1,5 @@
 // A brain does the thinking behind a Host: it has no sockets, threads or clocks, and the host calls it in turns. The
-// broker is one (node/broker_brain.h), the metrics page is another (metrics_handler.h), and tests have small ones of their
+// broker is one (node/broker_handler.h), the metrics page is another (metrics_handler.h), and tests have small ones of their
 // own.
 //
 //   turn:  tick(now, wall)   what became ready   one take_effects()   turn_ended(now)

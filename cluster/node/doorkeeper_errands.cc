@@ -1,6 +1,6 @@
 // What a node of a secure cluster does for others: invitations, and certificates.
 #include "cluster/net/certificates.h"
-#include "cluster/node/doorkeeper.h"
+#include "cluster/node/security/node_authenticator.h"
 #include "core/base/hex.h"
 #include "core/base/sha2.h"
 #include "core/model/limits.h"

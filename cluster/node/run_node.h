@@ -11,7 +11,7 @@
 // second signal ends the process at once. No acknowledged record is lost then, but the next start has more to check.
 #pragma once
 
-#include "cluster/node/load_settings.h"
+#include "cluster/node/config/load_settings.h"
 #include "cluster/node/node.h"
 
 namespace ottla {

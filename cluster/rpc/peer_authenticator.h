@@ -1,5 +1,5 @@
 // What the links of a secure cluster need: TLS in which both ends show a node's certificate, and somebody who says
-// which certificates count. peer.capnp has the protocol, and cluster/node/doorkeeper.h the guard of a running node.
+// which certificates count. peer.capnp has the protocol, and cluster/node/security/node_authenticator.h the guard of a running node.
 #pragma once
 
 #include <cstdint>

@@ -18,7 +18,7 @@ inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER";
 
 std::string bearer_message(std::string_view token);
 
-// Signatures need a library, so the host checks tokens (cluster/node/signed_tokens.h).
+// Signatures need a library, so the host checks tokens (cluster/node/security/signed_tokens.h).
 class TokenCheck {
  public:
   virtual ~TokenCheck() = default;

@@ -5,7 +5,7 @@
 
 namespace ottla {
 
-// A secure node keeps its certificates here (cluster/node/secure_files.h). They are there before the directory has
+// A secure node keeps its certificates here (cluster/node/security/secure_files.h). They are there before the directory has
 // anything else.
 inline constexpr std::string_view kSecureFolder = "ottla.secure";
 

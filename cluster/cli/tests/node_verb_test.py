@@ -123,7 +123,7 @@ def test_a_second_signal_ends_it_at_once(node):
     assert it.stop() == 0
 
 
-# ---- Hostile clients (cluster/node/tests/crowd_test.cc checks how much they slow others)
+# ---- Hostile clients (cluster/node/tests/many_clients_test.cc checks how much they slow others)
 
 
 def test_slow_senders_cost_little_memory(node):

@@ -1,4 +1,4 @@
-#include "cluster/node/divide_settings.h"
+#include "cluster/node/config/divide_settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "cluster/node/endpoints.h"
+#include "cluster/node/config/endpoints.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/node/signed_tokens.h"
+#include "cluster/node/security/signed_tokens.h"
 
 namespace ottla {
 

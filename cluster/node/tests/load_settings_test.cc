@@ -1,4 +1,4 @@
-#include "cluster/node/load_settings.h"
+#include "cluster/node/config/load_settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

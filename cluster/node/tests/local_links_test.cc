@@ -1,5 +1,5 @@
 // Links within a process keep the promise that core/broker/peers/peer_message.h makes for all links.
-#include "cluster/node/local_links.h"
+#include "cluster/node/local/local_links.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 #include "cluster/node/tests/test_node_testing.h"
 
-#include "cluster/node/load_settings.h"
+#include "cluster/node/config/load_settings.h"
 #include "core/base/assert.h"
 #include "core/os/posix_entropy.h"
 

@@ -1,0 +1,73 @@
+#include "cluster/node/local/local_links.h"
+
+#include <utility>
+
+namespace ottla {
+
+void LocalNetwork::cut(BrokerId one, BrokerId other) {
+  const bool is_new = cuts_.insert(std::minmax(one, other)).second;
+  OTTLA_ASSERT(is_new && one != other, one.value(), other.value());
+  if (!running_.contains(one) || !running_.contains(other)) return;
+  running_[one]->lose(other, PeerLoss::link);
+  running_[other]->lose(one, PeerLoss::link);
+}
+
+void LocalNetwork::heal(BrokerId one, BrokerId other) {
+  const size_t healed = cuts_.erase(std::minmax(one, other));
+  OTTLA_ASSERT(healed == 1, one.value(), other.value());
+  for (const auto& [id, peer] : {std::pair(one, other), std::pair(other, one)}) {
+    if (!running_.contains(id)) continue;
+    if (running_.contains(peer)) {
+      running_[id]->news_.push_back({peer, running_[peer]->self_.incarnation});
+    } else {
+      running_[id]->news_.push_back({peer, PeerLoss::process});  // only now can this node learn that
+    }
+  }
+}
+
+LocalLinks::~LocalLinks() {
+  if (network_.running_.erase(self_.id) == 0) return;  // it never started
+  for (const auto& [id, other] : network_.running_) {
+    if (!network_.is_cut(self_.id, id)) other->lose(self_.id, PeerLoss::process);
+  }
+}
+
+void LocalLinks::lose(BrokerId peer, PeerLoss loss) {
+  std::erase_if(news_, [&](const PeerEvent& news) { return news.peer == peer; });
+  news_.push_back({peer, loss});
+}
+
+void LocalLinks::start(PeerNode self, PeerListener& listener) {
+  self_ = std::move(self);
+  listener_ = &listener;
+  for (const auto& [id, other] : network_.running_) {
+    if (network_.is_cut(self_.id, id)) continue;
+    other->news_.push_back({self_.id, self_.incarnation});
+    news_.push_back({id, other->self_.incarnation});
+  }
+  const bool is_new = network_.running_.emplace(self_.id, this).second;
+  OTTLA_ASSERT(is_new, self_.id.value());
+}
+
+void LocalLinks::take(AcceptedSocket connection) {
+  sink_.warn("refused a node of another process: this cluster runs in one", {{"address", connection.address.text}});
+}
+
+void LocalLinks::deliver_events() { tell(news_, listener_); }
+
+// The broker has just heard all news, so it speaks to the process that runs now.
+void LocalLinks::send(std::vector<PeerEnvelope>& messages) {
+  for (PeerEnvelope& envelope : messages) {
+    const auto to = network_.running_.find(envelope.to);
+    if (network_.is_cut(self_.id, envelope.to)) {
+      news_.push_back({envelope.to, PeerLoss::link});
+    } else if (to == network_.running_.end()) {
+      news_.push_back({envelope.to, PeerLoss::process});
+    } else {
+      to->second->news_.push_back({self_.id, std::move(envelope.message)});
+    }
+  }
+  messages.clear();
+}
+
+}  // namespace ottla

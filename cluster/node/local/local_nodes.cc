@@ -1,0 +1,192 @@
+#include "cluster/node/local/local_nodes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/node/config/divide_settings.h"
+#include "core/model/settings_handles.h"
+
+namespace ottla {
+namespace {
+
+// Says of each line from which node it is.
+class OwnSink final : public LogSink {
+ public:
+  OwnSink(LogSink& shared, size_t number) : shared_(shared), number_(number) {}
+  void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override {
+    std::vector<LogField> all{{"self", number_}};
+    all.insert(all.end(), fields.begin(), fields.end());
+    shared_.write(level, message, all);
+  }
+  [[nodiscard]] bool wants(LogLevel level) const override { return shared_.wants(level); }
+
+ private:
+  LogSink& shared_;
+  size_t number_;
+};
+
+// Finds out whether these directories can have so many nodes.
+Result<void, StartError> check_folders(Disk& disk, size_t node_count) {
+  const auto entries = disk.list("");
+  if (!entries.ok()) return Failure(StartError{describe(entries.error(), disk.name()), code_of(entries.error())});
+  for (const DirectoryEntry& entry : *entries) {
+    if (entry.name == "meta.properties") {
+      return Failure(StartError{std::string(disk.name()) +
+                                    ": has the data of one node, and several cannot use it; expects another " +
+                                    "directory in log.dirs",
+                                ErrorCode::bad_setting});
+    }
+    if (const size_t number = node_number(entry.name); number > node_count) {
+      return Failure(StartError{std::string(disk.name()) + ": has the data of at least " + std::to_string(number) +
+                                    " nodes; expects to be opened with as many, not with " + std::to_string(node_count),
+                                ErrorCode::bad_setting});
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+// What a node needs, in the order of its use: each may use those above it, and is destroyed before them.
+struct LocalNodes::Member {
+  NodeOptions options;
+  // Only one of several has these.
+  std::unique_ptr<SettingValues> settings;
+  std::unique_ptr<LogSink> sink;
+  std::unique_ptr<LocalLinks> links;
+  std::unique_ptr<Node> node;  // null while it does not run
+
+  void end() {
+    node.reset();
+    links.reset();
+  }
+};
+
+LocalNodes::LocalNodes(Loop& loop) : loop_(loop) {}
+
+// All end at once, and none hears of it.
+LocalNodes::~LocalNodes() {
+  for (const auto& member : members_) member->end();
+}
+
+Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, const NodeOptions& options,
+                                                                  size_t count) {
+  std::unique_ptr<LocalNodes> nodes(new LocalNodes(loop));
+  if (count == 1) {
+    nodes->members_.push_back(std::make_unique<Member>());
+    nodes->members_.back()->options = options;
+  } else {
+    OTTLA_TRY_DONE(nodes->divide(options, count));
+    OTTLA_TRY_DONE(nodes->find_cluster_id(*options.entropy));
+  }
+  for (size_t number = 1; number <= count; ++number) OTTLA_TRY_DONE(nodes->start(number));
+  return nodes;
+}
+
+Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t count) {
+  auto divided = divide_settings(*options.settings, count);
+  if (!divided.ok()) return Failure(StartError{divided.error().text, divided.error().code});
+  OTTLA_TRY(const auto disks, open_disks(*options.settings, options.open_disk));
+  for (const auto& disk : disks) OTTLA_TRY_DONE(check_folders(*disk, count));
+  for (SettingValues& settings : *divided) {
+    Member& member = *members_.emplace_back(std::make_unique<Member>());
+    member.settings = std::make_unique<SettingValues>(std::move(settings));
+    member.sink = std::make_unique<OwnSink>(*options.sink, members_.size());
+    member.options = options;
+    member.options.settings = member.settings.get();
+    member.options.sink = member.sink.get();
+    member.options.cluster = &cluster_;
+    if (members_.size() > 1) member.options.renew_certificate = nullptr;  // all have the same one
+    cluster_.voters.emplace_back(static_cast<int32_t>(members_.size()));
+  }
+  return {};
+}
+
+// One of the nodes may have lost its directories, or be new.
+Result<void, StartError> LocalNodes::find_cluster_id(Entropy& entropy) {
+  for (const auto& member : members_) {
+    OTTLA_TRY(const auto disks, open_disks(*member->settings, member->options.open_disk));
+    std::vector<Disk*> all;
+    for (const auto& disk : disks) all.push_back(disk.get());
+    OTTLA_TRY(const std::optional<DirectoryOwner> found, Broker::find_meta_properties(all));
+    if (found.has_value()) cluster_.id = found->cluster_id;
+    if (found.has_value()) return {};
+  }
+  cluster_.id = Uuid::random(entropy).text();
+  return {};
+}
+
+Result<void, StartError> LocalNodes::start(size_t number) {
+  Member& member = *members_.at(number - 1);
+  OTTLA_ASSERT(member.node == nullptr, number);
+  if (members_.size() > 1) {
+    member.links = std::make_unique<LocalLinks>(network_, *member.sink);
+    member.options.links = member.links.get();
+  }
+  OTTLA_TRY(member.node, Node::start(loop_, member.options));
+  member.options.admin.reset();  // or a restart would bring the first password back
+  return {};
+}
+
+Node* LocalNodes::node(size_t number) const { return members_.at(number - 1)->node.get(); }
+
+void LocalNodes::kill(size_t number) {
+  Member& member = *members_.at(number - 1);
+  if (member.node == nullptr) return;
+  // When it starts again, clients expect it at the same ports.
+  std::string listeners;
+  for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;
+  member.end();
+  const auto set = member.options.settings->set(settings::kListeners.name, listeners, SettingOrigin::start);
+  OTTLA_ASSERT(set.ok(), listeners);
+}
+
+std::vector<Node*> LocalNodes::nodes() const {
+  std::vector<Node*> nodes;
+  for (const auto& member : members_) {
+    if (member->node != nullptr) nodes.push_back(member->node.get());
+  }
+  return nodes;
+}
+
+bool LocalNodes::ready() const {
+  std::vector<Node*> all = nodes();
+  std::erase_if(all, [](const Node* node) { return node->paused(); });
+  const auto knows = [](const MetadataImage& image, const Node* other) {
+    const auto& registered = image.brokers();
+    return std::any_of(registered.begin(), registered.end(), [&](const auto& each) {
+      return each.second->incarnation == other->broker().incarnation() && !each.second->fenced;
+    });
+  };
+  return std::all_of(all.begin(), all.end(), [&](const Node* node) {
+    return node->ready() && std::all_of(all.begin(), all.end(), [&](const Node* other) {
+             return other == node || knows(*node->broker().image(), other);
+           });
+  });
+}
+
+std::optional<StartError> LocalNodes::failed() const {
+  for (size_t i = 0; i < members_.size(); ++i) {
+    if (members_[i]->node == nullptr || !members_[i]->node->failed().has_value()) continue;
+    StartError failure = *members_[i]->node->failed();
+    if (members_.size() > 1) failure.text = "node " + std::to_string(i + 1) + ": " + failure.text;
+    return failure;
+  }
+  return std::nullopt;
+}
+
+void LocalNodes::stop(Duration drain) {
+  const auto what = members_.size() == 1 ? Broker::Stop::one_node : Broker::Stop::whole_cluster;
+  for (Node* node : nodes()) {
+    node->resume();
+    node->stop(drain, what);
+  }
+}
+
+// Those that have stopped stay until the last one has, so that it need not elect a controller.
+bool LocalNodes::stopped() const {
+  const std::vector<Node*> all = nodes();
+  return std::all_of(all.begin(), all.end(), [](const Node* node) { return node->stopped(); });
+}
+
+}  // namespace ottla

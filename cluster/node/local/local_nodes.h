@@ -1,0 +1,65 @@
+// The nodes of one process, which share its loop and its job threads. Usually that is one. Several form a cluster of
+// their own, and each has a life of its own: it can be killed, and started again.
+//
+//   start() -> ready() -> stop() -> stopped(), all while the loop runs
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/node/local/local_links.h"
+#include "cluster/node/node.h"
+
+namespace ottla {
+
+class LocalNodes {
+ public:
+  // The loop and everything in the options must outlive the nodes. Several nodes divide the settings
+  // (divide_settings.h), and know each other: their options name no links and no cluster. They have the numbers from 1
+  // on. Directories in which a cluster of fewer nodes was kept get new nodes; one of more nodes is refused.
+  static Result<std::unique_ptr<LocalNodes>, StartError> start(Loop& loop, const NodeOptions& options, size_t count);
+  ~LocalNodes();
+  LocalNodes(const LocalNodes&) = delete;
+  LocalNodes& operator=(const LocalNodes&) = delete;
+
+  // Whether the nodes that run serve clients, and each can tell them of all the others. Those that are paused do not
+  // count.
+  [[nodiscard]] bool ready() const;
+  // Set when a node cannot go on.
+  [[nodiscard]] std::optional<StartError> failed() const;
+  // Stops all nodes, the paused ones included. Each may answer requests that have begun for at most `drain`.
+  void stop(Duration drain);
+  [[nodiscard]] bool stopped() const;
+
+  [[nodiscard]] size_t count() const { return members_.size(); }
+  // Those that run, in the order of their numbers.
+  [[nodiscard]] std::vector<Node*> nodes() const;
+
+  // --- One of several. `number` counts from 1.
+  // Null if it does not run.
+  [[nodiscard]] Node* node(size_t number) const;
+  // Ends the node as kill -9 ends a process.
+  void kill(size_t number);
+  // Starts a node that has ended. It takes the same ports and directories as before.
+  Result<void, StartError> start(size_t number);
+
+  // What the nodes say to each other.
+  [[nodiscard]] LocalNetwork& network() { return network_; }
+  [[nodiscard]] const LocalNetwork& network() const { return network_; }
+
+ private:
+  struct Member;
+  explicit LocalNodes(Loop& loop);
+  Result<void, StartError> divide(const NodeOptions& options, size_t count);
+  Result<void, StartError> find_cluster_id(Entropy& entropy);
+
+  Loop& loop_;
+  // Of several nodes:
+  SharedCluster cluster_;
+  LocalNetwork network_;
+  std::vector<std::unique_ptr<Member>> members_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,138 @@
+#include "cluster/node/membership/cluster_finder.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace ottla {
+
+// Clients come too early. They are told to go, and try again.
+class ClusterFinder::RejectingHandler final : public ProtocolHandler {
+ public:
+  void tick(Instant, Timestamp) override {}
+  [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
+  void client_opened(ConnectionId, ListenerId, const ClientAddress&) override {}
+  std::span<uint8_t> receive_buffer(ConnectionId) override { return buffer_; }
+  void client_received(ConnectionId connection, size_t) override { effects_.close.push_back(connection); }
+  void client_sent(ConnectionId, size_t) override {}
+  void client_closed(ConnectionId) override {}
+  void completed(JobId, JobResult) override {}
+  void take_effects(Effects& effects) override {
+    effects.clear();
+    std::swap(effects, effects_);
+  }
+  void turn_ended(Instant) override {}
+
+ private:
+  std::array<uint8_t, 4096> buffer_{};
+  Effects effects_;
+};
+
+ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
+    : loop_(loop),
+      links_(links),
+      options_(std::move(options)),
+      is_member_(!options_.self.cluster.empty()),
+      handler_(std::make_unique<RejectingHandler>()) {
+  host_ = std::make_unique<Host>(loop, *handler_, *options_.threads, nullptr, *options_.sink);
+  host_->connect_peers(links);
+  for (const VoterAddress& voter : options_.voters) voters_.push_back({.at = voter});
+  links.set_self(options_.self);
+  loop_.join(*this);
+}
+
+ClusterFinder::~ClusterFinder() {
+  loop_.leave(*this);
+  *place_ = nullptr;
+}
+
+void ClusterFinder::listen(FileDescriptor socket) { host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {}); }
+
+void ClusterFinder::turn(Instant now) {
+  if (now_ == Instant()) {
+    waits_until_ = now + kMemberPatience;
+    tell_at_ = now + Duration::from_s(1);
+  }
+  now_ = now;
+  ask_at_ = now + kAskEvery;
+  if (twin_until_ == Instant::never()) conclude();
+  if (found_.has_value()) return;
+  std::string missing;
+  for (size_t i = 0; i < voters_.size(); ++i) {
+    const Voter& voter = voters_[i];
+    if (voter.at.id == options_.self.id) continue;
+    if (!voter.has_answered) missing += (missing.empty() ? "" : ", ") + voter.at.address;
+    if (voters_[i].is_asked) continue;
+    voters_[i].is_asked = true;
+    links_.ask(voter.at.address, [place = place_, i](const Result<NodeDescription, std::string>& said) {
+      if (*place == nullptr) return;
+      (*place)->voters_[i].is_asked = false;
+      if (said.ok()) (*place)->heard(i, *said);
+    });
+  }
+  if (now < tell_at_) return;
+  tell_at_ = now + kTellEvery;
+  options_.sink->info("waits for the other nodes, to join their cluster or to found one", {{"missing", missing}});
+}
+
+void ClusterFinder::heard(size_t index, const NodeDescription& said) {
+  const PeerNode& node = said.node;
+  Voter& voter = voters_[index];
+  const bool is_self = node.incarnation == options_.self.incarnation;
+  if (found_.has_value()) return;
+  if (node.id == options_.self.id && !is_self) {
+    if (std::exchange(voter.is_reported, true)) return;
+    options_.sink->error("another node has the same node.id", {{"address", voter.at.address}});
+    return;
+  }
+  if (voter.at.id != kNoBroker && voter.at.id != node.id) {
+    if (std::exchange(voter.is_reported, true)) return;
+    options_.sink->error("a node has another node.id than the settings say",
+                         {{"address", voter.at.address}, {"expected", voter.at.id.value()}, {"node", node.id.value()}});
+    return;
+  }
+  if (const auto twin = said.others.find(options_.self.id); twin != said.others.end()) return meet_twin(twin->second);
+  twin_until_ = Instant::never();
+  voter.at.id = node.id;
+  voter.has_answered = true;
+  voter.is_reported = false;
+  is_founded_ |= said.leader != kNoBroker;
+  for (const auto& [id, address] : said.others) links_.add(id, address);
+  if (options_.self.cluster.empty() && !node.cluster.empty()) {
+    options_.self.cluster = node.cluster;
+    links_.set_self(options_.self);
+  }
+  conclude();
+}
+
+void ClusterFinder::meet_twin(const std::string& address) {
+  if (twin_until_ == Instant::never()) twin_until_ = now_ + kTwinPatience;
+  if (now_ >= twin_until_) trouble_ = twin_text(options_.self, address);
+}
+
+std::string twin_text(const PeerNode& self, const std::string& other) {
+  return "node.id must be another one: two nodes have the id " + std::to_string(self.id.value()) + ". The one at " +
+         other + " runs, so the one at " + self.address +
+         " cannot. A node that joins without a node.id is given a free one";
+}
+
+void ClusterFinder::conclude() {
+  const BrokerId self = options_.self.id;
+  const auto all = [&](const auto& holds) { return std::all_of(voters_.begin(), voters_.end(), holds); };
+  const bool all_answered = all([&](const Voter& voter) { return voter.has_answered || voter.at.id == self; });
+  if (options_.self.cluster.empty()) {
+    const bool is_first = all([&](const Voter& voter) { return voter.at.id >= self; }) &&
+                          !all([&](const Voter& voter) { return voter.at.id != self; });
+    if (!all_answered || !is_first) return;
+    options_.self.cluster = Uuid::random(*options_.entropy).text();
+    links_.set_self(options_.self);
+  }
+  const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
+  if (!ids_known && !is_founded_ && (!is_member_ || now_ < waits_until_)) return;
+  found_.emplace(Found{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_founded_});
+  for (const Voter& voter : voters_) {
+    if (voter.at.id != kNoBroker && (ids_known || voter.at.id != self)) found_->voters.push_back(voter.at);
+  }
+}
+
+}  // namespace ottla

@@ -1,0 +1,52 @@
+#include "cluster/node/membership/start_report.h"
+
+#include "core/model/settings_handles.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla {
+
+StartReport::StartReport(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink)
+    : loop_(loop), node_(node), settings_(settings), sink_(sink), tell_at_(monotonic_now() + kFirstWait) {
+  loop_.join(*this);
+}
+
+StartReport::~StartReport() { loop_.leave(*this); }
+
+std::string StartReport::voters() const {
+  std::string ids;
+  for (const BrokerId voter : node_.broker().voters()) ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value());
+  return ids;
+}
+
+void StartReport::turn(Instant now) {
+  if (is_over_ || now < tell_at_) return;
+  tell_at_ = now + kTellEvery;
+  const BrokerId leader = node_.broker().quorum().leader;
+  if (leader == kNoBroker && node_.broker().voters().empty()) {
+    sink_.info("waits for a node that says who leads the metadata quorum");
+  } else if (leader == kNoBroker) {
+    sink_.info("waits until most of the nodes that vote on metadata are there", {{"voters", voters()}});
+  } else {
+    sink_.info("waits until the controller has taken it in", {{"controller", leader.value()}});
+  }
+}
+
+void StartReport::end() {
+  is_over_ = true;
+  std::string_view what = "has come back to its cluster";
+  if (node_.origin() == NodeOrigin::founded) what = "has founded a cluster";
+  if (node_.origin() == NodeOrigin::joined) what = "has joined a cluster";
+  sink_.info(what, {{"cluster", node_.broker().cluster_id()},
+                    {"node", settings_.get(settings::kNodeId)},
+                    {"voters", voters()},
+                    {"data", directories_text(settings_)}});
+}
+
+std::string directories_text(const SettingValues& settings) {
+  std::string text;
+  SettingList list = settings.get(settings::kLogDirs);
+  while (const auto name = list.next()) text += (text.empty() ? "" : ", ") + std::string(*name);
+  return text;
+}
+
+}  // namespace ottla

@@ -1,0 +1,97 @@
+#include "cluster/node/security/certificate_reloader.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "core/model/limits.h"
+#include "core/os/named_file.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla {
+namespace {
+
+// A disk may keep its reader waiting, so this does not happen on the loop.
+class FilesRead final : public Job {
+ public:
+  static constexpr std::string_view kName = "certificates";
+  FilesRead(std::vector<std::string> paths, std::function<std::string()> renew)
+      : paths_(std::move(paths)), renew_(std::move(renew)) {}
+  Step step() override {
+    if (renew_) trouble_ = renew_();
+    for (const std::string& path : paths_) {
+      std::error_code error;
+      if (!std::filesystem::is_regular_file(path, error)) continue;  // a pipe would keep the thread waiting
+      if (auto text = read_named_file(path, limits::kPropertiesSizeMax); text.ok()) texts_[path] = std::move(*text);
+    }
+    return Step::done;
+  }
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] const ListenerKeys::Files& texts() const { return texts_; }
+  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+
+ private:
+  std::vector<std::string> paths_;
+  std::function<std::string()> renew_;
+  ListenerKeys::Files texts_;
+  std::string trouble_;
+};
+
+}  // namespace
+
+CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
+                                     std::vector<ListenerKeys> kept, std::function<std::string()> renew)
+    : loop_(loop),
+      settings_(settings),
+      sink_(sink),
+      kept_(std::move(kept)),
+      renew_(std::move(renew)),
+      submitter_(threads, [&loop] { loop.wake(); }),
+      look_at_(monotonic_now()) {
+  std::erase_if(kept_, [](const ListenerKeys& one) { return one.files.empty(); });
+  if (kept_.empty()) look_at_ = Instant::never();
+  loop_.join(*this);
+}
+
+CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
+
+void CertificateReloader::turn(Instant now) {
+  submitter_.take_finished(finished_);
+  for (const auto& [id, result] : finished_) {
+    for (ListenerKeys& keys : kept_) take(keys, finished<FilesRead>(*result).texts());
+    const std::string& trouble = finished<FilesRead>(*result).trouble();
+    if (trouble != std::exchange(trouble_, trouble) && !trouble.empty()) {
+      sink_.warn("cannot renew the certificate", {{"why", trouble}});
+    }
+    is_reading_ = false;
+    look_at_ = now + kInterval;
+  }
+  finished_.clear();
+  if (is_reading_ || now < look_at_) return;
+  std::vector<std::string> paths;
+  for (const ListenerKeys& one : kept_) {
+    for (const auto& [path, text] : one.files) paths.push_back(path);
+  }
+  is_reading_ = true;
+  look_at_ = Instant::never();
+  submitter_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
+}
+
+// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it
+// whole.
+void CertificateReloader::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
+  bool has_changed = false;
+  for (auto& [path, text] : keys.files) {
+    if (const auto now = read.find(path); now != read.end())
+      has_changed |= std::exchange(text, now->second) != now->second;
+  }
+  if (!has_changed) return;
+  if (const auto renewed = keys.renew(settings_); renewed.ok()) {
+    sink_.info("uses new certificates or keys", {{"listener", keys.listener}});
+  } else {
+    sink_.warn("a new certificate or key cannot be used, so the old one stays",
+               {{"listener", keys.listener}, {"why", renewed.error()}});
+  }
+}
+
+}  // namespace ottla

@@ -1,0 +1,47 @@
+// Takes new certificates and keys without a restart: reads their files again every ten seconds, and answers with what
+// is there. Key and certificate change together or not at all.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/net/job_threads.h"
+#include "cluster/net/loop.h"
+#include "cluster/node/security/listener_keys.h"
+#include "core/base/log_sink.h"
+#include "core/model/settings_values.h"
+
+namespace ottla {
+
+class CertificateReloader final : private LoopMember {
+ public:
+  // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew`
+  // makes new files if that is due, on another thread, and returns what went wrong.
+  CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
+                    std::vector<ListenerKeys> kept, std::function<std::string()> renew = nullptr);
+  ~CertificateReloader() override;
+
+ private:
+  static constexpr Duration kInterval = Duration::from_s(10);
+
+  void turn(Instant now) override;
+  [[nodiscard]] bool wants_turn() const override { return submitter_.any_finished(); }
+  [[nodiscard]] Instant next_deadline() const override { return look_at_; }
+  void take(ListenerKeys& keys, const ListenerKeys::Files& read);
+
+  Loop& loop_;
+  const SettingValues& settings_;
+  LogSink& sink_;
+  std::vector<ListenerKeys> kept_;
+  std::function<std::string()> renew_;
+  std::string trouble_;  // with that, as it was told last
+  JobThreads::Submitter submitter_;
+  JobThreads::Submitter::Finished finished_;
+  Instant look_at_;
+  uint64_t last_job_ = 0;
+  bool is_reading_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,143 @@
+#include "cluster/node/security/listener_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/net/certificates.h"
+#include "core/model/limits.h"
+#include "core/model/settings_handles.h"
+#include "core/model/settings_load.h"
+#include "core/os/named_file.h"
+
+namespace ottla {
+namespace {
+
+// Reads the settings of a listener, and each file that it does not have yet.
+class KeyReader {
+ public:
+  KeyReader(const SettingValues& node, ListenerKeys& keys) : node_(node), keys_(keys) {}
+
+  Result<TlsServer::Options, std::string> tls() {
+    TlsServer::Options options;
+    const std::vector<std::string> versions = list(settings::kSslEnabledProtocols);
+    options.knows_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
+    options.knows_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
+    options.cipher_suites = list(settings::kSslCipherSuites);
+    if (const auto password = node_.find(settings::kSslKeyPassword, keys_.listener)) options.key_password = *password;
+    OTTLA_TRY(const std::string own,
+              store(settings::kSslKeystoreLocation, settings::kSslKeystoreType, settings::kSslKeystorePassword));
+    options.certificates = own.empty() ? text(settings::kSslKeystoreCertificateChain) : own;
+    options.key = own.empty() ? text(settings::kSslKeystoreKey) : own;
+    if (options.certificates.empty() || options.key.empty()) {
+      return Failure(
+          std::string("TLS needs a certificate: ssl.keystore.location must name a file with the private key and the "
+                      "certificates, in PEM or PKCS12"));
+    }
+    if (text(settings::kSslClientAuth) == "none" || is_spared_client_auth(node_, keys_.listener)) return options;
+    OTTLA_TRY(const std::string trusted,
+              store(settings::kSslTruststoreLocation, settings::kSslTruststoreType, settings::kSslTruststorePassword));
+    options.trusted = trusted.empty() ? text(settings::kSslTruststoreCertificates) : trusted;
+    options.needs_certificate = text(settings::kSslClientAuth) == "required";
+    if (!options.trusted->empty()) return options;
+    return Failure(
+        std::string("ssl.client.auth needs ssl.truststore.location: the authorities that the system trusts would vouch "
+                    "for anybody"));
+  }
+
+  Result<SignedTokens::Options, std::string> tokens() {
+    SignedTokens::Options options{text(settings::kTokenIssuer), list(settings::kTokenAudiences),
+                                  text(settings::kTokenSubjectClaim),
+                                  Duration::from_s(node_.get(settings::kTokenClockSkewSeconds, keys_.listener))};
+    if (!options.issuer.empty() && !options.audiences.empty()) return options;
+    return Failure(
+        std::string("OAUTHBEARER needs sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience"));
+  }
+
+  Result<void, std::string> take_token_keys() {
+    constexpr std::string_view kScheme = "file:";
+    const std::string url = text(settings::kTokenKeysUrl);
+    if (!url.starts_with(kScheme)) {
+      return Failure(std::string(settings::kTokenKeysUrl.name) +
+                     ": expects a file, as file:/etc/keys.json. A node fetches no keys itself; it reads the file again "
+                     "when it has changed");
+    }
+    OTTLA_TRY(const std::string json, file(settings::kTokenKeysUrl, url.substr(kScheme.size())));
+    if (const auto taken = keys_.tokens->take_keys(json); !taken.ok()) return Failure(url + ": " + taken.error());
+    return {};
+  }
+
+ private:
+  [[nodiscard]] std::string text(const settings::TextSetting& handle) const {
+    return std::string(node_.find(handle, keys_.listener).value_or(""));
+  }
+  [[nodiscard]] std::vector<std::string> list(const settings::ListSetting& handle) const {
+    std::vector<std::string> all;
+    SettingList parts = node_.get(handle, keys_.listener);
+    while (const auto part = parts.next()) all.emplace_back(*part);
+    return all;
+  }
+  Result<std::string, std::string> file(const settings::TextSetting& named_by, const std::string& path) {
+    if (keys_.files.contains(path)) return keys_.files[path];
+    const auto read = read_named_file(path, limits::kPropertiesSizeMax);
+    if (!read.ok()) return Failure(std::string(named_by.name) + ": " + read.error());
+    return keys_.files[path] = *read;
+  }
+  // As PEM; empty if the settings name none.
+  Result<std::string, std::string> store(const settings::TextSetting& location, const settings::TextSetting& type,
+                                         const settings::TextSetting& password) {
+    if (text(location).empty()) return std::string();
+    OTTLA_TRY(const std::string bytes, file(location, text(location)));
+    if (text(type) == "PEM") return bytes;
+    auto pem = pem_of_store(bytes, text(password));
+    if (!pem.ok()) return Failure(std::string(location.name) + ": " + text(location) + ": " + pem.error());
+    return pem;
+  }
+
+  const SettingValues& node_;
+  ListenerKeys& keys_;
+};
+
+}  // namespace
+
+bool is_spared_client_auth(const SettingValues& node, std::string_view listener) {
+  if (listener_protocol(node, listener) != "SASL_SSL" || node.get(settings::kSslClientAuth) == "none") return false;
+  const std::string own = "listener.name." + std::string(listener) + "." + std::string(settings::kSslClientAuth.name);
+  return std::ranges::none_of(node.said_by(SettingOrigin::start),
+                              [&](const auto& said) { return same_listener(said.first, own); });
+}
+
+Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, const Endpoint& endpoint) {
+  ListenerKeys keys;
+  keys.listener = endpoint.name;
+  KeyReader reader(node, keys);
+  if (listener_protocol(node, endpoint.name).ends_with("SSL")) {
+    OTTLA_TRY(const TlsServer::Options options, reader.tls());
+    auto server = TlsServer::make(options);
+    if (!server.ok()) {
+      const bool names_setting = server.error().starts_with("ssl.");
+      return Failure((names_setting ? "" : "its key store or trust store: ") + server.error());
+    }
+    keys.tls = std::move(*server);
+  }
+  if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {
+    OTTLA_TRY(SignedTokens::Options options, reader.tokens());
+    keys.tokens = std::make_shared<SignedTokens>(std::move(options));
+    OTTLA_TRY_DONE(reader.take_token_keys());
+  }
+  return keys;
+}
+
+// A wrong file of one kind does not hold back those of the other.
+Result<void, std::string> ListenerKeys::renew(const SettingValues& node) {
+  KeyReader reader(node, *this);
+  std::string wrong;
+  if (tls != nullptr) {
+    const auto options = reader.tls();
+    wrong = options.ok() ? tls->renew(*options) : options.error();
+  }
+  if (tokens != nullptr) OTTLA_TRY_DONE(reader.take_token_keys());
+  if (!wrong.empty()) return Failure(std::move(wrong));
+  return {};
+}
+
+}  // namespace ottla

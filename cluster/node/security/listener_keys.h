@@ -1,0 +1,33 @@
+// The keys of one listener, as the settings name them: its own certificate, those that vouch for clients, and the keys
+// that sign tokens.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "cluster/net/tls.h"
+#include "cluster/node/config/endpoints.h"
+#include "cluster/node/security/signed_tokens.h"
+
+namespace ottla {
+
+struct ListenerKeys {
+  using Files = std::map<std::string, std::string>;  // path -> content
+
+  // Errors name the setting that is wrong or missing.
+  static Result<ListenerKeys, std::string> read(const SettingValues& node, const Endpoint& endpoint);
+  // Uses what `files` has now. What cannot be used leaves the old keys in place.
+  Result<void, std::string> renew(const SettingValues& node);
+
+  std::string listener;
+  Files files;                           // all that the keys came from
+  std::shared_ptr<TlsServer> tls;        // null: plain text
+  std::shared_ptr<SignedTokens> tokens;  // null: it offers no OAUTHBEARER
+};
+
+// Whether ssl.client.auth asks for certificates, but not at this listener. As in Kafka (KIP-684), a listener with
+// logins follows only listener.name.<name>.ssl.client.auth.
+bool is_spared_client_auth(const SettingValues& node, std::string_view listener);
+
+}  // namespace ottla

@@ -1,0 +1,49 @@
+#include "cluster/node/security/members.h"
+
+#include <sstream>
+
+#include "core/model/properties.h"
+#include "core/model/settings.h"
+
+namespace ottla {
+
+std::string name_of(const NodeIdentity& pass) {
+  return "node " + std::to_string(pass.id.value()) + " since " + std::to_string(pass.admitted) + " of " + pass.cluster;
+}
+
+std::optional<NodeIdentity> read_pass(const std::string& subject) {
+  NodeIdentity pass;
+  int32_t id = -1;
+  std::string word;
+  std::istringstream(subject) >> word >> id >> word >> pass.admitted >> word >> pass.cluster;
+  pass.id = BrokerId(id);
+  if (id < 0 || subject != "CN=" + name_of(pass)) return std::nullopt;
+  return pass;
+}
+
+bool Members::has(const NodeIdentity& pass) const {
+  const auto found = admitted.find(pass.id);
+  return pass.admitted >= end.value() || (found != admitted.end() && found->second == pass.admitted);
+}
+
+std::string Members::text() const {
+  std::string text = "end=" + std::to_string(end.value()) + "\nvotes.alone=" + (votes_alone ? "1" : "0") + "\n";
+  for (const auto& [id, epoch] : admitted) text += std::to_string(id.value()) + "=" + std::to_string(epoch) + "\n";
+  return text;
+}
+
+std::optional<Members> Members::parse(const std::string& text) {
+  const auto lines = parse_properties(text);
+  if (!lines.ok()) return std::nullopt;
+  Members members;
+  for (const Property& line : *lines) {
+    const int64_t value = read_integer(line.value).value_or(0);
+    if (line.name == "end") members.end = Offset(value);
+    if (line.name == "votes.alone") members.votes_alone = value != 0;
+    if (const auto id = read_integer(line.name)) members.admitted.emplace(BrokerId(static_cast<int32_t>(*id)), value);
+  }
+  if (members.text() != text) return std::nullopt;
+  return members;
+}
+
+}  // namespace ottla

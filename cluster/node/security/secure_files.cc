@@ -1,0 +1,246 @@
+#include "cluster/node/security/secure_files.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <sstream>
+#include <utility>
+
+#include "cluster/net/certificates.h"
+#include "cluster/node/security/client_config_file.h"
+#include "cluster/node/config/ports.h"
+#include "core/model/data_directory.h"
+#include "core/model/settings_handles.h"
+#include "core/model/settings_load.h"
+
+namespace ottla {
+namespace {
+
+constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateDays} * 24 * 3600 / 3);
+constexpr uint16_t kUsualPort = 9092;
+
+bool is_chosen(const SettingValues& node, std::string_view name) {
+  return node.origin(name) != SettingOrigin::default_value;
+}
+
+Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_view name, const std::string& value) {
+  if (is_chosen(node, name)) return {};
+  const auto set = node.set(name, value, SettingOrigin::start);
+  if (!set.ok()) return Failure(set.error().text);
+  return {};
+}
+
+// A node that joins on the machine of another takes the next free port, and keeps it.
+uint16_t default_port(const SettingValues& node, const SecureFolder& folder) {
+  if (const auto noted = folder.read(secure_file::kInvited); noted.ok())
+    return static_cast<uint16_t>(read_integer(*noted).value_or(kUsualPort));
+  return folder.exists() || cluster_to_join(node).empty() ? kUsualPort : find_free_port(kUsualPort);
+}
+
+Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder& folder,
+                                        const std::vector<std::string>& names) {
+  if (node.profile() == SettingProfile::embedded)
+    return set_unless_chosen(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
+  if (is_chosen(node, settings::kListeners.name)) return {};
+  const uint16_t port = default_port(node, folder);
+  if (!names.empty())
+    OTTLA_TRY_DONE(
+        set_unless_chosen(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
+  return set_unless_chosen(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
+}
+
+bool is_unused(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
+    if (!comes_before_data(at->path().filename().native())) return false;
+  }
+  return !error;
+}
+
+// Closes a data directory to the other users of the machine, who could read its records and hashes of passwords. A
+// directory with files in it may be a mistake in log.dirs. So it stays as it is until the node has taken it for its
+// own.
+Result<void, std::string> make_private(const std::string& directory, bool is_own) {
+  if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
+  struct stat status {};
+  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode)) return {};  // the node's start says why
+  if ((status.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
+  const bool is_shared = (status.st_mode & S_ISVTX) != 0;  // as /tmp is
+  const bool may_change = !is_shared && (::geteuid() == 0 || ::geteuid() == status.st_uid);
+  if (may_change && !is_own && !is_unused(directory)) return {};
+  if (may_change && ::chmod(directory.c_str(), S_IRWXU) == 0) return {};
+  return Failure("log.dirs: " + directory +
+                 " is shared with other users; a secure node expects a directory of its own, such as " + directory +
+                 "/ottla");
+}
+
+// The key comes last: without it, the next start makes both files anew.
+Result<void, std::string> make_authority_files(const SecureFolder& folder, std::string_view with_key,
+                                               std::string_view without, const std::string& name) {
+  if (folder.has(with_key)) return {};
+  OTTLA_TRY(const std::string authority, make_authority(name));
+  OTTLA_TRY(const CertificateInfo facts, read_certificate(authority));
+  OTTLA_TRY_DONE(folder.write(without, facts.pem));
+  return folder.write(with_key, authority);
+}
+
+}  // namespace
+
+std::string first_directory(const SettingValues& node) {
+  return std::string(node.get(settings::kLogDirs).next().value_or("."));
+}
+
+bool SecureFiles::are_wanted(const SettingValues& node) {
+  return node.get(settings::kSecure) || SecureFolder(first_directory(node)).exists();
+}
+
+Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std::vector<std::string> names) {
+  if (!has_role(node, "broker")) {
+    return Failure(
+        std::string("process.roles: the nodes of a secure cluster call each other at the clients' port, so none "
+                    "can be only a controller; expects broker, or broker,controller"));
+  }
+  SecureFiles files(node);
+  SettingList directories = node.get(settings::kLogDirs);
+  while (const auto one = directories.next()) files.directories_.emplace_back(*one);
+  if (const auto before = files.folder_.read(secure_file::kNames); before.ok() && names.empty()) {
+    std::istringstream lines(*before);
+    for (std::string name; lines >> name;) names.push_back(name);
+  }
+  for (const std::string& name : names) files.given_names_ += name + "\n";
+  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSecure.name, "true"));
+  OTTLA_TRY_DONE(set_listeners(node, files.folder_, names));
+  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
+  files.has_own_certificate_ =
+      !is_chosen(node, settings::kSslKeystoreLocation.name) && !is_chosen(node, settings::kSslKeystoreKey.name);
+  if (files.has_own_certificate_)
+    OTTLA_TRY_DONE(
+        set_unless_chosen(node, settings::kSslKeystoreLocation.name, files.folder_.path(secure_file::kServer)));
+  if (const auto errors = check_node_settings(node); !errors.empty()) return Failure(errors.front().text);
+  // The admin's file names the first listener.
+  const std::vector<Endpoint> endpoints = client_endpoints(node);
+  if (endpoints.empty() || listener_protocol(node, endpoints.front().name) != "SASL_SSL") {
+    return Failure(
+        std::string("listeners: a secure node needs one with TLS and logins, as SASL_SSL://0.0.0.0:9092, and it must "
+                    "be the first"));
+  }
+  for (const Endpoint& endpoint : endpoints) names.push_back(endpoint.advertised_host);
+  names.insert(names.end(), {machine_name(), "localhost", "127.0.0.1", "::1"});
+  for (const std::string& name : names) {
+    if (name.empty() || std::ranges::find(files.names_, name) != files.names_.end()) continue;
+    OTTLA_TRY_DONE(check_host_name(name));
+    files.names_.push_back(name);
+  }
+  return files;
+}
+
+Result<void, std::string> SecureFiles::close_new_directories() const {
+  for (const std::string& directory : directories_) OTTLA_TRY_DONE(make_private(directory, false));
+  return {};
+}
+
+Result<void, std::string> SecureFiles::make(Entropy& entropy) {
+  OTTLA_TRY_DONE(close_new_directories());
+  if (!folder_.exists()) {
+    OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
+    has_made_folder_ = true;
+  }
+  if (folder_.has(secure_file::kNewPassword)) {
+    OTTLA_TRY(password_, folder_.read(secure_file::kNewPassword));
+  }
+  // Once the node has its certificate, new authorities would only lock the others out.
+  if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_founders_files(entropy));
+  OTTLA_TRY(login_secret_, folder_.read(secure_file::kLoginSecret));
+  const auto before = folder_.read(secure_file::kNames);
+  if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(folder_.write(secure_file::kNames, given_names_));
+  return renew_certificate();
+}
+
+Result<void, std::string> SecureFiles::make_founders_files(Entropy& entropy) const {
+  if (!folder_.has(secure_file::kLoginSecret))
+    OTTLA_TRY_DONE(folder_.write(secure_file::kLoginSecret, make_password(entropy)));
+  OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
+                                      "Ottla's authority for " + names_.front()));
+  return make_authority_files(folder_, secure_file::kNodesAuthority, secure_file::kNodesTrust,
+                              "Ottla's authority for nodes");
+}
+
+void SecureFiles::lend_to(NodeOptions& options) const {
+  for (const std::string_view name : {settings::kSuperUsers.name, settings::kAllowEveryoneIfNoAclFound.name}) {
+    if (is_chosen(*options.settings, name))
+      options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` gives rights",
+                         {{"setting", name}});
+  }
+  if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
+  options.login_secret = login_secret_;
+  options.renew_certificate = [this] {
+    const auto renewed = renew_certificate();
+    return renewed.ok() ? std::string() : renewed.error();
+  };
+}
+
+void SecureFiles::undo() const {
+  std::error_code ignored;  // the start fails for a better reason
+  if (has_made_folder_) std::filesystem::remove_all(folder_.path(""), ignored);
+}
+
+Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& node) {
+  if (files == nullptr && !node.broker().is_secure()) return {};
+  if (files == nullptr) {
+    return Failure(std::string(
+        "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
+        "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
+  }
+  const SecureFolder& folder = files->folder_;
+  if (!node.broker().is_secure())
+    return Failure(folder.path("") +
+                   " belongs to another cluster than the data beside it. Remove it, and start with --secure");
+  for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
+  if (files->password_.empty()) return {};
+  ClientConfigFile login{
+      .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
+  if (files->has_own_certificate_) {
+    OTTLA_TRY(login.trusted_pem, folder.read(secure_file::kTrust));
+  }
+  OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(login)));
+  return folder.remove(secure_file::kNewPassword);
+}
+
+Result<void, std::string> SecureFiles::renew_password(const SecureFolder& folder, Entropy& entropy) {
+  OTTLA_TRY_DONE(folder.write(secure_file::kNewPassword, make_password(entropy)));
+  // Root may help a node that runs as somebody else, who has to read the file.
+  const std::string path = folder.path(secure_file::kNewPassword);
+  struct stat owner {};
+  if (::stat(folder.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
+    return {};
+  return Failure("cannot give " + path + " to the owner of its folder: " + std::strerror(errno));
+}
+
+// --- The certificate that clients see
+
+std::string SecureFiles::server_file(const std::string& certificate, const std::string& key) const {
+  std::string text = "For";
+  for (const std::string& name : names_) text += " " + name;
+  return text + "\n" + certificate + key;
+}
+
+bool SecureFiles::is_due(const std::string& text) const {
+  if (!has_own_certificate_) return false;
+  const auto facts = read_certificate(text);
+  return !facts.ok() || facts->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
+}
+
+Result<void, std::string> SecureFiles::renew_certificate() const {
+  const auto server = folder_.read(secure_file::kServer);
+  if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
+  OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
+  OTTLA_TRY(const KeyPair keys, make_key_pair());
+  OTTLA_TRY(const std::string certificate, issue_server_certificate(authority, keys.public_key, names_, kServerCertificateDays));
+  return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
+}
+
+}  // namespace ottla

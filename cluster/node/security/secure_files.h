@@ -1,0 +1,66 @@
+// Makes what a secure node needs (secure_folder.h), and the settings that use it. The first start does that before the
+// node takes anything from a client. If it is killed halfway, the next start goes on with what is there.
+//
+//   configure() -> make() -> lend_to() -> the node starts -> finish()
+//
+// Errors are sentences for people.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/node/node.h"
+#include "cluster/node/security/secure_folder.h"
+
+namespace ottla {
+
+// How long the certificate lasts that clients see. A new one is due when a third of that is left.
+inline constexpr int kServerCertificateDays = 365;
+
+std::string first_directory(const SettingValues& node);
+
+class SecureFiles {
+ public:
+  // Whether the node is to be secure, or was made so before.
+  static bool are_wanted(const SettingValues& node);
+  // Sets what people have not chosen. `names` are those by which clients call the node; none: those of the last start.
+  static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
+
+  // Closes empty data directories to other users; finish() closes the rest. Fails for one that cannot be closed.
+  [[nodiscard]] Result<void, std::string> close_new_directories() const;
+  // Does the same, and makes what is missing. The caller has locked the data directory.
+  Result<void, std::string> make(Entropy& entropy);
+  // This object outlives the nodes.
+  void lend_to(NodeOptions& options) const;
+  // The start has failed before the cluster heard of anything: an open node stays one.
+  void undo() const;
+  // The node is ready, and must not go on if this fails. `files` is null for a node that was not started as a secure
+  // one.
+  static Result<void, std::string> finish(SecureFiles* files, const Node& node);
+  // The next start gives the admin a new password.
+  static Result<void, std::string> renew_password(const SecureFolder& folder, Entropy& entropy);
+
+  [[nodiscard]] const SecureFolder& folder() const { return folder_; }
+  [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
+  [[nodiscard]] const std::string& login_secret() const { return login_secret_; }
+  // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
+  [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
+  [[nodiscard]] bool is_due(const std::string& server_file) const;
+
+ private:
+  explicit SecureFiles(const SettingValues& node) : folder_(first_directory(node)) {}
+  Result<void, std::string> make_founders_files(Entropy& entropy) const;
+  // If that is due, and this node has the authority's key. Any thread may call this.
+  [[nodiscard]] Result<void, std::string> renew_certificate() const;
+
+  SecureFolder folder_;
+  std::vector<std::string> directories_;  // of log.dirs
+  std::string given_names_;               // as their file has them
+  std::vector<std::string> names_;
+  bool has_made_folder_ = false;
+  bool has_own_certificate_ = false;
+  std::string password_;  // empty: the cluster has it already
+  std::string login_secret_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,56 @@
+#include "cluster/node/security/secure_folder.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+
+#include "cluster/node/security/client_config_file.h"
+#include "core/model/data_directory.h"
+#include "core/model/limits.h"
+#include "core/os/file_descriptor.h"
+#include "core/os/named_file.h"
+
+namespace ottla {
+namespace {
+
+bool sync_folder(const std::string& path) {
+  const FileDescriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return folder.is_open() && ::fsync(folder.number()) == 0;
+}
+
+}  // namespace
+
+SecureFolder::SecureFolder(const std::string& data_directory)
+    : folder_(data_directory + "/" + std::string(kSecureFolder)) {}
+
+bool SecureFolder::has(std::string_view file) const { return ::access(path(file).c_str(), F_OK) == 0; }
+
+Result<std::string, std::string> SecureFolder::read(std::string_view file) const {
+  return read_named_file(path(file), limits::kPropertiesSizeMax);
+}
+
+Result<void, std::string> SecureFolder::write(std::string_view file, const std::string& text) const {
+  return write_secret(path(file), text);
+}
+
+Result<void, std::string> SecureFolder::remove(std::string_view file) const {
+  if (::unlink(path(file).c_str()) == 0 && sync_folder(folder_)) return {};
+  return Failure("cannot remove " + path(file) + ": " + std::strerror(errno));
+}
+
+Result<void, std::string> SecureFolder::make(const Files& files) const {
+  const std::string next = folder_ + ".tmp";
+  std::error_code ignored;  // mkdir() says it
+  std::filesystem::remove_all(next, ignored);
+  const auto trouble = [&] { return Failure("cannot make " + folder_ + ": " + std::strerror(errno)); };
+  if (::mkdir(next.c_str(), S_IRWXU) != 0) return trouble();
+  for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
+  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !sync_folder(path(".."))) return trouble();
+  return {};
+}
+
+}  // namespace ottla

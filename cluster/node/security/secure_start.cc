@@ -1,0 +1,82 @@
+#include "cluster/node/security/secure_start.h"
+
+#include "cluster/node/membership/address_book.h"
+#include "cluster/node/config/endpoints.h"
+#include "cluster/node/security/invitation.h"
+#include "core/model/settings_handles.h"
+#include "core/os/named_file.h"
+
+namespace ottla {
+namespace {
+
+constexpr const char* kHowToJoin =
+    "a node joins a secure cluster by invitation: `ottla invite` on one of its nodes prints the command";
+
+auto misuse(std::string text) { return Failure(StartError{std::move(text), ErrorCode::bad_setting}); }
+
+// A node that joins may have a directory beside those of others (data_directory.h). Only that tells whether it is
+// secure.
+Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
+  OTTLA_TRY(ClaimedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
+  if (own.disk == nullptr && is_invited) {
+    OTTLA_TRY(own, make_new_directory(first_directory(node)));
+  }
+  if (own.disk != nullptr) OTTLA_ASSERT(node.set(settings::kLogDirs.name, own.name, SettingOrigin::start).ok());
+  return own;
+}
+
+}  // namespace
+
+Result<SecureStart, StartError> prepare_start(SettingValues& node, const SettingsSource& source, size_t node_count,
+                                              Entropy& entropy) {
+  SecureStart start;
+  const bool joins = node_count == 1 && !cluster_to_join(node).empty();
+  const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
+  if (joins && node.origin(settings::kLogDirs.name) == SettingOrigin::default_value) {
+    OTTLA_TRY(start.directory, choose_directory(node, is_invited));
+    if (start.directory.disk == nullptr && node.get(settings::kSecure)) return misuse(kHowToJoin);
+    if (start.directory.disk == nullptr) return start;
+  }
+  if (!is_invited && !SecureFiles::are_wanted(node)) return start;
+  if (!first_voters(node).empty())
+    return misuse(
+        "a secure cluster is founded by one node, and the others join by invitation (ottla invite); expects settings "
+        "that name no other voters");
+  auto files = SecureFiles::configure(node, source.names);
+  if (!files.ok()) return misuse(files.error());
+  const SecureFolder& folder = files->folder();
+  const std::string data = first_directory(node);
+  if (start.directory.disk == nullptr) {
+    OTTLA_TRY(start.directory, claim_directory(data));
+  }
+  if (!folder.exists() && has_address_book(data)) {
+    return misuse(data +
+                  " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
+                  "secure; others join it with empty directories");
+  }
+  const bool has_data = start.directory.disk->status("meta.properties").ok();
+  if (!joins && !has_data && folder.has(secure_file::kInvited))
+    return misuse("this node was invited, and has not joined yet; expects --join");
+  if (joins && !folder.has(secure_file::kNode)) {
+    if (!is_invited) return misuse(kHowToJoin);
+    if (has_data || folder.exists())
+      return misuse(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
+    using Text = Result<std::string, std::string>;
+    const Text token =
+        source.token_file.empty() ? Text(source.token) : read_named_file(source.token_file, limits::kTokenSizeMax);
+    if (!token.ok()) return misuse("--token-file: " + token.error());
+    // This comes first, because the token works only once.
+    if (const auto closed = files->close_new_directories(); !closed.ok()) return misuse(closed.error());
+    start.incarnation = Uuid::random(entropy);
+    const auto accepted = accept_invitation(*token, node, *files, *start.incarnation);
+    if (!accepted.ok()) return Failure(StartError{accepted.error()});
+  }
+  if (const auto made = files->make(entropy); !made.ok()) {
+    files->undo();
+    return Failure(StartError{made.error()});
+  }
+  start.files = std::move(*files);
+  return start;
+}
+
+}  // namespace ottla
