@@ -15,7 +15,7 @@ from rights import PRINCIPALS, SETTINGS, USERS, Examiner, read_recording
 from rights_cases import CASES
 
 KAFKA = read_recording()
-PAGE = CORE.parent / "cluster/RIGHTS.md"
+PAGE = CORE.parent / "cluster/ACLS.md"
 # Where Ottla differs on purpose: a pattern for "case vVERSION principal", a pattern in Kafka's answer, and its replacement.
 DIFFERENCES = [
     # Ottla answers when the new topic has a leader. Kafka makes the client ask again.

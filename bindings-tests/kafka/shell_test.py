@@ -10,7 +10,7 @@ import pytest
 import fetched
 from apache import ApacheKafka
 
-TESTS = pathlib.Path(__file__).parents[2] / "cluster/cli/tests/admin_verbs_test.py"
+TESTS = pathlib.Path(__file__).parents[2] / "cluster/cli/tests/admin_commands_test.py"
 SETTINGS = {"num.partitions": 2, "transaction.partition.verification.enable": "false"}  # as those tests have them
 SECONDS = 600
 

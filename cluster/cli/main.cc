@@ -6,7 +6,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "cluster/cli/verbs.h"
+#include "cluster/cli/commands/commands.h"
 
 namespace {
 

@@ -6,8 +6,8 @@
 #include <CLI/Formatter.hpp>
 #include <cstdio>
 
-#include "cluster/cli/cluster_client.h"
-#include "cluster/cli/verbs.h"
+#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/commands/commands.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::cli {

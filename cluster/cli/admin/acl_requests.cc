@@ -1,0 +1,99 @@
+#include "cluster/cli/admin/acl_requests.h"
+
+#include "cluster/cli/commands/commands.h"
+#include "core/wire/messages/29_describe_acls.h"
+#include "core/wire/messages/30_create_acls.h"
+#include "core/wire/messages/31_delete_acls.h"
+
+namespace ottla::cli {
+namespace {
+
+void check(int16_t error, const wire::Nullable<wire::String>& why) {
+  if (error_from_wire(error) == ErrorCode::security_disabled) {
+    throw Complaint(
+        "the cluster keeps to no access rules. Start its nodes with "
+        "--set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
+        "--set super.users=User:NAME");
+  }
+  if (error != 0) throw Complaint(refusal_text(error, why));
+}
+
+}  // namespace
+
+ResourcePattern read_pattern(ResourceType type, const std::string& text) {
+  const bool is_prefix = text.size() > 1 && text.ends_with('*');
+  return {type, is_prefix ? PatternType::prefixed : PatternType::literal,
+          is_prefix ? text.substr(0, text.size() - 1) : text};
+}
+
+std::string pattern_text(const ResourcePattern& pattern) {
+  return pattern.name + (pattern.pattern == PatternType::prefixed ? "*" : "");
+}
+
+void create_rules(ClusterClient& client, const std::vector<AccessRule>& rules) {
+  using Request = wire::CreateAclsRequest;
+  const auto creations = client.arena().array<Request::Creation>(rules.size());
+  for (size_t i = 0; i < rules.size(); ++i) {
+    const AccessRule& rule = rules[i];
+    creations[i] = {.resource_type = static_cast<int8_t>(rule.resource.type),
+                    .resource_name = client.arena().copy(rule.resource.name),
+                    .resource_pattern_type = static_cast<int8_t>(rule.resource.pattern),
+                    .principal = client.arena().copy(rule.principal.text()),
+                    .host = client.arena().copy(rule.host),
+                    .operation = static_cast<int8_t>(rule.operation),
+                    .permission_type = static_cast<int8_t>(rule.permission)};
+  }
+  Request request;
+  request.creations = creations;
+  const auto told = client.ask_at<wire::CreateAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  for (const auto& result : told.results) check(result.error_code, result.error_message);
+}
+
+std::vector<AccessRule> list_rules(ClusterClient& client) {
+  wire::DescribeAclsRequest request;
+  request.resource_type_filter = request.pattern_type_filter = request.operation = request.permission_type = 1;  // any
+  request.resource_name_filter = request.principal_filter = request.host_filter = wire::null;
+  const auto told = client.ask_at<wire::DescribeAclsResponse>(
+      {}, request, [](const wire::DescribeAclsResponse& response) { return response.error_code; });
+  check(told.error_code, told.error_message);
+  std::vector<AccessRule> rules;
+  for (const auto& resource : told.resources) {
+    for (const auto& acl : resource.acls) {
+      rules.push_back(
+          {.id = {},
+           .resource = {static_cast<ResourceType>(resource.resource_type),
+                        static_cast<PatternType>(resource.pattern_type), std::string(resource.resource_name.view())},
+           .principal = Principal::parse(acl.principal.view()).value_or(Principal()),
+           .host = std::string(acl.host.view()),
+           .operation = static_cast<AclOperation>(acl.operation),
+           .permission = static_cast<AclPermission>(acl.permission_type)});
+    }
+  }
+  return rules;
+}
+
+size_t delete_rules(ClusterClient& client, const std::vector<AccessRule>& rules) {
+  using Request = wire::DeleteAclsRequest;
+  const auto filters = client.arena().array<Request::Filter>(rules.size());
+  for (size_t i = 0; i < rules.size(); ++i) {
+    const AccessRule& rule = rules[i];
+    filters[i] = {.resource_type_filter = static_cast<int8_t>(rule.resource.type),
+                  .resource_name_filter = client.arena().copy(rule.resource.name),
+                  .pattern_type_filter = static_cast<int8_t>(rule.resource.pattern),
+                  .principal_filter = client.arena().copy(rule.principal.text()),
+                  .host_filter = client.arena().copy(rule.host),
+                  .operation = static_cast<int8_t>(rule.operation),
+                  .permission_type = static_cast<int8_t>(rule.permission)};
+  }
+  Request request;
+  request.filters = filters;
+  const auto told = client.ask_at<wire::DeleteAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  size_t count = 0;
+  for (const auto& result : told.filter_results) {
+    check(result.error_code, result.error_message);
+    count += result.matching_acls.size();
+  }
+  return count;
+}
+
+}  // namespace ottla::cli

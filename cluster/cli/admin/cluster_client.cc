@@ -1,0 +1,237 @@
+#include "cluster/cli/admin/cluster_client.h"
+
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "cluster/cli/commands/commands.h"
+#include "cluster/node/security/secure_folder.h"
+#include "core/base/json_writer.h"
+#include "core/model/limits.h"
+#include "core/model/settings/rules.h"
+#include "core/os/named_file.h"
+#include "core/os/posix_clock.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/19_create_topics.h"
+#include "core/wire/messages/20_delete_topics.h"
+#include "core/wire/messages/37_create_partitions.h"
+#include "core/wire/messages/42_delete_groups.h"
+#include "core/wire/messages/44_incremental_alter_configs.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr Duration kPause = Duration::from_ms(50);
+constexpr Duration kProbe = Duration::from_s(1);
+// A change of voters may take the controller 30 s.
+constexpr Duration kRequestMax = Duration::from_s(60);
+
+Client::Options options_of(const ClusterChoice& choice, std::string& bootstrap) {
+  Client::Options options;
+  if (const std::string file = client_file(choice.config, bootstrap); !file.empty()) {
+    ClientSettings settings;
+    load_client_file(settings, file, bootstrap);
+    if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw Complaint(set.error().text);
+    if (const auto checked = settings.check(); !checked.ok()) throw Complaint(file + ": " + checked.error().text);
+    options = settings.client();
+  }
+  options.network.bootstrap = read_addresses(bootstrap);
+  options.network.connection.request_timeout = kRequestMax;
+  return ClientHost::with_entropy(std::move(options));
+}
+
+bool is_change(const wire::Message& request) {
+  constexpr int16_t kChanges[] = {
+      wire::CreateTopicsRequest::kApi.key,     wire::DeleteTopicsRequest::kApi.key,
+      wire::CreatePartitionsRequest::kApi.key, wire::IncrementalAlterConfigsRequest::kApi.key,
+      wire::DeleteGroupsRequest::kApi.key,     wire::OffsetCommitRequest::kApi.key};
+  return std::ranges::find(kChanges, request.key) != std::end(kChanges);
+}
+
+std::string text_of(const ClientTarget& to) {
+  if (const auto* broker = std::get_if<BrokerId>(&to)) return "node " + std::to_string(broker->value());
+  if (const auto* partition = std::get_if<TopicPartition>(&to)) return "the leader of partition " + partition->text();
+  if (const auto* key = std::get_if<CoordinatorKey>(&to)) {
+    const bool is_group = *key == CoordinatorKey::of_group(key->name);
+    return std::string("the coordinator of ") + (is_group ? "group " : "transactional id ") + key->name;
+  }
+  return "the cluster";
+}
+
+}  // namespace
+
+std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option) {
+  std::vector<ClientEndpoint> addresses;
+  SettingList list(text);
+  while (const auto one = list.next()) {
+    const auto endpoint = read_endpoint(*one);
+    if (!endpoint || endpoint->host.empty() || endpoint->port == 0) {
+      addresses.clear();
+      break;
+    }
+    addresses.push_back({std::string(endpoint->host), endpoint->port});
+  }
+  if (!addresses.empty()) return addresses;
+  throw Complaint(std::string(option) + " " + text + ": expects host:port, as 127.0.0.1:9092 or [::1]:9092");
+}
+
+void add_config_option(CLI::App& verb, std::string& file) {
+  verb.add_option("--config", file,
+                  "A file of client settings in Kafka's properties syntax, which say how to encrypt and who logs in. "
+                  "By default the admin's, if a secure node has its data in ./ottla-data.")
+      ->type_name("FILE");
+}
+
+std::string client_file(const std::string& config, const std::string& bootstrap) {
+  const SecureFolder folder(kDefaultData);
+  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminConfig);
+  return is_admin ? folder.path(secure_file::kAdminConfig) : config;
+}
+
+std::vector<Property> read_client_file(const std::string& file) {
+  const auto text = read_named_file(file, limits::kPropertiesSizeMax);
+  if (!text.ok()) throw Complaint("--config: " + text.error());
+  auto properties = parse_properties(*text);
+  if (properties.ok()) return std::move(*properties);
+  throw Complaint(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
+}
+
+void load_client_file(ClientSettings& settings, const std::string& file, std::string& bootstrap) {
+  for (const Property& property : read_client_file(file)) {
+    const auto set = settings.set(property.name, property.value);
+    if (!set.ok()) throw Complaint(file + ": line " + std::to_string(property.line) + ": " + set.error().text);
+    if (property.name == "bootstrap.servers" && bootstrap == kDefaultBootstrap) bootstrap = property.value;
+  }
+}
+
+void add_cluster_options(CLI::App& verb, ClusterChoice& choice) {
+  verb.add_option("--bootstrap", choice.bootstrap, "The addresses of some nodes, as host:port,...")
+      ->capture_default_str();
+  add_config_option(verb, choice.config);
+  verb.add_flag("--json", choice.json, "Print JSON, for programs: an object on each line.");
+}
+
+void print_message(const ClusterChoice& choice, const std::string& text) {
+  std::string object;
+  JsonWriter json(object);
+  json.begin_object();
+  json.key("message"), json.string(text);
+  json.end_object();
+  std::puts((choice.json ? object : text).c_str());
+}
+
+std::string refusal_text(int16_t error, const wire::Nullable<wire::String>& why) {
+  const ErrorInfo& info = error_info(error_from_wire(error));
+  const std::string_view text = why.or_empty().view();
+  return std::string(info.name) + ": " + std::string(text.empty() ? info.meaning : text);
+}
+
+void complain_of_missing_topic(std::string_view topic) {
+  throw Complaint("there is no topic \"" + std::string(topic) + "\". `ottla topic list` shows all that there are");
+}
+
+ClusterClient::ClusterClient(const ClusterChoice& choice)
+    : bootstrap_(choice.bootstrap), client_(options_of(choice, bootstrap_)), host_(client_) {
+  const size_t count = read_addresses(bootstrap_).size();
+  const auto is_ready = [&] {
+    for (size_t i = 0; i < count; ++i) {
+      const BrokerId node(-2 - static_cast<int32_t>(i));
+      if (!client_.network().ready(node)) continue;
+      node_ = node;
+      return true;
+    }
+    return false;
+  };
+  // A refusal is certain. Whoever connects and hears nothing may have to wait for a node that is starting.
+  const auto is_refused = [&] { return !client_.network().refusal().empty() || host_.troubles().size() == count; };
+  host_.run_until([&] { return is_ready() || is_refused(); }, kPatience);
+  if (is_ready()) return;
+  if (const std::string& refusal = client_.network().refusal(); !refusal.empty())
+    throw Complaint("the node at " + bootstrap_ + " refuses the login: " + refusal);
+  if (host_.trouble().starts_with("TLS: ") || host_.trouble().starts_with("ssl."))
+    throw Complaint("cannot connect to " + bootstrap_ + ": " + host_.trouble());
+  if (!host_.trouble().empty()) {
+    throw Complaint("no node answers at " + bootstrap_ + ": " + host_.trouble() +
+                    ". `ottla node` starts one, and --bootstrap says where one is");
+  }
+  throw Complaint("the node at " + bootstrap_ + " does not answer. " +
+                  (client_.network().encryption() ? "" : "If it is secure, --config must name a file with a login. ") +
+                  "If it is starting, its log says for whom it waits");
+}
+
+std::vector<BrokerId> ClusterClient::nodes() {
+  const auto& known = client_.metadata().brokers();
+  if (!host_.run_until([&] { return !known.empty(); }, kPatience))
+    throw Complaint("the cluster does not tell its nodes");
+  std::vector<BrokerId> ids;
+  for (const auto& [id, endpoint] : known) ids.push_back(id);
+  return ids;
+}
+
+std::set<int32_t> ClusterClient::find_reachable(const std::map<int32_t, ClientEndpoint>& nodes) {
+  for (const auto& [id, endpoint] : nodes) client_.network().add_broker(BrokerId(id), endpoint);
+  const auto is_ready = [&](const auto& node) { return client_.network().ready(BrokerId(node.first)); };
+  host_.run_until([&] { return std::all_of(nodes.begin(), nodes.end(), is_ready); }, kProbe);
+  std::set<int32_t> reachable;
+  for (const auto& node : nodes) {
+    if (is_ready(node)) reachable.insert(node.first);
+  }
+  return reachable;
+}
+
+ClientAnswer ClusterClient::call(const ClientTarget& to, const wire::Message& request,
+                                 const ClientAdmin::Composer& build, wire::Version highest) {
+  const auto answer = std::make_shared<std::optional<ClientAnswer>>();  // which may come too late
+  const auto done = [answer](ErrorCode error, const ClientAnswer& came) {
+    *answer = came;
+    (*answer)->error = error;
+  };
+  client_.admin().call(request, kPatience, build, done, highest, to);
+  const bool came = host_.run_until([&] { return answer->has_value(); }, kPatience + kPatience);
+  const ErrorCode error = came ? (*answer)->error : ErrorCode::timed_out;
+  if (error == ErrorCode::none) return std::move(**answer);
+  if (error == ErrorCode::unsupported_version) complain_of_unknown(request.key);
+  if (!is_local(error)) {
+    throw Complaint("cannot ask " + text_of(to) + ": " + refusal_text(static_cast<int16_t>(error), wire::null));
+  }
+  const std::string why = host_.trouble().empty() ? "" : ": " + host_.trouble();
+  throw Complaint(text_of(to) + (error == ErrorCode::timed_out ? " does not answer" : " has ended the connection") +
+                  why + (is_change(request) ? ". It may still do what was asked" : ""));
+}
+
+bool ClusterClient::wants_again(ErrorCode error) {
+  if (!is_retriable(error)) return impatient_at_ = Instant::never(), false;
+  impatient_at_ = std::min(impatient_at_, monotonic_now() + kPatience);
+  if (monotonic_now() >= impatient_at_) return impatient_at_ = Instant::never(), false;
+  client_.admin().look_again();
+  host_.run_until([] { return false; }, kPause);
+  return true;
+}
+
+std::map<TopicPartition, Offset> ClusterClient::find_offsets(const std::vector<TopicPartition>& partitions,
+                                                             Timestamp at) {
+  const auto found = std::make_shared<std::map<TopicPartition, OffsetOutcome>>();
+  for (const TopicPartition& partition : partitions) {
+    const auto keep = [found, partition](const OffsetOutcome& outcome) { found->emplace(partition, outcome); };
+    client_.admin().list_offset(partition, at, kPatience, keep, true);
+  }
+  host_.run_until([&] { return found->size() == partitions.size(); }, kPatience + kPatience);
+  std::map<TopicPartition, Offset> offsets;
+  for (const auto& [partition, outcome] : *found) {
+    if (outcome.error == ErrorCode::none) offsets.emplace(partition, outcome.offset);
+  }
+  return offsets;
+}
+
+void ClusterClient::complain_of(ErrorCode error) const {
+  throw Complaint("the node at " + bootstrap_ +
+                  (error == ErrorCode::none ? " sent an answer that cannot be read" : " has ended the connection"));
+}
+
+void ClusterClient::complain_of_unknown(int16_t api_key) const {
+  throw Complaint("the node at " + bootstrap_ + " does not know the request " + wire::find_api(api_key)->name);
+}
+
+}  // namespace ottla::cli

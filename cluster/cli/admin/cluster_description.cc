@@ -1,0 +1,230 @@
+#include "cluster/cli/admin/cluster_description.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <tuple>
+
+#include "cluster/cli/commands/commands.h"
+#include "core/model/topic_name.h"
+#include "core/os/posix_clock.h"
+#include "core/wire/messages/03_metadata.h"
+#include "core/wire/messages/32_describe_configs.h"
+#include "core/wire/messages/60_describe_cluster.h"
+
+namespace ottla::cli {
+namespace {
+
+// Followers speak several times a second.
+constexpr int64_t kSilenceMaxMs = 3000;
+constexpr const char* kTooSlow = "the node does not answer in time";
+
+void throw_refusal(int16_t error, const wire::Nullable<wire::String>& why) {
+  throw Complaint("the node answers " + refusal_text(error, why));
+}
+
+QuorumMember read_member(const wire::DescribeQuorumResponse& response,
+                         const wire::DescribeQuorumResponse::ReplicaState& state, bool votes) {
+  QuorumMember member{.id = state.replica_id,
+                      .directory = state.replica_directory_id,
+                      .votes = votes,
+                      .log_end = state.log_end_offset,
+                      .heard_ms = state.last_fetch_timestamp,
+                      .caught_up_ms = state.last_caught_up_timestamp,
+                      .listeners = {}};
+  for (const auto& node : response.nodes) {
+    if (node.node_id == member.id) member.listeners.assign(node.listeners.begin(), node.listeners.end());
+  }
+  return member;
+}
+
+wire::MetadataResponse ask_metadata(ClusterClient& client, const std::vector<std::string>& topics) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  const auto wanted = client.arena().array<wire::MetadataRequest::Topic>(topics.size());
+  for (size_t i = 0; i < wanted.size(); ++i) wanted[i].name = client.arena().copy(topics[i]);
+  if (topics.empty()) {
+    request.topics = wire::null;
+  } else {
+    request.topics = wanted;
+  }
+  const auto metadata = client.ask<wire::MetadataResponse>(request);
+  if (!metadata.has_value()) throw Complaint(kTooSlow);
+  for (const auto& topic : metadata->topics) {
+    const ErrorCode error = error_from_wire(topic.error_code);
+    if (error == ErrorCode::topic_authorization_failed) {
+      throw Complaint("topic " + std::string(topic.name.or_empty().view()) + ": " +
+                      refusal_text(topic.error_code, wire::null));
+    }
+    if (error != ErrorCode::unknown_topic_or_partition && error != ErrorCode::invalid_topic_exception) continue;
+    complain_of_missing_topic(topic.name.or_empty().view());
+  }
+  return *metadata;
+}
+
+// Where a copy is missing, it matters how many the topic needs.
+void ask_min_in_sync(ClusterClient& client, ClusterFacts& facts) {
+  constexpr int8_t kTopic = 2;
+  std::map<std::string_view, size_t> needed;
+  for (const PartitionFacts& partition : facts.partitions) {
+    if (partition.in_sync.size() < partition.replicas.size()) needed[partition.topic] = 0;
+  }
+  if (needed.empty()) return;
+  const auto keys = client.arena().array<wire::String>(1);
+  keys[0] = "min.insync.replicas";
+  const auto resources = client.arena().array<wire::DescribeConfigsRequest::Resource>(needed.size());
+  size_t count = 0;
+  for (const auto& [topic, min] : needed) {
+    resources[count++] = {.resource_type = kTopic, .resource_name = topic, .configuration_keys = keys};
+  }
+  wire::DescribeConfigsRequest request;
+  request.resources = resources;
+  const auto told = client.ask<wire::DescribeConfigsResponse>(request);
+  if (!told.has_value()) return;
+  for (const auto& result : told->results) {
+    for (const auto& config : result.configs) {
+      const std::string_view value = config.value.or_empty().view();
+      std::from_chars(value.data(), value.data() + value.size(), needed[result.resource_name.view()]);
+    }
+  }
+  for (PartitionFacts& partition : facts.partitions) {
+    const auto at = needed.find(partition.topic);
+    if (at != needed.end()) partition.min_in_sync = at->second;
+  }
+}
+
+}  // namespace
+
+const QuorumMember* QuorumFacts::find(int32_t id, bool votes) const {
+  const auto at = std::find_if(members.begin(), members.end(),
+                               [&](const QuorumMember& member) { return member.id == id && member.votes == votes; });
+  return at == members.end() ? nullptr : &*at;
+}
+
+int64_t QuorumFacts::lag_of(const QuorumMember& member) const {
+  const QuorumMember* first = find(leader, true);
+  const int64_t end = first == nullptr ? committed_end : first->log_end;
+  return member.log_end < 0 || end < 0 ? -1 : std::max<int64_t>(end - member.log_end, 0);
+}
+
+bool QuorumFacts::is_heard(const QuorumMember& member) const {
+  return member.id == leader || (member.heard_ms >= 0 && now_ms - member.heard_ms < kSilenceMaxMs);
+}
+
+int64_t PartitionFacts::lag_of(int32_t id) const {
+  const auto leads = log_ends.find(leader);
+  const auto follows = log_ends.find(id);
+  if (leads == log_ends.end() || follows == log_ends.end()) return -1;
+  return std::max<int64_t>(leads->second - follows->second, 0);
+}
+
+std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden) {
+  using Request = wire::DescribeQuorumRequest;
+  const auto topics = client.arena().array<Request::Topic>(1);
+  topics[0].topic_name = wire::String(kMetadataTopic);
+  topics[0].partitions = client.arena().array<Request::Partition>(1);
+  Request request;
+  request.topics = topics;
+  const auto told = client.ask<wire::DescribeQuorumResponse>(request);
+  if (!told.has_value()) return std::nullopt;
+  const ErrorCode error = error_from_wire(told->error_code);
+  if (error == ErrorCode::request_timed_out || error == ErrorCode::not_controller) return std::nullopt;
+  if (error == ErrorCode::cluster_authorization_failed && is_hidden != nullptr) {
+    *is_hidden = true;
+    return std::nullopt;
+  }
+  if (error != ErrorCode::none) throw_refusal(told->error_code, told->error_message);
+  if (told->topics.size() != 1 || told->topics[0].partitions.size() != 1) {
+    throw Complaint("the node says nothing of the metadata quorum");
+  }
+  const auto& partition = told->topics[0].partitions[0];
+  if (partition.error_code != 0) throw_refusal(partition.error_code, partition.error_message);
+  QuorumFacts facts;
+  facts.leader = partition.leader_id;
+  facts.epoch = partition.leader_epoch;
+  facts.committed_end = partition.high_watermark;
+  for (const auto& state : partition.current_voters) facts.members.push_back(read_member(*told, state, true));
+  for (const auto& state : partition.observers) facts.members.push_back(read_member(*told, state, false));
+  std::sort(facts.members.begin(), facts.members.end(), [](const QuorumMember& a, const QuorumMember& b) {
+    return std::tuple(a.id, !a.votes) < std::tuple(b.id, !b.votes);
+  });
+  const QuorumMember* leader = facts.find(facts.leader, true);
+  facts.now_ms = leader == nullptr || leader->caught_up_ms < 0 ? wall_now().ms() : leader->caught_up_ms;
+  return facts;
+}
+
+void MissingNodes::report() const {
+  std::fflush(stdout);
+  if (!is_complete) throw Complaint("the list may be incomplete: " + text);
+  if (!text.empty()) std::fprintf(stderr, "ottla: %s\n", text.c_str());
+}
+
+MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask) {
+  MissingNodes missing;
+  const auto add = [&](const std::string& reason) { missing.text += (missing.text.empty() ? "" : "; ") + reason; };
+  // Metadata lists a fenced node for a while, so its partitions have to show that it is down.
+  std::set<int32_t> down;
+  std::set<int32_t> leaders;
+  for (const auto& one : ask_metadata(client, {}).topics) {
+    for (const auto& partition : one.partitions) {
+      down.insert(partition.offline_replicas.begin(), partition.offline_replicas.end());
+      leaders.insert(partition.leader_id);
+      if (partition.leader_id < 0 && one.name.or_empty().view() == topic) missing.is_complete = false;
+    }
+  }
+  std::erase_if(down, [&](int32_t node) { return leaders.contains(node); });
+  for (const int32_t node : down) add("node " + std::to_string(node) + " is down");
+  if (!missing.is_complete) add("a partition of " + std::string(topic) + " has no leader");
+  for (const BrokerId node : client.nodes()) {
+    try {
+      if (!down.contains(node.value())) ask(node);
+    } catch (const Complaint& complaint) {
+      add(complaint.what());
+      missing.is_complete = false;
+    }
+  }
+  return missing;
+}
+
+ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics) {
+  const auto described =
+      client.ask<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
+  if (!described.has_value()) throw Complaint(kTooSlow);
+  if (described->error_code != 0) throw_refusal(described->error_code, described->error_message);
+  const wire::MetadataResponse metadata = ask_metadata(client, topics);
+  ClusterFacts facts;
+  facts.id = described->cluster_id.view();
+  for (const auto& broker : described->brokers) {
+    facts.brokers[broker.broker_id] = {
+        .endpoint = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)}, .is_up = !broker.is_fenced};
+  }
+  facts.topic_count = metadata.topics.size();
+  for (const auto& topic : metadata.topics) {
+    for (const auto& told : topic.partitions) {
+      facts.partitions.push_back({.topic = std::string(topic.name.or_empty().view()),
+                                  .index = told.partition_index,
+                                  .leader = told.leader_id,
+                                  .leader_epoch = told.leader_epoch,
+                                  .replicas = {told.replica_nodes.begin(), told.replica_nodes.end()},
+                                  .in_sync = {told.isr_nodes.begin(), told.isr_nodes.end()},
+                                  .log_ends = {}});
+      if (told.leader_id >= 0) ++facts.brokers[told.leader_id].leads;
+      for (const int32_t id : told.replica_nodes) ++facts.brokers[id].copies;
+    }
+  }
+  std::sort(facts.partitions.begin(), facts.partitions.end(), [](const PartitionFacts& a, const PartitionFacts& b) {
+    return std::tie(a.topic, a.index) < std::tie(b.topic, b.index);
+  });
+  ask_min_in_sync(client, facts);
+  facts.quorum = ask_quorum(client, &facts.hides_quorum);
+  if (facts.quorum.has_value() || facts.hides_quorum) return facts;
+  std::map<int32_t, ClientEndpoint> endpoints;
+  for (const auto& [id, broker] : facts.brokers) endpoints[id] = broker.endpoint;
+  const std::set<int32_t> reachable = client.find_reachable(endpoints);
+  for (const auto& [id, endpoint] : endpoints) {
+    if (!reachable.contains(id)) facts.silent.push_back(id);
+  }
+  return facts;
+}
+
+}  // namespace ottla::cli

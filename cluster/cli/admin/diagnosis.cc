@@ -1,0 +1,273 @@
+// What is wrong with a cluster, and what to do about it. The most urgent comes first.
+#include <algorithm>
+#include <set>
+
+#include "cluster/cli/admin/cluster_description.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/net/socket.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr const char* kFrozen = "nothing can be created or changed";
+constexpr size_t kNamesMax = 3;
+constexpr int64_t kLagMaxMs = 10'000;  // a node that keeps up has had the whole log within this time
+
+// "node 3", "nodes 2 and 3", "nodes 1, 2 and 3".
+template <class Ids>
+std::string nodes_text(const Ids& ids) {
+  std::string text = ids.size() == 1 ? "node " : "nodes ";
+  size_t at = 0;
+  for (const int32_t id : ids) {
+    if (at > 0) text += at + 1 == ids.size() ? " and " : ", ";
+    text += std::to_string(id);
+    ++at;
+  }
+  return text;
+}
+
+std::string capital(std::string text) {
+  text[0] = static_cast<char>(text[0] - 'a' + 'A');
+  return text;
+}
+
+// "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)".
+std::string partitions_text(const std::vector<const PartitionFacts*>& partitions) {
+  if (partitions.size() == 1) return "Partition " + partitions[0]->name();
+  std::string names;
+  for (size_t i = 0; i < partitions.size() && i < kNamesMax; ++i) names += (i == 0 ? "" : ", ") + partitions[i]->name();
+  if (partitions.size() > kNamesMax) names += ", ...";
+  return std::to_string(partitions.size()) + " partitions (" + names + ")";
+}
+
+using Nodes = std::set<int32_t>;
+using ByNodes = std::map<Nodes, std::vector<const PartitionFacts*>>;
+
+// Sorts partitions that have no leader by the nodes that have their records. The node may be down. Or it is up, but the
+// copy was in a directory that it does not have any more.
+void sort_offline(const ClusterFacts& cluster, ByNodes& by_down, ByNodes& by_diskless) {
+  for (const PartitionFacts& partition : cluster.partitions) {
+    if (partition.leader >= 0) continue;
+    const Nodes all(partition.replicas.begin(), partition.replicas.end());
+    Nodes down;
+    for (const int32_t id : all) {
+      if (!cluster.brokers.at(id).is_up) down.insert(id);
+    }
+    (down.empty() ? by_diskless[all] : by_down[down]).push_back(&partition);
+  }
+}
+
+// The node follows the metadata log with another directory than the one that votes.
+bool has_new_disk(const QuorumFacts& quorum, int32_t id) {
+  const QuorumMember* observer = quorum.find(id, false);
+  return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_heard(*observer);
+}
+
+void find_down(const ClusterFacts& cluster, const ByNodes& offline, std::vector<Trouble>& found) {
+  Nodes down;
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
+  }
+  if (down.empty()) return;
+  const bool one = down.size() == 1;
+  std::string what = capital(nodes_text(down)) + (one ? " is" : " are") + " down: the controller does not hear " +
+                     (one ? "it." : "them.");
+  for (const auto& [nodes, partitions] : offline) {
+    what += " " + partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
+            nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
+  }
+  const int32_t first = *down.begin();
+  const std::string gone = cluster.brokers.at(first).copies > 0
+                               ? replacement_text(first)
+                               : "If node " + std::to_string(first) + " is gone for good, `ottla cluster remove " +
+                                     std::to_string(first) + "` forgets it.";
+  found.push_back({what, "Start " + nodes_text(down) + " again. " +
+                             (one ? "If it runs, its log says what is in the way. "
+                                  : "If they run, their logs say what is in the way. ") +
+                             gone});
+}
+
+// A node that has lost its directory has forgotten its id, too. If it joins again, it gets a new one.
+void find_renumbered(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (broker.is_up || broker.copies == 0) continue;
+    for (const auto& [new_id, other] : cluster.brokers) {
+      if (!other.is_up || new_id < id || other.endpoint.host != broker.endpoint.host ||
+          other.endpoint.port != broker.endpoint.port || other.copies > 0)
+        continue;
+      const std::string was = std::to_string(id);
+      const std::string is = std::to_string(new_id);
+      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no copies.",
+                       "If it is node " + was + " with an empty directory, stop it, say `ottla cluster remove " + is +
+                           "`, delete its directory, and start it with `--set node.id=" + was + "`."});
+    }
+  }
+}
+
+void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
+  for (const auto& [nodes, partitions] : offline) {
+    const bool one = partitions.size() == 1;
+    found.push_back(
+        {partitions_text(partitions) + (one ? " is" : " are") + " offline: " + nodes_text(nodes) +
+             (nodes.size() == 1 ? " runs" : " run") + " without the disk that has the records.",
+         "Start " + nodes_text(nodes) + " with the old directories in log.dirs. If they are lost, " +
+             (nodes.size() == 1
+                  ? "read what you need from the topic's other partitions, then delete the topic and create it again."
+                  : "`kafka-leader-election.sh --election-type unclean` makes another copy the "
+                    "leader.")});
+  }
+}
+
+void find_missing_copies(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  ByNodes refusing;
+  ByNodes writable;
+  for (const PartitionFacts& partition : cluster.partitions) {
+    if (partition.leader < 0 || partition.in_sync.size() >= partition.replicas.size()) continue;
+    Nodes behind(partition.replicas.begin(), partition.replicas.end());
+    for (const int32_t id : partition.in_sync) behind.erase(id);
+    (partition.in_sync.size() < partition.min_in_sync ? refusing : writable)[behind].push_back(&partition);
+  }
+  const std::string remedy = "Copies catch up by themselves while their node runs.";
+  for (const auto& [nodes, partitions] : refusing) {
+    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
+                         " writes with acks=all, because fewer copies are in sync than min.insync.replicas says. " +
+                         capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " behind.",
+                     remedy});
+  }
+  for (const auto& [nodes, partitions] : writable) {
+    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " has" : " have") +
+                         " a copy that is behind, on " + nodes_text(nodes) + ".",
+                     remedy});
+  }
+}
+
+void find_silent_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+  size_t voter_count = 0;
+  Nodes silent;
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes) continue;
+    ++voter_count;
+    if (has_new_disk(quorum, member.id)) {
+      found.push_back({"Node " + std::to_string(member.id) + " runs with a new disk, and does not vote yet.",
+                       "It votes again as soon as it has caught up, if its process.roles has controller. Do not stop "
+                       "another node until then."});
+    } else if (!quorum.is_heard(member)) {
+      silent.insert(member.id);
+    }
+  }
+  if (silent.empty()) return;
+  const bool one = silent.size() == 1;
+  const size_t spare = (voter_count - 1) / 2 - std::min(silent.size(), (voter_count - 1) / 2);
+  found.push_back({capital(nodes_text(silent)) + (one ? " votes, and is" : " vote, and are") + " not heard. " +
+                       (spare == 0 ? "If one more voter stops, " + std::string(kFrozen) + "."
+                                   : "Another voter may stop without harm."),
+                   "Start " + nodes_text(silent) + " again. If " + (one ? "it is" : "one is") +
+                       " gone for good, take its vote away: `ottla quorum remove " + std::to_string(*silent.begin()) +
+                       "`."});
+}
+
+void find_slow_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+  for (const QuorumMember& member : quorum.members) {
+    const bool keeps_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
+    if (!member.votes || keeps_up || !quorum.is_heard(member)) continue;
+    found.push_back({"Node " + std::to_string(member.id) + " votes, and is " + std::to_string(quorum.lag_of(member)) +
+                         " records behind the leader.",
+                     "Its log may say why. A slow disk is the usual reason."});
+  }
+}
+
+void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+  std::vector<int32_t> voters;
+  std::vector<int32_t> others;
+  for (const QuorumMember& member : quorum.members) {
+    if (member.votes || quorum.is_heard(member)) (member.votes ? voters : others).push_back(member.id);
+  }
+  const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
+  if (voters.size() == 2) {
+    found.push_back({"Two nodes vote: while either of them is down, " + std::string(kFrozen) + ".",
+                     others.empty() ? "Start a third node, which gets a vote as soon as it has caught up."
+                                    : add + " gives a third node a vote."});
+  }
+  if (voters.size() != 1 || others.empty()) return;
+  const std::string first = nodes_text(voters);
+  if (others.size() == 1) {
+    found.push_back({"There are two nodes, and " + first + " must stay up: without it, " + kFrozen + ".",
+                     "Start a third node. Once it is up, any one of the three may stop."});
+  } else {
+    found.push_back(
+        {"Only " + first + " votes: without it, " + kFrozen + ".",
+         "Others get a vote when they have caught up. " + add + " asks for one, and says what is in the way."});
+  }
+}
+
+// A node with a misspelt name can still call the others. It looks well until somebody has to call it.
+void find_unknown_names(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
+      continue;
+    found.push_back({"Node " + std::to_string(id) + " calls itself " + broker.endpoint.host +
+                         ", and this machine cannot resolve that name.",
+                     "Clients and other nodes must know it. If it is wrong, start the node again with another --name "
+                     "or advertised.listeners."});
+  }
+}
+
+}  // namespace
+
+std::string replacement_text(int32_t node) {
+  return "If node " + std::to_string(node) +
+         " is gone for good, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
+         "node.id=" +
+         std::to_string(node) +
+         "`. It gets back the records that other nodes have. A secure cluster takes it with a token of `ottla invite`.";
+}
+
+void find_troubles(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+  find_silent_voters(quorum, found);
+  find_slow_voters(quorum, found);
+  find_few_voters(quorum, found);
+}
+
+void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
+    found.push_back(
+        {"No node leads the cluster: " + std::string(kFrozen) + ", and failures go unnoticed.",
+         "More than half of the voters must run, and reach each other. " +
+             (cluster.silent.empty() ? "The nodes' logs say what is in the way."
+                                     : capital(nodes_text(cluster.silent)) + " cannot be reached from here.")});
+    return;  // what the metadata says of nodes and partitions is out of date, and advice from it could do harm
+  }
+  ByNodes by_down;
+  ByNodes by_diskless;
+  sort_offline(cluster, by_down, by_diskless);
+  find_down(cluster, by_down, found);
+  find_diskless(by_diskless, found);
+  find_missing_copies(cluster, found);
+}
+
+void find_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+  find_partition_troubles(cluster, found);
+  find_unknown_names(cluster, found);
+  if (!cluster.quorum.has_value()) return;
+  find_renumbered(cluster, found);
+  find_troubles(*cluster.quorum, found);
+}
+
+std::string describe(const std::vector<Trouble>& troubles) {
+  std::string text;
+  for (const Trouble& trouble : troubles) text += '\n' + wrapped("! ", trouble.what) + wrapped("  ", trouble.remedy);
+  return text;
+}
+
+void write(const std::vector<Trouble>& troubles, JsonWriter& json) {
+  json.key("problems"), json.begin_array();
+  for (const Trouble& trouble : troubles) {
+    json.begin_object();
+    json.key("problem"), json.string(trouble.what);
+    json.key("remedy"), json.string(trouble.remedy);
+    json.end_object();
+  }
+  json.end_array();
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,51 @@
+// What a cluster tells of transactions: those that coordinators know, and those that only partitions know. All of this
+// comes by Kafka's requests, so it can be asked of Kafka's brokers, too.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/admin/cluster_description.h"
+
+namespace ottla::cli {
+
+struct TransactionFacts {
+  std::string id;
+  std::string state;  // in lower case, as "ongoing" or "completecommit"
+  int64_t producer = -1;
+  int16_t epoch = -1;
+  int64_t timeout_ms = 0;
+  int64_t began_ms = -1;                   // since 1970; -1: none is open
+  std::vector<TopicPartition> partitions;  // of the open transaction
+
+  [[nodiscard]] bool is_open() const { return !partitions.empty(); }
+};
+
+// A producer that has a transaction open in a partition, as the partition's leader tells it.
+struct OpenProducer {
+  TopicPartition partition;
+  int64_t producer = -1;
+  int16_t epoch = -1;
+  int32_t coordinator_epoch = -1;
+  Offset first;         // of the transaction's records
+  int64_t last_ms = 0;  // when it wrote its last record
+};
+
+struct TransactionList {
+  std::vector<TransactionFacts> transactions;  // in the order of their ids
+  MissingNodes missing;
+};
+TransactionList ask_transactions(ClusterClient& client);
+// Throws a Complaint if there is no such id.
+TransactionFacts ask_transaction(ClusterClient& client, const std::string& id);
+
+// What is open in these partitions. Those that nobody leads are left out.
+std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<TopicPartition>& partitions);
+// Open transactions that no coordinator knows, so that nobody will end them. Readers of committed records wait there
+// for ever. Throws a Complaint if a coordinator cannot be asked.
+std::vector<OpenProducer> find_hanging(ClusterClient& client);
+
+}  // namespace ottla::cli

@@ -1,0 +1,258 @@
+// ottla consume: prints the records of a topic.
+//
+//   ottla consume orders              all that are there now, a line for each
+//   ottla consume orders -f           and those that come
+//   ottla consume orders -n 10        the last ten
+//   ottla consume orders --start -1h  those of the last hour
+//   ottla consume orders --group g    what group g has not read yet; it will not read them again
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <cstdio>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/cli/offset_spec.h"
+#include "cluster/cli/record_client.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/client/group_reader.h"
+#include "cluster/client/record_reader.h"
+#include "core/base/json_writer.h"
+#include "core/base/utf8.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr Duration kPatience = Duration::from_s(30);
+constexpr Duration kElectionMax = Duration::from_s(5);
+constexpr Duration kLook = Duration::from_ms(100);  // how long it may take until an interruption is noticed
+
+struct ConsumeOptions {
+  ClientChoice client;
+  std::string topic;
+  std::string group;
+  std::optional<int32_t> partition;
+  size_t last = 0;
+  std::string start = "start";
+  std::string end = "end";
+  bool follow = false;
+  bool keys = false;
+  bool json = false;
+};
+
+// Text as text, and other bytes in base64 under another name.
+void write_cell(JsonWriter& json, const std::string& name, std::optional<std::string_view> bytes) {
+  if (bytes.has_value() && !is_utf8(*bytes)) {
+    json.key(name + "_bytes"), json.base64(BytesView::of(*bytes));
+    return;
+  }
+  json.key(name);
+  bytes.has_value() ? json.string(*bytes) : json.null();
+}
+
+std::string text_of(const ConsumeOptions& options, const RecordColumns& records, size_t index) {
+  std::string text;
+  if (!options.json) {
+    if (options.keys) text.append(records.keys.cell(index).value_or("")).append("\t");
+    return text.append(records.values.cell(index).value_or(""));
+  }
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("partition"), json.number(records.partition.partition.value());
+  json.key("offset"), json.number(records.offsets[index]);
+  json.key("timestamp"), json.number(records.timestamps[index]);
+  write_cell(json, "key", records.keys.cell(index));
+  write_cell(json, "value", records.values.cell(index));
+  json.key("headers"), json.begin_array();
+  for (int64_t at = records.header_bounds[index]; at < records.header_bounds[index + 1]; ++at) {
+    json.begin_object();
+    json.key("name"), json.string(records.header_names.cell(static_cast<size_t>(at)).value_or(""));
+    write_cell(json, "value", records.header_values.cell(static_cast<size_t>(at)));
+    json.end_object();
+  }
+  json.end_array();
+  json.end_object();
+  return text;
+}
+
+void print(const ConsumeOptions& options, const RecordColumns& records) {
+  for (size_t i = 0; i < records.size(); ++i) std::puts(text_of(options, records, i).c_str());
+  if (std::fflush(stdout) != 0) throw Complaint("cannot write the output");
+}
+
+// --- Ranges
+
+struct Bounds {
+  Offset first;
+  Offset end;
+};
+using Partitions = std::map<TopicPartition, Bounds>;
+
+Offset find_offset(SharedClient& client, const TopicPartition& partition, Timestamp at) {
+  const auto found = ottla::find_offset(client, partition, at, monotonic_now() + kPatience);
+  if (!found.ok()) throw Complaint(found.error().text);
+  return *found;
+}
+
+// The offset of a place within these bounds.
+Offset find_place(SharedClient& client, const TopicPartition& partition, const Place& place, const Bounds& bounds) {
+  const auto* offset = std::get_if<Offset>(&place);
+  const Offset found = offset != nullptr ? *offset : find_offset(client, partition, std::get<Timestamp>(place));
+  return found < Offset(0) ? bounds.end : std::clamp(found, bounds.first, bounds.end);  // -1: no record is so young
+}
+
+size_t count_partitions(SharedClient& shared, const std::string& topic) {
+  SharedClient::Locked client = shared.lock();
+  client->metadata().want(topic);
+  const Instant deadline = monotonic_now() + kPatience;
+  while (true) {
+    const ClientTopic* known = client->metadata().find(topic);
+    if (known != nullptr && !known->partitions.empty()) return known->partitions.size();
+    if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
+      throw Complaint("there is no topic " + topic);
+    }
+    if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
+      throw Complaint("topic " + topic + ": " + std::string(error_info(known->error).meaning));
+    }
+    if (!client.await_turn(deadline)) throw Complaint("the cluster does not tell who leads topic " + topic);
+  }
+}
+
+// An election may be under way, so it waits a while.
+void await_leader(SharedClient& shared, const TopicPartition& partition) {
+  SharedClient::Locked client = shared.lock();
+  const Instant deadline = monotonic_now() + kElectionMax;
+  while (true) {
+    const ClientPartition* known = client->metadata().find(partition);
+    if (known != nullptr && known->leader != kNoBroker) return;
+    if (client.await_turn(deadline)) continue;
+    throw Complaint("nobody leads partition " + partition.text() + "; `ottla topic describe " + partition.topic +
+                    "` says why, and --partition reads one that has a leader");
+  }
+}
+
+Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) {
+  const size_t count = count_partitions(client, options.topic);
+  if (options.partition && (*options.partition < 0 || static_cast<size_t>(*options.partition) >= count)) {
+    throw Complaint("topic " + options.topic + " has no partition " + std::to_string(*options.partition) + "; it has " +
+                    std::to_string(count) + ", counted from 0");
+  }
+  const Place start = read_place("--start", options.start);
+  const Place end = read_place("--end", options.end);
+  Partitions found;
+  for (size_t i = 0; i < count; ++i) {
+    const TopicPartition partition{options.topic, PartitionIndex(static_cast<int32_t>(i))};
+    if (options.partition && *options.partition != partition.partition.value()) continue;
+    await_leader(client, partition);
+    Bounds& bounds = found[partition];
+    bounds = {find_offset(client, partition, kOffsetEarliest), find_offset(client, partition, kOffsetLatest)};
+    bounds.end = find_place(client, partition, end, bounds);
+    bounds.first = find_place(client, partition, start, bounds);
+  }
+  return found;
+}
+
+template <class Reader, class Take>
+void read_all(Reader& reader, Take take) {
+  RecordColumns records;
+  while (!is_interrupted()) {
+    const auto outcome = reader.take(records, monotonic_now() + kLook);
+    if (!outcome.ok()) throw Complaint(outcome.error().text);
+    if (*outcome == RecordReader::Outcome::end) return;
+    if (*outcome == RecordReader::Outcome::records) take(records);
+  }
+}
+
+struct Line {
+  int64_t timestamp;
+  TopicPartition partition;
+  int64_t offset;
+  std::string text;
+  friend bool operator<(const Line& a, const Line& b) {
+    return std::tie(a.timestamp, a.partition, a.offset) < std::tie(b.timestamp, b.partition, b.offset);
+  }
+};
+
+// Prints the last records. It begins near the end, and earlier if too many of the offsets there have no record.
+void print_last(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
+                const ConsumeOptions& options, const Partitions& partitions) {
+  std::vector<Line> lines;
+  bool is_all = false;
+  for (int64_t window = static_cast<int64_t>(options.last); lines.size() < options.last && !is_all; window *= 8) {
+    lines.clear();
+    is_all = true;
+    RecordReader reader(client, settings);
+    for (const auto& [partition, bounds] : partitions) {
+      const Offset start = std::max(bounds.first, Offset(bounds.end.value() - window));
+      is_all &= start == bounds.first;
+      reader.add(partition, start, bounds.end);
+    }
+    read_all(reader, [&](const RecordColumns& records) {
+      for (size_t i = 0; i < records.size(); ++i) {
+        lines.push_back({records.timestamps[i], records.partition, records.offsets[i], text_of(options, records, i)});
+      }
+    });
+  }
+  std::sort(lines.begin(), lines.end());
+  const size_t skipped = lines.size() - std::min(lines.size(), options.last);
+  for (size_t i = skipped; i < lines.size(); ++i) std::puts(lines[i].text.c_str());
+}
+
+void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
+                      const ConsumeOptions& options) {
+  (void)count_partitions(*client, options.topic);  // complains if there is no such topic
+  GroupReader reader(client, settings, {.group = options.group, .topics = {options.topic}, .follows = options.follow});
+  read_all(reader, [&](const RecordColumns& records) {
+    print(options, records);
+    reader.done(records.partition, Offset(records.offsets.back() + 1));
+  });
+  const auto closed = reader.close(monotonic_now() + kPatience);
+  if (!closed.ok()) throw Complaint(closed.error().text);
+}
+
+void consume(const ConsumeOptions& options) {
+  const ClientSettings settings = read_client_settings(options.client);
+  const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
+  if (!options.group.empty()) return consume_as_group(client, settings, options);
+  const Partitions partitions = find_partitions(*client, options);
+  if (options.last > 0) {
+    print_last(client, settings, options, partitions);
+    if (!options.follow) return;
+  }
+  RecordReader reader(client, settings);
+  for (const auto& [partition, bounds] : partitions) {
+    reader.add(partition, options.last > 0 ? bounds.end : bounds.first,
+               options.follow ? std::nullopt : std::optional(bounds.end));
+  }
+  read_all(reader, [&](const RecordColumns& records) { print(options, records); });
+}
+
+}  // namespace
+
+void add_consume_verb(CLI::App& program) {
+  CLI::App* verb = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
+  const auto options = std::make_shared<ConsumeOptions>();
+  verb->add_option("TOPIC", options->topic, "the topic")->required();
+  CLI::Option* follow = verb->add_flag("-f,--follow", options->follow, "go on with records that come");
+  CLI::Option* last = verb->add_option("-n,--last", options->last, "only so many records, the newest ones");
+  CLI::Option* partition = verb->add_option("--partition", options->partition, "only this partition");
+  CLI::Option* start =
+      verb->add_option("--start", options->start, std::string("where to begin: ") + kPlaceHelp)->excludes(last);
+  CLI::Option* end = verb->add_option("--end", options->end, "where to stop, in the same words")->excludes(follow);
+  verb->add_option("--group", options->group, "read as a member of this group, which remembers how far it has read")
+      ->excludes(last)
+      ->excludes(partition)
+      ->excludes(start)
+      ->excludes(end);
+  verb->add_flag("--keys", options->keys, "print the key and a tab before each value");
+  verb->add_flag("--json", options->json, "print an object for each record, with partition, offset, key and the rest");
+  add_client_options(*verb, options->client);
+  verb->callback([options] { consume(*options); });
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,243 @@
+// ottla demo: shows in a minute what a cluster does. It starts three nodes in this process, creates a topic, writes
+// records, kills a node half-way, reads everything back, and says what was lost and how fast it was.
+//
+//   ottla demo
+//   ottla demo --bootstrap 127.0.0.1:9092      uses a cluster that runs, and kills nobody
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/progress_bar.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/embedded/embedded_cluster.h"
+#include "cluster/net/client_host.h"
+#include "core/model/settings.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr Duration kStall = Duration::from_s(30);       // give up when nothing has moved for this long
+constexpr Duration kAnswer = Duration::from_s(10);      // for a node that should be there
+constexpr Duration kRefusalsMax = Duration::from_s(1);  // for one that refuses connections
+constexpr int32_t kNodes = 3;
+
+struct DemoOptions {
+  std::string bootstrap;  // empty: nodes of its own
+  std::string topic = "ottla-demo";
+  uint64_t records = 1'000'000;
+  size_t size = 100;
+  int32_t partitions = 4;
+};
+
+double seconds_between(Instant begin, Instant end) { return static_cast<double>((end - begin).ns()) * 1e-9; }
+
+std::unique_ptr<EmbeddedCluster> open_cluster() {
+  auto opened = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes});
+  if (!opened.ok()) throw Complaint("cannot start three nodes: " + opened.error().text);
+  std::printf("three nodes run in this process: %s\n", (*opened)->bootstrap_servers().c_str());
+  return std::move(*opened);
+}
+
+Client::Options client_options(const std::string& servers) {
+  return {.network = {.bootstrap = read_addresses(servers),
+                      .backoff_least = Duration::from_ms(10),
+                      .backoff_most = Duration::from_ms(200)},
+          .metadata = {.pause = Duration::from_ms(10)}};
+}
+
+class Demo {
+ public:
+  explicit Demo(const DemoOptions& options)
+      : options_(options),
+        cluster_(options.bootstrap.empty() ? open_cluster() : nullptr),
+        client_(client_options(cluster_ == nullptr ? options.bootstrap : cluster_->bootstrap_servers())),
+        host_(client_),
+        value_(options.size, '.'),
+        last_stored_(static_cast<size_t>(options.partitions)),
+        seen_(options.records) {}
+
+  void run() {
+    if (options_.size < std::to_string(options_.records).size()) {
+      throw Complaint("--size " + std::to_string(options_.size) + " has no room for the number of each record");
+    }
+    create();
+    write();
+    read();
+    report();
+  }
+
+ private:
+  void create() {
+    std::optional<TopicOutcome> outcome;
+    client_.admin().create_topic({.name = options_.topic, .partition_count = options_.partitions}, kAnswer,
+                                 [&](const TopicOutcome& done) { outcome = done; });
+    const Instant began = monotonic_now();
+    const auto nobody_is_there = [&] { return !host_.trouble().empty() && monotonic_now() - began > kRefusalsMax; };
+    host_.run_until([&] { return outcome.has_value() || nobody_is_there(); }, kAnswer * 2);
+    if (!outcome || outcome->error == ErrorCode::timed_out) {
+      throw Complaint("no broker answered at " + options_.bootstrap +
+                      (host_.trouble().empty() ? "" : " (" + host_.trouble() + ")") +
+                      "; without --bootstrap, the demo starts nodes of its own");
+    }
+    if (outcome->error != ErrorCode::none) {
+      const ErrorInfo& error = error_info(outcome->error);
+      throw Complaint("cannot create topic " + options_.topic + ": " + std::string(error.name) + ": " +
+                      (outcome->message.empty() ? std::string(error.meaning) : outcome->message));
+    }
+    std::printf("topic %s has %d partitions%s\n", options_.topic.c_str(), options_.partitions,
+                cluster_ == nullptr ? "" : ", each on all three");
+  }
+
+  [[nodiscard]] size_t partition_index(uint64_t record) const {
+    return record % static_cast<uint64_t>(options_.partitions);
+  }
+  [[nodiscard]] TopicPartition partition(size_t index) const {
+    return {options_.topic, PartitionIndex(static_cast<int32_t>(index))};
+  }
+
+  // Each value begins with the record's number.
+  BytesView value_of(uint64_t record) {
+    std::ranges::fill(value_, '.');
+    std::to_chars(value_.data(), value_.data() + value_.size(), record);
+    return BytesView::of(value_);
+  }
+
+  void write() {
+    Producer& producer = client_.add_producer({.batch_size = size_t{256} * 1024, .pause = Duration::from_ms(10)});
+    ProgressBar bar(stdout, "written", options_.records);
+    const Instant began = monotonic_now();
+    uint64_t appended = 0;
+    uint64_t delivered = 0;
+    std::vector<Delivery> deliveries;
+    std::vector<TopicPartition> partitions;
+    for (size_t at = 0; at < last_stored_.size(); ++at) partitions.push_back(partition(at));
+    while (delivered < options_.records) {
+      const bool moved = host_.run_until(
+          [&] {
+            producer.take_deliveries(deliveries);
+            for (; appended < options_.records; ++appended) {
+              const RecordToAppend record{.timestamp = wall_now(), .value = value_of(appended)};
+              if (producer.append(partitions[partition_index(appended)], record, appended) != ErrorCode::none) break;
+            }
+            if (appended == options_.records) producer.flush();
+            return !deliveries.empty();
+          },
+          kStall);
+      if (!moved) throw Complaint("the brokers acknowledged nothing for 30 s");
+      for (const Delivery& delivery : deliveries) stored(delivery);
+      delivered += deliveries.size();
+      if (cluster_ != nullptr && killed_at_ == Instant() && delivered > options_.records / 2) kill_a_leader(bar);
+      bar.show(delivered, delivered, delivered * options_.size);
+    }
+    write_seconds_ = seconds_between(began, monotonic_now());
+  }
+
+  void stored(const Delivery& delivery) {
+    if (delivery.error != ErrorCode::none) {
+      throw Complaint("record " + std::to_string(delivery.token) +
+                      " was refused: " + std::string(error_name(delivery.error)));
+    }
+    Instant& last = last_stored_[partition_index(delivery.token)];
+    const Instant now = monotonic_now();
+    if (killed_at_ != Instant() && last < killed_at_) longest_wait_ = std::max(longest_wait_, now - killed_at_);
+    last = now;
+  }
+
+  void kill_a_leader(ProgressBar& bar) {
+    const int32_t leader = client_.metadata().find(partition(0))->leader.value();
+    const auto killed = cluster_->kill_node(leader);
+    OTTLA_ASSERT(killed.ok(), leader);
+    killed_at_ = monotonic_now();
+    bar.say("node " + std::to_string(leader) + " is killed, and the others take over");
+  }
+
+  // Two readers have half of the partitions each.
+  void read() {
+    Fetcher* readers[] = {&client_.add_fetcher({.partition_bytes_max = 4 * 1024 * 1024}),
+                          &client_.add_fetcher({.partition_bytes_max = 4 * 1024 * 1024})};
+    for (size_t at = 0; at < last_stored_.size(); ++at) readers[at % 2]->assign(partition(at), Offset(0));
+    ProgressBar bar(stdout, "read", options_.records);
+    uint64_t count = 0;
+    DecompressionScratch scratch;
+    Fetched fetched;
+    const auto take_any = [&] { return readers[0]->take(fetched) || readers[1]->take(fetched); };
+    while (count < options_.records) {
+      if (!host_.run_until(take_any, kStall)) break;  // the report says what is missing
+      if (fetched.error != ErrorCode::none) {
+        throw Complaint("cannot read " + fetched.partition.text() + ": " + std::string(error_name(fetched.error)));
+      }
+      const auto visited = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
+        check(record.value().value_or(BytesView()));
+        ++count;
+      });
+      if (!visited.ok()) throw Complaint("the records from " + fetched.partition.text() + " are damaged");
+      bar.show(std::min(count, options_.records), count, count * options_.size);
+    }
+  }
+
+  void check(BytesView value) {
+    const std::string_view text = value.text();
+    uint64_t record = 0;
+    const auto read = std::from_chars(text.data(), text.data() + text.size(), record);
+    if (read.ec != std::errc() || record >= seen_.size() || value != value_of(record)) {
+      throw Complaint("a record has another value than was written");
+    }
+    twice_ += seen_[record] ? 1 : 0;
+    seen_[record] = true;
+  }
+
+  void report() {
+    const auto lost = static_cast<uint64_t>(std::ranges::count(seen_, false));
+    std::printf("\nlost                  %8llu\ntwice                 %8llu\n", static_cast<unsigned long long>(lost),
+                static_cast<unsigned long long>(twice_));
+    if (killed_at_ != Instant()) {
+      std::printf("time without a leader %8.3f s\n", static_cast<double>(longest_wait_.ns()) * 1e-9);
+    }
+    std::printf("written               %8.2f M records/s\n",
+                static_cast<double>(options_.records) * 1e-6 / std::max(write_seconds_, 1e-9));
+    if (lost + twice_ > 0) throw Complaint("not every record came back once");
+  }
+
+  const DemoOptions& options_;
+  std::unique_ptr<EmbeddedCluster> cluster_;
+  Client client_;
+  ClientHost host_;
+  std::string value_;
+  std::vector<Instant> last_stored_;  // by partition
+  std::vector<bool> seen_;
+  uint64_t twice_ = 0;
+  Instant killed_at_;
+  Duration longest_wait_{};  // of a partition, after the kill
+  double write_seconds_ = 0;
+};
+
+}  // namespace
+
+void add_demo_verb(CLI::App& program) {
+  CLI::App* verb = program.add_subcommand(
+      "demo", "Writes records to three nodes while one is killed, reads them back, and says what was lost.");
+  auto options = std::make_shared<DemoOptions>();
+  verb->add_option("--bootstrap", options->bootstrap,
+                   "A running cluster to use, as host:port. Default: three nodes in this process.");
+  verb->add_option("--topic", options->topic, "The name of the new topic, which must not exist yet.")
+      ->capture_default_str();
+  verb->add_option("--records", options->records, "The number of records.")->capture_default_str();
+  verb->add_option("--size", options->size, "The size of each record in bytes.")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 1'000'000));
+  verb->add_option("--partitions", options->partitions, "The number of partitions.")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 1000));
+  verb->callback([options] { Demo(*options).run(); });
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,313 @@
+// ottla group: the consumer groups of a cluster, how far they have read, and where they go on.
+//
+//   ottla group list
+//   ottla group describe billing                  its members, and how far it is behind
+//   ottla group reset billing orders --to -1h     reads the last hour again
+//   ottla group delete billing
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <cstdio>
+#include <memory>
+#include <set>
+
+#include "cluster/cli/admin/group_description.h"
+#include "cluster/cli/offset_spec.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/cli/commands/commands.h"
+#include "core/base/json_writer.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/42_delete_groups.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr wire::Version kOffsetCommitByName = 9;  // later ones name topics by their ids
+
+struct GroupOptions : ClusterChoice {
+  std::vector<std::string> groups;
+  std::string group;
+  std::string topic;
+  std::optional<int32_t> partition;
+  std::string to;
+  bool dry_run = false;
+};
+
+std::string offset_text(const std::optional<Offset>& offset) {
+  return offset.has_value() ? std::to_string(offset->value()) : "-";
+}
+
+void write_offset(JsonWriter& json, const char* name, const std::optional<Offset>& offset) {
+  json.key(name), offset.has_value() ? json.number(offset->value()) : json.null();
+}
+
+// ---- list
+
+void print_groups(const GroupOptions& options, const std::map<std::string, GroupLine>& groups) {
+  if (options.json) {
+    for (const auto& [name, group] : groups) {
+      std::string text;
+      JsonWriter json(text);
+      json.begin_object();
+      json.key("group"), json.string(name);
+      json.key("type"), json.string(group.type);
+      json.key("state"), json.string(group.state);
+      json.key("coordinator"), json.number(group.coordinator);
+      json.end_object();
+      std::puts(text.c_str());
+    }
+    return;
+  }
+  if (groups.empty()) return void(std::puts("There are no groups."));
+  TextTable table({"GROUP", "TYPE", "STATE", "COORDINATOR"});
+  for (const auto& [name, group] : groups) {
+    table.add({name, group.type, group.state, std::to_string(group.coordinator)});
+  }
+  std::printf("%s", table.text().c_str());
+}
+
+void list(const GroupOptions& options) {
+  ClusterClient client(options);
+  const auto [groups, missing] = ask_groups(client);
+  if (!groups.empty() || missing.is_complete) print_groups(options, groups);
+  missing.report();
+}
+
+// ---- describe
+
+void print_for_people(const GroupFacts& facts) {
+  int64_t lag = 0;
+  for (const auto& [name, partition] : facts.partitions) lag += std::max<int64_t>(0, partition.lag());
+  std::printf("Group %s is %s, with %zu member%s. It is %lld record%s behind.\n", facts.name.c_str(),
+              facts.state.c_str(), facts.members.size(), facts.members.size() == 1 ? "" : "s",
+              static_cast<long long>(lag), lag == 1 ? "" : "s");
+  if (!facts.partitions.empty()) {
+    TextTable table({"PARTITION", "COMMITTED", "END", "LAG", "MEMBER"});
+    for (const auto& [name, partition] : facts.partitions) {
+      table.add({name.text(), offset_text(partition.committed), offset_text(partition.end),
+                 partition.lag() < 0 ? "?" : std::to_string(partition.lag()),
+                 partition.member == 0 ? "-" : std::to_string(partition.member)});
+    }
+    std::printf("\n%s", table.text().c_str());
+  }
+  if (facts.members.empty()) return;
+  TextTable table({"MEMBER", "CLIENT", "HOST", "ID"});
+  for (size_t i = 0; i < facts.members.size(); ++i) {
+    const GroupMemberFacts& member = facts.members[i];
+    table.add({std::to_string(i + 1), member.client, member.host, member.id});
+  }
+  std::printf("\n%s", table.text().c_str());
+}
+
+// A line for each partition, and one for each member that reads none.
+void print_for_programs(const GroupFacts& facts) {
+  const auto print = [&](const TopicPartition* name, const GroupPartitionFacts& partition,
+                         const GroupMemberFacts* member) {
+    std::string text;
+    JsonWriter json(text);
+    json.begin_object();
+    json.key("group"), json.string(facts.name);
+    json.key("state"), json.string(facts.state);
+    json.key("topic"), name == nullptr ? json.null() : json.string(name->topic);
+    json.key("partition"), name == nullptr ? json.null() : json.number(name->partition.value());
+    write_offset(json, "offset", partition.committed);
+    write_offset(json, "logEndOffset", partition.end);
+    json.key("lag"), name == nullptr || partition.lag() < 0 ? json.null() : json.number(partition.lag());
+    json.key("memberId"), member == nullptr ? json.null() : json.string(member->id);
+    json.key("clientId"), member == nullptr ? json.null() : json.string(member->client);
+    json.key("clientHost"), member == nullptr ? json.null() : json.string(member->host);
+    json.end_object();
+    std::puts(text.c_str());
+  };
+  std::set<size_t> busy;
+  for (const auto& [name, partition] : facts.partitions) {
+    busy.insert(partition.member);
+    print(&name, partition, partition.member == 0 ? nullptr : &facts.members[partition.member - 1]);
+  }
+  for (size_t i = 0; i < facts.members.size(); ++i) {
+    if (!busy.contains(i + 1)) print(nullptr, {}, &facts.members[i]);
+  }
+}
+
+void describe_group(const GroupOptions& options) {
+  ClusterClient client(options);
+  const GroupFacts facts = ask_group(client, options.group);
+  options.json ? print_for_programs(facts) : print_for_people(facts);
+}
+
+// ---- reset
+
+// The partitions that the options name, with what the group has committed there.
+std::map<TopicPartition, GroupPartitionFacts> choose_partitions(ClusterClient& client, const GroupOptions& options) {
+  const std::optional<GroupFacts> members = ask_members(client, options.group);
+  if (members.has_value() && !members->members.empty()) {
+    throw Complaint("group " + options.group +
+                    " has members, which would go on where they are. Stop them first; `ottla group "
+                    "describe " +
+                    options.group + "` shows them");
+  }
+  std::map<TopicPartition, GroupPartitionFacts> chosen;
+  if (members.has_value()) chosen = ask_group(client, options.group).partitions;
+  if (!options.topic.empty()) {
+    std::map<TopicPartition, GroupPartitionFacts> wanted;
+    for (const TopicPartition& partition : ask_partitions(client, options.topic)) wanted[partition] = chosen[partition];
+    chosen = std::move(wanted);
+  }
+  if (chosen.empty()) {
+    throw Complaint("group " + options.group + " has committed nothing yet. Name the topic that it shall read, too");
+  }
+  if (!options.partition.has_value()) return chosen;
+  const TopicPartition one{options.topic, PartitionIndex(*options.partition)};
+  if (!chosen.contains(one)) {
+    throw Complaint("topic " + options.topic + " has no partition " + std::to_string(*options.partition) + "; it has " +
+                    std::to_string(chosen.size()) + ", counted from 0");
+  }
+  return {{one, chosen[one]}};
+}
+
+// Where each partition goes on. Throws a Complaint if one has no such place.
+std::map<TopicPartition, Offset> find_places(ClusterClient& client, const std::string& to,
+                                             const std::map<TopicPartition, GroupPartitionFacts>& partitions) {
+  std::vector<TopicPartition> names;
+  for (const auto& [name, partition] : partitions) names.push_back(name);
+  const Place place = read_place("--to", to);
+  const auto ends = client.find_offsets(names, kOffsetLatest);
+  const auto starts = client.find_offsets(names, kOffsetEarliest);
+  std::map<TopicPartition, Offset> found;
+  if (const auto* at = std::get_if<Timestamp>(&place)) found = client.find_offsets(names, *at);
+  for (const TopicPartition& name : names) {
+    const auto start = starts.find(name);
+    const auto end = ends.find(name);
+    if (start == starts.end() || end == ends.end()) throw Complaint("nobody leads partition " + name.text() + " now");
+    if (const auto* offset = std::get_if<Offset>(&place)) {
+      if (*offset < start->second || *offset > end->second) {
+        throw Complaint("--to " + to + ": partition " + name.text() + " has the offsets " +
+                        std::to_string(start->second.value()) + " to " + std::to_string(end->second.value()));
+      }
+      found[name] = *offset;
+    } else if (const auto at = found.find(name); at == found.end() || at->second < Offset(0)) {
+      found[name] = end->second;  // no record is so young
+    }
+  }
+  return found;
+}
+
+void commit(ClusterClient& client, const std::string& group, const std::map<TopicPartition, Offset>& offsets) {
+  using Request = wire::OffsetCommitRequest;
+  using Response = wire::OffsetCommitResponse;
+  const auto topics = client.arena().array<Request::Topic>(offsets.size());
+  size_t count = 0;
+  for (const auto& [name, offset] : offsets) {
+    const auto partition = client.arena().array<Request::Partition>(1);
+    partition[0].partition_index = name.partition.value();
+    partition[0].committed_offset = offset.value();
+    topics[count].name = std::string_view(name.topic);
+    topics[count++].partitions = partition;
+  }
+  Request request;
+  request.group_id = std::string_view(group);
+  request.topics = topics;
+  const auto error_of = [](const Response& response) {
+    for (const auto& topic : response.topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code != 0) return partition.error_code;
+      }
+    }
+    return int16_t{0};
+  };
+  const auto told = client.ask_at<Response>(CoordinatorKey::of_group(group), request, error_of, kOffsetCommitByName);
+  if (const int16_t error = error_of(told)) throw Complaint("group " + group + ": " + refusal_text(error));
+}
+
+void reset(const GroupOptions& options) {
+  if (options.partition.has_value() && options.topic.empty())
+    throw Complaint("--partition needs the name of the topic, too");
+  ClusterClient client(options);
+  const auto partitions = choose_partitions(client, options);
+  const auto places = find_places(client, options.to, partitions);
+  if (!options.dry_run) commit(client, options.group, places);
+  TextTable table({"PARTITION", "WAS AT", options.dry_run ? "WOULD GO TO" : "GOES ON AT"});
+  for (const auto& [name, offset] : places) {
+    const std::optional<Offset> before = partitions.at(name).committed;
+    table.add({name.text(), offset_text(before), std::to_string(offset.value())});
+    if (!options.json) continue;
+    std::string text;
+    JsonWriter json(text);
+    json.begin_object();
+    json.key("group"), json.string(options.group);
+    json.key("topic"), json.string(name.topic);
+    json.key("partition"), json.number(name.partition.value());
+    write_offset(json, "previousOffset", before);
+    json.key("offset"), json.number(offset.value());
+    json.end_object();
+    std::puts(text.c_str());
+  }
+  if (!options.json) std::printf("%s", table.text().c_str());
+}
+
+// ---- delete
+
+void remove(const GroupOptions& options) {
+  using Response = wire::DeleteGroupsResponse;
+  ClusterClient client(options);
+  for (const std::string& group : options.groups) {
+    const auto names = client.arena().array<wire::String>(1);
+    names[0] = std::string_view(group);
+    wire::DeleteGroupsRequest request;
+    request.groups_names = names;
+    const auto error_of = [](const Response& response) {
+      return response.results.size() == 1 ? response.results[0].error_code : int16_t{0};
+    };
+    const int16_t number = error_of(client.ask_at<Response>(CoordinatorKey::of_group(group), request, error_of));
+    const ErrorCode error = error_from_wire(number);
+    if (error == ErrorCode::group_id_not_found) {
+      throw Complaint("there is no group \"" + group + "\". `ottla group list` shows all that there are");
+    }
+    if (error == ErrorCode::non_empty_group) {
+      throw Complaint("group " + group + " has members. Stop them first; `ottla group describe " + group +
+                      "` shows them");
+    }
+    if (error != ErrorCode::none) throw Complaint("group " + group + ": " + refusal_text(number));
+    if (!options.json) {
+      std::printf("Group %s is deleted.\n", group.c_str());
+      continue;
+    }
+    std::string text;
+    JsonWriter json(text);
+    json.begin_object();
+    json.key("group"), json.string(group);
+    json.end_object();
+    std::puts(text.c_str());
+  }
+}
+
+}  // namespace
+
+void add_group_verb(CLI::App& program) {
+  CLI::App* verb =
+      program.add_subcommand("group", "Shows consumer groups and how far they have read, and moves or deletes them.");
+  auto options = std::make_shared<GroupOptions>();
+  add_cluster_options(*verb, *options);
+  verb->require_subcommand(1);
+  const auto add = [&](const char* name, const char* what, void (*run)(const GroupOptions&)) {
+    CLI::App* sub = verb->add_subcommand(name, what);
+    sub->fallthrough();
+    sub->callback([options, run] { run(*options); });
+    return sub;
+  };
+  add("list", "Lists all groups.", list);
+  add("describe", "Shows the members of a group, what it has committed, and how far it is behind.", describe_group)
+      ->add_option("GROUP", options->group, "The group.")
+      ->required();
+  CLI::App* reset_verb = add("reset", "Moves a group without members to another place in its topics.", reset);
+  reset_verb->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
+  reset_verb->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
+  reset_verb->add_option("--partition", options->partition, "Only this partition of the topic.");
+  reset_verb->add_option("--to", options->to, kPlaceHelp)->required();
+  reset_verb->add_flag("--dry-run", options->dry_run, "Only show what would change.");
+  add("delete", "Deletes groups that have no members, with all that they have committed.", remove)
+      ->add_option("GROUP", options->groups, "The groups.")
+      ->required();
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,254 @@
+// ottla produce: writes the lines of a file, or of standard input, to a topic.
+//
+//   echo hello | ottla produce greetings
+//   ottla produce orders --key-separator ';' orders.csv
+//   ottla consume orders --json | ottla produce copy --json
+#include <sys/stat.h>
+
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/cli/progress_bar.h"
+#include "cluster/cli/record_client.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/client/message_json.h"
+#include "cluster/client/record_writer.h"
+#include "core/base/base64.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr size_t kUnderWayMax = 1'000'000;
+constexpr off_t kLongFileSize = 1 << 20;
+constexpr Duration kSilenceMax = Duration::from_s(5);  // an election takes less
+constexpr Duration kPatienceWhenInterrupted = Duration::from_s(2);
+
+struct ProduceOptions {
+  ClientChoice client;
+  std::string topic;
+  std::string file;
+  std::string key_separator;
+  bool json = false;
+};
+
+struct Record {
+  std::optional<std::string> key;
+  std::optional<std::string> value;
+  std::vector<std::pair<std::string, std::optional<std::string>>> headers;
+  std::optional<Timestamp> timestamp;
+};
+
+// The names and values of an object, or the items of an array, as they are written but without white space. `json` must
+// be valid. The parser would turn long numbers into doubles.
+std::vector<std::string> parts_of(std::string_view json) {
+  std::vector<std::string> parts;
+  std::string part;
+  int depth = 0;
+  bool in_string = false;
+  for (size_t at = 0; at < json.size(); ++at) {
+    const char one = json[at];
+    if (in_string || one == '"') {
+      part += one;
+      if (one == '\\') part += json[++at];
+      if (one == '"') in_string = !in_string;
+      continue;
+    }
+    if (one == '}' || one == ']') --depth;
+    if (depth == 0 || (depth == 1 && (one == ',' || one == ':'))) {
+      if (!part.empty()) parts.push_back(std::exchange(part, {}));
+    } else if (one > ' ') {
+      part += one;
+    }
+    if (one == '{' || one == '[') ++depth;
+  }
+  return parts;
+}
+
+// The members of an object, each as JSON. One that is not known would be lost, so it is an error.
+using Members = std::map<std::string, std::string>;
+Members members_of(std::string_view object, std::initializer_list<std::string_view> known) {
+  Members members;
+  std::vector<std::string> parts = parts_of(object);
+  for (size_t at = 0; at < parts.size(); at += 2) {
+    const auto name = parse_json(parts[at]).get<std::string>();
+    if (std::ranges::find(known, name) == known.end()) {
+      throw BadJson("has the unknown member " + parts[at] + "; what is to be stored belongs in \"value\"");
+    }
+    members[name] = std::move(parts[at + 1]);
+  }
+  return members;
+}
+
+// The text under `name`, or the bytes in base64 under `name`_bytes, as `ottla consume --json` prints them.
+std::optional<std::string> read_cell(const Members& object, const std::string& name) {
+  if (const auto bytes = object.find(name + "_bytes"); bytes != object.end()) {
+    const nlohmann::json text = parse_json(bytes->second);
+    const auto decoded = text.is_string() ? base64_decode(text.get<std::string>()) : std::nullopt;
+    if (!decoded) throw BadJson(name + "_bytes: must be base64");
+    return std::string(decoded->view().text());
+  }
+  const auto text = object.find(name);
+  if (text == object.end() || text->second == "null") return std::nullopt;
+  return text->second.starts_with('"') ? parse_json(text->second).get<std::string>() : text->second;
+}
+
+std::optional<Timestamp> read_timestamp(const Members& object) {
+  const auto text = object.find("timestamp");
+  if (text == object.end() || text->second == "null") return std::nullopt;
+  const auto ms = read_integer(text->second);
+  if (!ms || *ms < 0) throw BadJson("timestamp: must be milliseconds since 1970, not " + text->second);
+  return Timestamp::from_ms(*ms);
+}
+
+Record read_record(const ProduceOptions& options, const std::string& line) {
+  Record record;
+  if (options.json) {
+    if (!parse_json(line).is_object()) throw BadJson("must be an object with key and value");
+    const Members object =
+        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "value", "value_bytes", "headers"});
+    record.key = read_cell(object, "key");
+    record.value = read_cell(object, "value");
+    record.timestamp = read_timestamp(object);
+    const std::string headers = read_cell(object, "headers") ? object.at("headers") : "[]";
+    if (!headers.starts_with('[')) throw BadJson("headers: must be an array");
+    for (const std::string& text : parts_of(headers)) {
+      if (!text.starts_with('{')) throw BadJson("headers: each must be an object with name and value");
+      const Members header = members_of(text, {"name", "value", "value_bytes"});
+      record.headers.emplace_back(read_cell(header, "name").value_or(""), read_cell(header, "value"));
+    }
+    return record;
+  }
+  record.value = line;
+  if (options.key_separator.empty()) return record;
+  const size_t end = line.find(options.key_separator);
+  if (end == line.npos) throw BadJson("has no \"" + options.key_separator + "\" between key and value");
+  record.key = line.substr(0, end);
+  record.value = line.substr(end + options.key_separator.size());
+  return record;
+}
+
+// Takes the results that are there, and complains about the first record that failed. Returns their number.
+size_t take_results(EventQueue& queue, Instant deadline) {
+  Events events;
+  if (!queue.take(events, deadline)) return 0;
+  for (size_t i = 0; i < events.tags.size(); ++i) {
+    if (events.codes[i] == 0) continue;
+    const auto code = static_cast<ErrorCode>(events.codes[i]);
+    const ErrorInfo& error = error_info(code);
+    throw Complaint("line " + std::to_string(events.tags[i]) +
+                    (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
+                    std::string(error.name) + ": " + std::string(error.meaning));
+  }
+  return events.tags.size();
+}
+
+// Returns when all records are stored. After an interruption it does not wait for ever, since nobody may answer.
+void finish(RecordWriter& writer, EventQueue& queue, size_t under_way, const std::string& topic) {
+  writer.flush();
+  Instant give_up = Instant::never();
+  Instant tell_at = monotonic_now() + kSilenceMax;
+  while (under_way > 0) {
+    const size_t stored = take_results(queue, monotonic_now() + Duration::from_ms(200));
+    under_way -= stored;
+    if (stored > 0) tell_at = monotonic_now() + kSilenceMax;
+    if (monotonic_now() >= tell_at) {
+      tell_at = Instant::never();
+      (void)std::fprintf(
+          stderr,
+          "ottla: the cluster does not take the records, and they are sent again; `ottla topic describe %s` says why\n",
+          topic.c_str());
+    }
+    if (!is_interrupted()) continue;
+    if (give_up == Instant::never()) give_up = monotonic_now() + kPatienceWhenInterrupted;
+    if (under_way > 0 && monotonic_now() >= give_up) {
+      throw Complaint("interrupted; the last " + std::to_string(under_way) + " records may not be stored");
+    }
+  }
+}
+
+// The size of a file that deserves a progress bar, because it is long and somebody watches. Otherwise 0.
+uint64_t watched_size(FILE* file) {
+  struct stat status {};
+  if (::isatty(STDERR_FILENO) == 0 || ::fstat(::fileno(file), &status) != 0) return 0;
+  return status.st_size < kLongFileSize ? 0 : static_cast<uint64_t>(status.st_size);
+}
+
+void produce(const ProduceOptions& options) {
+  const ClientSettings settings = read_client_settings(options.client);
+  const std::unique_ptr<FILE, int (*)(FILE*)> file(
+      options.file.empty() ? stdin : std::fopen(options.file.c_str(), "re"), std::fclose);
+  if (file == nullptr) throw Complaint("cannot open " + options.file + ": " + std::strerror(errno));
+  const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
+  const auto queue = std::make_shared<EventQueue>(kUnderWayMax);
+  RecordWriter writer(client, settings, queue);
+
+  const uint64_t whole_size = watched_size(file.get());
+  ProgressBar bar(stderr, "written", whole_size);
+  uint64_t read_size = 0;
+  size_t under_way = 0;
+  uint64_t number = 0;
+  char* buffer = nullptr;
+  size_t capacity = 0;
+  const auto free_buffer = [](char** held) { std::free(*held); };
+  const std::unique_ptr<char*, decltype(free_buffer)> held(&buffer, free_buffer);
+  ssize_t size = 0;
+  while (!is_interrupted() && (size = ::getline(&buffer, &capacity, file.get())) >= 0) {
+    ++number;
+    read_size += static_cast<uint64_t>(size);
+    if (read_size < whole_size) bar.show(read_size, number, read_size);
+    if (size > 0 && buffer[size - 1] == '\n') --size;
+    try {
+      const Record record = read_record(options, {buffer, static_cast<size_t>(size)});
+      const auto view = [](const std::optional<std::string>& text) {
+        return text ? std::optional(BytesView::of(*text)) : std::nullopt;
+      };
+      std::vector<HeaderView> headers;
+      for (const auto& [name, value] : record.headers) headers.push_back({BytesView::of(name), view(value)});
+      const RecordToAppend made{.timestamp = record.timestamp.value_or(wall_now()),
+                                .key = view(record.key),
+                                .value = view(record.value),
+                                .headers = headers};
+      const auto sent = writer.send(options.topic, std::nullopt, made, number, settings.block_max());
+      if (!sent.ok()) throw BadJson(sent.error().text);
+    } catch (const BadJson& error) {
+      finish(writer, *queue, under_way, options.topic);  // the lines before it are good
+      throw Complaint("line " + std::to_string(number) + ": " + error.what());
+    }
+    ++under_way;
+    under_way -= take_results(*queue, Instant());
+  }
+  if (std::ferror(file.get()) != 0 && !is_interrupted())
+    throw Complaint("cannot read the input: " + std::string(std::strerror(errno)));
+  finish(writer, *queue, under_way, options.topic);
+  if (whole_size > 0 && !is_interrupted()) bar.show(whole_size, number, read_size);
+}
+
+}  // namespace
+
+void add_produce_verb(CLI::App& program) {
+  CLI::App* verb = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
+  const auto options = std::make_shared<ProduceOptions>();
+  verb->add_option("TOPIC", options->topic, "the topic")->required();
+  verb->add_option("FILE", options->file, "the file; without it, standard input");
+  CLI::Option* json = verb->add_flag(
+      "--json", options->json,
+      "each line is an object as `ottla consume --json` prints it; partition and offset are chosen anew");
+  verb->add_option("--key-separator", options->key_separator, "what stands between the key and the value of a line")
+      ->excludes(json);
+  add_client_options(*verb, options->client);
+  verb->callback([options] { produce(*options); });
+}
+
+}  // namespace ottla::cli

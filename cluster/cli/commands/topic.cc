@@ -1,0 +1,263 @@
+// ottla topic: the topics of a cluster, who leads their partitions, and which copies are behind.
+//
+//   ottla topic create orders --partitions 3
+//   ottla topic delete orders
+//   ottla topic list
+//   ottla topic describe               every partition
+//   ottla topic describe orders        those of one topic
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+
+#include "cluster/cli/admin/cluster_description.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/cli/commands/commands.h"
+#include "core/wire/messages/19_create_topics.h"
+#include "core/wire/messages/20_delete_topics.h"
+
+namespace ottla::cli {
+namespace {
+
+struct TopicOptions : ClusterChoice {
+  std::vector<std::string> topics;
+  int32_t partitions = -1;  // -1: the cluster's default
+  int16_t copies = -1;
+  std::vector<std::string> settings;
+};
+
+void print_troubles(ClusterFacts& facts) {
+  std::erase_if(facts.brokers, [](const auto& each) { return each.second.copies == 0; });
+  std::vector<Trouble> troubles;
+  find_partition_troubles(facts, troubles);
+  std::printf("%s", troubles.empty() ? "\nNothing is wrong.\n" : describe(troubles).c_str());
+}
+
+// ---- list
+
+struct TopicLine {
+  std::string name;
+  size_t partitions = 0;
+  size_t copies = 0;   // of the partition that has most
+  size_t offline = 0;  // partitions without a leader
+  size_t behind = 0;   // other partitions that lack a copy in sync
+};
+
+std::vector<TopicLine> topics_of(const ClusterFacts& facts) {
+  std::vector<TopicLine> lines;
+  for (const PartitionFacts& partition : facts.partitions) {
+    if (lines.empty() || lines.back().name != partition.topic) lines.push_back({.name = partition.topic});
+    TopicLine& line = lines.back();
+    ++line.partitions;
+    line.copies = std::max(line.copies, partition.replicas.size());
+    if (partition.leader < 0) {
+      ++line.offline;
+    } else if (partition.in_sync.size() < partition.replicas.size()) {
+      ++line.behind;
+    }
+  }
+  return lines;
+}
+
+void list(const TopicOptions& options) {
+  ClusterClient client(options);
+  ClusterFacts facts = ask_cluster(client);
+  const std::vector<TopicLine> topics = topics_of(facts);
+  if (options.json) {
+    for (const TopicLine& topic : topics) {
+      std::string text;
+      JsonWriter json(text);
+      json.begin_object();
+      json.key("topic"), json.string(topic.name);
+      json.key("partitions"), json.number(topic.partitions);
+      json.key("copies"), json.number(topic.copies);
+      json.key("offlinePartitions"), json.number(topic.offline);
+      json.key("partitionsBehind"), json.number(topic.behind);
+      json.end_object();
+      std::puts(text.c_str());
+    }
+    return;
+  }
+  if (topics.empty()) return void(std::puts("There are no topics."));
+  TextTable table({"TOPIC", "PARTITIONS", "COPIES", "OFFLINE", "BEHIND"});
+  for (const TopicLine& topic : topics) {
+    table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.copies),
+               std::to_string(topic.offline), std::to_string(topic.behind)});
+  }
+  std::printf("%s", table.text().c_str());
+  print_troubles(facts);
+}
+
+// ---- describe
+
+bool is_in_sync(const PartitionFacts& partition, int32_t id) {
+  return std::ranges::find(partition.in_sync, id) != partition.in_sync.end();
+}
+
+// "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known
+// to be missing there.
+std::string behind_text(const PartitionFacts& partition) {
+  std::string text;
+  for (const int32_t id : partition.replicas) {
+    const int64_t lag = partition.lag_of(id);
+    if (id == partition.leader || (is_in_sync(partition, id) && lag <= 0)) continue;
+    text += (text.empty() ? "node " : ", node ") + std::to_string(id) +
+            (lag < 0 ? " (unknown)" : " by " + std::to_string(lag));
+  }
+  return text.empty() ? "-" : text;
+}
+
+void print_for_people(const ClusterFacts& facts) {
+  TextTable table({"PARTITION", "LEADER", "EPOCH", "COPIES ON", "IN SYNC", "LOG END", "BEHIND"});
+  for (const PartitionFacts& partition : facts.partitions) {
+    const auto end = partition.log_ends.find(partition.leader);
+    table.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
+               std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.in_sync),
+               end == partition.log_ends.end() ? "?" : std::to_string(end->second), behind_text(partition)});
+  }
+  std::printf("%s", table.text().c_str());
+}
+
+void print_for_programs(const PartitionFacts& partition) {
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("topic"), json.string(partition.topic);
+  json.key("partition"), json.number(partition.index);
+  json.key("leader"), json.number(partition.leader);
+  json.key("leaderEpoch"), json.number(partition.leader_epoch);
+  json.key("copies"), json.begin_array();
+  for (const int32_t id : partition.replicas) {
+    const auto end = partition.log_ends.find(id);
+    json.begin_object();
+    json.key("node"), json.number(id);
+    json.key("inSync"), json.boolean(is_in_sync(partition, id));
+    json.key("logEndOffset"), json.number(end == partition.log_ends.end() ? -1 : end->second);
+    json.key("lag"), json.number(partition.lag_of(id));
+    json.end_object();
+  }
+  json.end_array();
+  json.end_object();
+  std::puts(text.c_str());
+}
+
+void describe_topics(const TopicOptions& options) {
+  ClusterClient client(options);
+  ClusterFacts facts = ask_cluster(client, options.topics);
+  ask_log_ends(client, facts);
+  if (options.json) {
+    for (const PartitionFacts& partition : facts.partitions) print_for_programs(partition);
+    return;
+  }
+  if (facts.partitions.empty()) return void(std::puts("There are no topics."));
+  print_for_people(facts);
+  print_troubles(facts);
+}
+
+// ---- create and delete
+
+constexpr int32_t kChangeMaxMs = 30'000;
+
+void print_change(const TopicOptions& options, const std::string& topic, const char* what) {
+  if (!options.json) return void(std::printf("Topic %s is %s.\n", topic.c_str(), what));
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("topic"), json.string(topic);
+  json.end_object();
+  std::puts(text.c_str());
+}
+
+// A request that timed out may have been done, so it is not repeated.
+int16_t passing_error(int16_t error) {
+  const ErrorCode code = error_from_wire(error);
+  return code == ErrorCode::request_timed_out || code == ErrorCode::unknown_topic_or_partition ? int16_t{0} : error;
+}
+
+void create_topics(const TopicOptions& options) {
+  using Request = wire::CreateTopicsRequest;
+  using Response = wire::CreateTopicsResponse;
+  ClusterClient client(options);
+  const auto configs = client.arena().array<Request::Config>(options.settings.size());
+  for (size_t i = 0; i < configs.size(); ++i) {
+    const std::string_view setting = options.settings[i];
+    const size_t equals = setting.find('=');
+    if (equals == setting.npos) throw Complaint("--set: expects name=value, not \"" + options.settings[i] + "\"");
+    configs[i] = {.name = setting.substr(0, equals), .value = setting.substr(equals + 1)};
+  }
+  for (const std::string& name : options.topics) {
+    const auto topic = client.arena().array<Request::Topic>(1);
+    topic[0].name = std::string_view(name);
+    topic[0].num_partitions = options.partitions;
+    topic[0].replication_factor = options.copies;
+    topic[0].configs = configs;
+    Request request;
+    request.topics = topic;
+    request.timeout_ms = kChangeMaxMs;
+    const auto told = client.ask_at<Response>({}, request, [](const Response& response) {
+      return response.topics.size() == 1 ? passing_error(response.topics[0].error_code) : int16_t{0};
+    });
+    if (told.topics.size() != 1) throw Complaint("the node says nothing of topic " + name);
+    if (const int16_t error = told.topics[0].error_code) {
+      throw Complaint("topic " + name + ": " + refusal_text(error, told.topics[0].error_message));
+    }
+    print_change(options, name, "created");
+  }
+}
+
+void delete_topics(const TopicOptions& options) {
+  using Request = wire::DeleteTopicsRequest;
+  using Response = wire::DeleteTopicsResponse;
+  ClusterClient client(options);
+  for (const std::string& name : options.topics) {
+    const auto topic = client.arena().array<Request::Topic>(1);
+    topic[0].name = std::string_view(name);
+    Request request;
+    request.topics = topic;
+    request.timeout_ms = kChangeMaxMs;
+    const auto told = client.ask_at<Response>({}, request, [](const Response& response) {
+      return response.responses.size() == 1 ? passing_error(response.responses[0].error_code) : int16_t{0};
+    });
+    if (told.responses.size() != 1) throw Complaint("the node says nothing of topic " + name);
+    const int16_t error = told.responses[0].error_code;
+    if (error_from_wire(error) == ErrorCode::unknown_topic_or_partition) complain_of_missing_topic(name);
+    if (error != 0) throw Complaint("topic " + name + ": " + refusal_text(error, told.responses[0].error_message));
+    print_change(options, name, "deleted");
+  }
+}
+
+}  // namespace
+
+void add_topic_verb(CLI::App& program) {
+  CLI::App* verb =
+      program.add_subcommand("topic", "Shows topics and what is wrong there, and creates and deletes them.");
+  auto options = std::make_shared<TopicOptions>();
+  add_cluster_options(*verb, *options);
+  verb->require_subcommand(1);
+  CLI::App* list_verb = verb->add_subcommand("list", "Lists all topics.");
+  list_verb->fallthrough();
+  list_verb->callback([options] { list(*options); });
+  CLI::App* describe_verb = verb->add_subcommand(
+      "describe", "Shows the leader of each partition, its copies, and how many records they are behind.");
+  describe_verb->fallthrough();
+  describe_verb->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
+  describe_verb->callback([options] { describe_topics(*options); });
+  CLI::App* create_verb = verb->add_subcommand("create", "Creates topics.");
+  create_verb->fallthrough();
+  create_verb->add_option("NAME", options->topics, "The topics.")->required();
+  create_verb->add_option("--partitions", options->partitions, "How many partitions each has.")
+      ->check(CLI::PositiveNumber);
+  create_verb->add_option("--copies,--replication-factor", options->copies, "On how many nodes each partition is kept.")
+      ->check(CLI::PositiveNumber);
+  create_verb->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
+      ->allow_extra_args(false);
+  create_verb->callback([options] { create_topics(*options); });
+  CLI::App* delete_verb = verb->add_subcommand("delete", "Deletes topics with all their records.");
+  delete_verb->fallthrough();
+  delete_verb->add_option("TOPIC", options->topics, "The topics.")->required();
+  delete_verb->callback([options] { delete_topics(*options); });
+}
+
+}  // namespace ottla::cli

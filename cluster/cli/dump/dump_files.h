@@ -1,0 +1,39 @@
+// Prints each kind of a log's files. Each function takes a file's content, reports what is wrong to `dump`, and goes on
+// as long as the rest can be trusted.
+#pragma once
+
+#include <string_view>
+
+#include "cluster/cli/dump/file_dump.h"
+#include "core/base/bytes.h"
+#include "core/io/disk.h"
+#include "core/log/files/checkpoints.h"
+
+namespace ottla::cli {
+
+// --- a segment and the files beside it, named by the base offset
+
+void dump_segment(const File& file, Offset base, FileDump& dump);
+
+// `segment` is the log file of this index, and entries are checked against it. It may be null.
+void dump_offset_index(Offset base, BytesView bytes, const File* segment, FileDump& dump);
+void dump_time_index(Offset base, BytesView bytes, FileDump& dump);
+void dump_aborted_index(Offset base, BytesView bytes, FileDump& dump);
+void dump_producer_snapshot(Offset snapshot_offset, BytesView bytes, FileDump& dump);
+
+// --- small files that are read whole
+
+void dump_leader_epochs(BytesView bytes, FileDump& dump);
+void dump_offset_checkpoint(BytesView bytes, FileDump& dump);
+void dump_partition_metadata(BytesView bytes, FileDump& dump);
+void dump_clean_shutdown(BytesView bytes, FileDump& dump);
+void dump_directory_checkpoint(BytesView bytes, FileDump& dump);
+void dump_side_file(BytesView bytes, FileDump& dump);
+// `checkpoint` is the cleaner's, and its checksum is compared. It may be null.
+void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump);
+// Compaction's replacement note, which has the name of one of Kafka's index files. is_replacement_note() tells them
+// apart.
+bool is_replacement_note(BytesView bytes);
+void dump_replacement_note(BytesView bytes, FileDump& dump);
+
+}  // namespace ottla::cli

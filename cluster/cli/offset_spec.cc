@@ -1,0 +1,60 @@
+#include "cluster/cli/offset_spec.h"
+
+#include <algorithm>
+#include <cstring>
+#include <ctime>
+#include <optional>
+
+#include "cluster/cli/commands/commands.h"
+#include "core/client/admin.h"
+#include "core/model/settings.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::cli {
+namespace {
+
+// No record is older than 1970, and ListOffsets gives negative numbers other meanings.
+Timestamp since_1970(int64_t ms) { return Timestamp::from_ms(std::max<int64_t>(ms, 0)); }
+
+// "1h" and the like.
+std::optional<Duration> read_span(std::string text) {
+  constexpr std::string_view kUnits = "smhdw";
+  constexpr int64_t kSeconds[] = {1, 60, 3600, 86'400, 604'800};
+  const size_t unit = text.empty() ? kUnits.npos : kUnits.find(text.back());
+  if (unit == kUnits.npos) return std::nullopt;
+  text.pop_back();
+  const auto count = read_integer(text);
+  if (!count || *count < 0) return std::nullopt;
+  return Duration::from_s(*count) * kSeconds[unit];
+}
+
+std::optional<Timestamp> read_moment(const std::string& text) {
+  for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
+    for (const char* zone : {"", "%z"}) {
+      std::tm time{};
+      time.tm_isdst = -1;  // the system knows whether it is summer then
+      const char* end = ::strptime(text.c_str(), std::string(format).append(zone).c_str(), &time);
+      if (end == nullptr || *end != '\0') continue;
+      const long offset = time.tm_gmtoff;
+      const std::time_t seconds = *zone == '\0' ? std::mktime(&time) : ::timegm(&time) - offset;
+      return since_1970(int64_t{seconds} * 1000);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Place read_place(const std::string& option, const std::string& text) {
+  if (text == "start") return kOffsetEarliest;
+  if (text == "end") return kOffsetLatest;
+  if (const auto offset = read_integer(text); offset && *offset >= 0) return Offset(*offset);
+  if (text.starts_with('-')) {
+    if (const auto span = read_span(text.substr(1))) return since_1970(wall_now().ms() - span->ms());
+  } else if (const auto moment = read_moment(text)) {
+    return *moment;
+  }
+  throw Complaint(option + " " + text + ": expects " + kPlaceHelp);
+}
+
+}  // namespace ottla::cli
