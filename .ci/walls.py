@@ -276,7 +276,7 @@ def check_look_ups(walls):
 
         for match in LOOK_UP.finditer(code):
             if not WITH_RIGHT.match(code, match.end()):
-                find(match, "a handler finds topics, groups and transactions through Rights (core/broker/rights.h), and names the operation")
+                find(match, "a handler finds topics, groups and transactions through Rights (core/broker/auth/request_authorizer.h), and names the operation")
         for match in re.finditer(r"\bRight\s*::\s*(none|On)\b", code):
             statement = code[code.rfind(";", 0, match.start()) + 1:match.start()]
             if "is_planted(" not in statement:

@@ -242,7 +242,7 @@ def test_a_handler_that_looks_something_up_without_a_right(house, code, rule):
 
 def test_a_handler_may_look_up_through_rights(house):
     house.file("core/broker/api/99_new.cc", "rights.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n")
-    house.file("core/broker/markers.cc", "services.image->find_topic(name);\n")
+    house.file("core/broker/coordinators/markers.cc", "services.image->find_topic(name);\n")
     assert house.findings() == []
 
 

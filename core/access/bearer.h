@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/access/login.h"
+#include "core/access/sasl.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/access/login.h"
+#include "core/access/sasl.h"
 #include "core/base/entropy.h"
 #include "core/base/sha2.h"
 

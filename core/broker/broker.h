@@ -108,7 +108,7 @@ class Broker {
   [[nodiscard]] bool is_secure() const;
 
   // --- Clients. The host chooses the ids and uses none twice.
-  // A client has begun a handshake of TLS. It counts among those that are not known yet (lobby.h), so the broker may
+  // A client has begun a handshake of TLS. It counts among those that are not known yet (pending_authentications.h), so the broker may
   // close it. Otherwise client_opened() or client_closed() follows.
   void client_arrived(ConnectionId connection, const ClientAddress& address);
   // The client can send requests from now on.

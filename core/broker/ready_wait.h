@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/broker/parking.h"
-#include "core/broker/request.h"
+#include "core/broker/connection/request_context.h"
 #include "core/broker/services.h"
 #include "core/replica/replica_manager.h"
 

@@ -9,7 +9,7 @@
 #include "core/base/time.h"
 #include "core/broker/broker.h"
 #include "core/broker/parking.h"
-#include "core/broker/request.h"
+#include "core/broker/connection/request_context.h"
 #include "core/metadata/image.h"
 #include "core/model/settings_values.h"
 

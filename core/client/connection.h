@@ -21,7 +21,7 @@
 #include <optional>
 #include <string>
 
-#include "core/access/login.h"
+#include "core/access/sasl.h"
 #include "core/base/bytes.h"
 #include "core/base/entropy.h"
 #include "core/base/time.h"

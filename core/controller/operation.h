@@ -11,8 +11,8 @@
 #include <string_view>
 
 #include "core/access/credentials.h"
-#include "core/access/refusal_log.h"
-#include "core/access/rules.h"
+#include "core/access/denial_log.h"
+#include "core/access/authorizer.h"
 #include "core/base/entropy.h"
 #include "core/controller/broker_sessions.h"
 #include "core/controller/channel.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "core/access/rules.h"
+#include "core/access/authorizer.h"
 
 namespace ottla::cli {
 

@@ -111,7 +111,7 @@ void list(const AclOptions& options) {
   if (!options.json) std::printf("%s", table.text().c_str());
 }
 
-// Judges as a node does (core/access/rules.h). It cannot see the nodes' super users.
+// Judges as a node does (core/access/authorizer.h). It cannot see the nodes' super users.
 void explain(AclOptions options) {
   const bool names_only_topic =
       options.name.empty() && !find_word<ResourceType>(options.type, kLastType, &resource_type_name);

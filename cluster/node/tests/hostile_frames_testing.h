@@ -6,7 +6,7 @@
 
 #include "core/base/endian.h"
 #include "core/base/prng.h"
-#include "core/broker/served.h"
+#include "core/broker/api/served.h"
 #include "core/wire/frame.h"
 #include "core/wire/header.h"
 #include "core/wire/registry.h"

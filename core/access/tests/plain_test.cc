@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/access/tests/login_testing.h"
+#include "core/access/tests/sasl_testing.h"
 #include "core/model/limits.h"
 
 namespace ottla {

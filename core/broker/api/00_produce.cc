@@ -16,11 +16,11 @@
 
 #include "core/access/planted_bugs.h"
 #include "core/broker/api/produce_work.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/planted_bugs.h"
-#include "core/broker/refused_batches.h"
+#include "core/broker/produce/refused_batches.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {

@@ -20,7 +20,7 @@
 #include <utility>
 
 #include "core/broker/api/fetch_work.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/metrics.h"
 #include "core/model/limits.h"
 

@@ -21,11 +21,11 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/planted_bugs.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/rights.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/io/job.h"
 #include "core/log/offset_for_time.h"

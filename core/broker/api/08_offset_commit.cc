@@ -1,7 +1,7 @@
 // OffsetCommit, versions 0 to 10: stores how far a group has read. From version 10 on topics are named by id.
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/group/offsets_answer.h"
 
 namespace ottla {

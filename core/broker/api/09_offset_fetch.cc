@@ -13,7 +13,7 @@
 
 #include "core/broker/api/group_requests.h"
 #include "core/broker/confirmation_wait.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/planted_bugs.h"
 
 namespace ottla {

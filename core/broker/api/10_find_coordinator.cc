@@ -9,8 +9,8 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/internal_topics.h"
-#include "core/broker/group_coordinators.h"
-#include "core/broker/handlers.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/api/handlers.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 // Heartbeat, versions 0 to 4: a member says that it is alive, and hears of rebalances.
 #include "core/wire/messages/12_heartbeat.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

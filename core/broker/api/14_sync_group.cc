@@ -2,7 +2,7 @@
 // them.
 #include "core/wire/messages/14_sync_group.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

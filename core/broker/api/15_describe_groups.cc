@@ -3,7 +3,7 @@
 #include "core/wire/messages/15_describe_groups.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "core/access/bearer.h"
 #include "core/access/credentials.h"
-#include "core/broker/client_login.h"
-#include "core/broker/handlers.h"
+#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/services.h"
 
 namespace ottla {

@@ -12,8 +12,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "core/broker/handlers.h"
-#include "core/broker/served.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/api/served.h"
 #include "core/broker/services.h"
 #include "core/metadata/features.h"
 #include "core/wire/messages/18_api_versions.h"

@@ -2,7 +2,7 @@
 // topics too, so its next request can produce to them.
 #include "core/wire/messages/19_create_topics.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

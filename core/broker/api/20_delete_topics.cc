@@ -3,7 +3,7 @@
 // little later.
 #include "core/wire/messages/20_delete_topics.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "core/broker/confirmation_wait.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/rights.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
 #include "core/model/topic_name.h"

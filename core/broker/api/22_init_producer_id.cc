@@ -5,8 +5,8 @@
 // needs a new producer id. A request that waits may outlive its process, and then fences the one that has replaced it.
 #include "core/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/handlers.h"
-#include "core/broker/producer_ids.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/coordinators/producer_ids.h"
 
 namespace ottla {
 namespace {

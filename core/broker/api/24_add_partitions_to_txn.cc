@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/handlers.h"
-#include "core/broker/transaction_check.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {

@@ -3,8 +3,8 @@
 #include "core/wire/messages/25_add_offsets_to_txn.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/group_coordinators.h"
-#include "core/broker/handlers.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/api/handlers.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {

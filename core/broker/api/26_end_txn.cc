@@ -3,7 +3,7 @@
 #include "core/wire/messages/26_end_txn.h"
 #include "core/access/planted_bugs.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

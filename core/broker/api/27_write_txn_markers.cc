@@ -7,9 +7,9 @@
 #include <memory>
 #include <utility>
 
-#include "core/broker/handlers.h"
-#include "core/broker/markers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/coordinators/markers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/27_write_txn_markers.h"
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
-#include "core/broker/transaction_check.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/group/offsets_answer.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"

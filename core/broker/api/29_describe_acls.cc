@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 
 namespace ottla {
 

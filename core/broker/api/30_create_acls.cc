@@ -3,7 +3,7 @@
 #include "core/wire/messages/30_create_acls.h"
 
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

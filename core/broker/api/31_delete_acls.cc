@@ -2,7 +2,7 @@
 #include "core/wire/messages/31_delete_acls.h"
 
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "core/access/planted_bugs.h"
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/32_describe_configs.h"

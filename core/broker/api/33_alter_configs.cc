@@ -2,7 +2,7 @@
 // newer ones IncrementalAlterConfigs. Broker loggers cannot be changed.
 #include "core/wire/messages/33_alter_configs.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/model/topic_name.h"
 #include "core/replica/replica_manager.h"
 #include "core/wire/messages/35_describe_log_dirs.h"

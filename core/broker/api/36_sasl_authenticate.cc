@@ -5,9 +5,9 @@
 #include <string>
 
 #include "core/access/bearer.h"
-#include "core/broker/client_login.h"
-#include "core/broker/handlers.h"
-#include "core/broker/request.h"
+#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/connection/request_context.h"
 
 namespace ottla {
 namespace {

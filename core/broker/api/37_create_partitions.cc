@@ -1,7 +1,7 @@
 // CreatePartitions, versions 0 to 3: answered by the controller.
 #include "core/wire/messages/37_create_partitions.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

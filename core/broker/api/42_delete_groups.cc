@@ -2,7 +2,7 @@
 // comes when the last of them is deleted for good.
 #include "core/wire/messages/42_delete_groups.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

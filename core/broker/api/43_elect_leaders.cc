@@ -2,7 +2,7 @@
 // partition carries it.
 #include "core/wire/messages/43_elect_leaders.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

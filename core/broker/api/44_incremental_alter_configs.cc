@@ -2,7 +2,7 @@
 // Settings of brokers take effect when the image has them (dynamic_settings.h). Broker loggers cannot be changed.
 #include "core/wire/messages/44_incremental_alter_configs.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

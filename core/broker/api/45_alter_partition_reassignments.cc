@@ -1,7 +1,7 @@
 // AlterPartitionReassignments, versions 0 to 1: answered by the controller.
 #include "core/wire/messages/45_alter_partition_reassignments.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -1,8 +1,8 @@
 // DescribeClientQuotas, versions 0 to 1: quotas are not supported, so a valid filter finds none.
 #include "core/wire/messages/48_describe_client_quotas.h"
-#include "core/broker/handlers.h"
-#include "core/broker/request.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/auth/request_authorizer.h"
 
 namespace ottla {
 namespace {

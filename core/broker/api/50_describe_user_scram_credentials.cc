@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/access/credentials.h"
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 // UpdateFeatures, versions 0 to 2: answered by the controller.
 #include "core/wire/messages/57_update_features.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <utility>
 
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/rights.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/61_describe_producers.h"
 

@@ -1,8 +1,8 @@
 // UnregisterBroker, version 0: answered by the controller.
 #include "core/wire/messages/64_unregister_broker.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 
 namespace ottla {
 

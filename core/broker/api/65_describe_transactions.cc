@@ -5,7 +5,7 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

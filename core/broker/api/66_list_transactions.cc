@@ -6,7 +6,7 @@
 
 #include "core/base/pattern.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/model/limits.h"
 
 namespace ottla {

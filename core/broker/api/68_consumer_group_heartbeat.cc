@@ -2,7 +2,7 @@
 // by it, and hears its assignment.
 #include "core/wire/messages/68_consumer_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

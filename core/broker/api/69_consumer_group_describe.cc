@@ -6,7 +6,7 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 
 namespace ottla {
 namespace {

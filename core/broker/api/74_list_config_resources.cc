@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/74_list_config_resources.h"
 

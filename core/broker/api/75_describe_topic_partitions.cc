@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/handlers.h"
+#include "core/broker/api/handlers.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/75_describe_topic_partitions.h"

@@ -1,8 +1,8 @@
 // AddRaftVoter, versions 0 and 1: answered by the leader of the metadata quorum (peers/quorum_requests.cc).
 #include "core/wire/messages/80_add_raft_voter.h"
 #include "core/broker/api/forward.h"
-#include "core/broker/handlers.h"
-#include "core/broker/rights.h"
+#include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 
 namespace ottla {
 

@@ -8,8 +8,8 @@
 #include <span>
 #include <string_view>
 
-#include "core/broker/lost_nodes.h"
-#include "core/broker/rights.h"
+#include "core/broker/peers/lost_nodes.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/metadata/image.h"
 #include "core/wire/arena.h"

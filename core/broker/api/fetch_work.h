@@ -10,9 +10,9 @@
 #include <cstdint>
 #include <span>
 
-#include "core/broker/fetch_read.h"
-#include "core/broker/fetch_sessions.h"
-#include "core/broker/request.h"
+#include "core/broker/fetch/fetch_read.h"
+#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/connection/request_context.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/01_fetch.h"
 

@@ -7,10 +7,10 @@
 #include <span>
 #include <utility>
 
-#include "core/broker/group_coordinators.h"
+#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/request.h"
-#include "core/broker/rights.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 
 namespace ottla {

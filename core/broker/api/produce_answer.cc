@@ -5,7 +5,7 @@
 #include "core/broker/api/produce_work.h"
 #include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/refused_batches.h"
+#include "core/broker/produce/refused_batches.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "core/broker/api/produce_work.h"
-#include "core/broker/transaction_check.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/model/settings_handles.h"
 #include "core/replica/replica_manager.h"
 

@@ -15,12 +15,12 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/batch_intake.h"
+#include "core/broker/produce/batch_validator.h"
 #include "core/broker/parking.h"
-#include "core/broker/request.h"
-#include "core/broker/rights.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
-#include "core/broker/transaction_check.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/replica/replica.h"
 #include "core/wire/messages/00_produce.h"
 

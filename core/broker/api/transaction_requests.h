@@ -6,12 +6,12 @@
 #include <string_view>
 #include <utility>
 
-#include "core/broker/final_refusal.h"
+#include "core/broker/coordinators/fatal_errors.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/request.h"
-#include "core/broker/rights.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
-#include "core/broker/transaction_coordinators.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
 
 namespace ottla {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/base/time.h"
-#include "core/broker/transaction_check.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/controller/channel.h"
 #include "core/raft/messages.h"
 #include "core/replica/replication_messages.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/broker/markers.h"
+#include "core/broker/coordinators/markers.h"
 #include "core/broker/planted_bugs.h"
-#include "core/broker/tenant_shards.h"
+#include "core/broker/coordinators/coordinator_shards.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 

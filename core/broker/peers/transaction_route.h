@@ -1,6 +1,6 @@
 // The way between the coordinators of transactions and the leaders of partitions on other nodes. A coordinator has
 // leaders write the markers that end a transaction. A leader asks a coordinator before a transaction's first record
-// (core/broker/transaction_check.h). What concerns only this node goes by calls, as on a node that is alone.
+// (core/broker/coordinators/transaction_check.h). What concerns only this node goes by calls, as on a node that is alone.
 //
 // Below transactions v2 a producer keeps its epoch from one transaction to the next. If a question for a marker were
 // read when its transaction is complete, it would end half of the next one. So none may be left by then:

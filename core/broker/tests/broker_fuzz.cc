@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "core/base/endian.h"
-#include "core/broker/served.h"
+#include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/wire/messages/60_describe_cluster.h"
 

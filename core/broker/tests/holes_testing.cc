@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/access/rules.h"
+#include "core/access/authorizer.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/wire/messages/10_find_coordinator.h"
 #include "core/wire/messages/22_init_producer_id.h"

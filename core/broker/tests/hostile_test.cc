@@ -5,7 +5,7 @@
 #include <malloc.h>
 
 #include "core/base/endian.h"
-#include "core/broker/served.h"
+#include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/model/limits.h"
 #include "core/wire/frame.h"

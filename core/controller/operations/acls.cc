@@ -3,7 +3,7 @@
 #include <set>
 
 #include "core/access/planted_bugs.h"
-#include "core/access/rules.h"
+#include "core/access/authorizer.h"
 #include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_security.h"

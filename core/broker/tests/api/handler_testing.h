@@ -16,15 +16,15 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/group_coordinators.h"
-#include "core/broker/lost_nodes.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/parking_lot.h"
-#include "core/broker/producer_ids.h"
-#include "core/broker/request.h"
-#include "core/broker/served.h"
+#include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/api/served.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
-#include "core/broker/transaction_coordinators.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/metadata/records.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_log.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/tests/transactions_testing.h"
+#include "core/broker/tests/coordinators/transactions_testing.h"
 
 namespace ottla {
 

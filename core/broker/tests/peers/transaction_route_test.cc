@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/broker/tenant_shards.h"
+#include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/tests/peers/other_node_testing.h"
 #include "core/model/limits.h"
 

@@ -1,7 +1,7 @@
 // Access rules that change while nodes have accidents.
 #include <gtest/gtest.h>
 
-#include "core/access/rules.h"
+#include "core/access/authorizer.h"
 #include "core/sim/world/world.h"
 #include "core/wire/messages/30_create_acls.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/broker/tenant_shards.h"
+#include "core/broker/coordinators/coordinator_shards.h"
 #include "core/metadata/features.h"
 #include "core/model/topic_name.h"
 #include "core/transaction/transaction_records.h"

@@ -1,0 +1,185 @@
+#include "core/access/authorizer.h"
+
+#include <algorithm>
+
+#include "core/access/carried_record.h"
+#include "core/access/credentials.h"
+#include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
+#include "core/wire/records/metadata_security.h"
+
+namespace ottla {
+namespace {
+
+constexpr std::string_view kEverywhere = "*";
+
+bool applies(const AccessRule& rule, const AccessRules::Asker& asker) {
+  const bool is_meant = rule.principal == asker.principal || rule.principal == Principal::everyone();
+  return is_meant && (rule.host == kEverywhere || rule.host == asker.host);
+}
+
+bool denies(const AccessRule& rule, AclOperation operation) {
+  return rule.permission == AclPermission::deny && (rule.operation == operation || rule.operation == AclOperation::all);
+}
+bool allows(const AccessRule& rule, AclOperation operation) {
+  return rule.permission == AclPermission::allow && operation_allows(rule.operation, operation);
+}
+
+}  // namespace
+
+std::string AccessRule::text() const {
+  return std::string(acl_permission_name(permission)) + " " + std::string(acl_operation_name(operation)) + " on " +
+         std::string(resource_type_name(resource.type)) + " " + resource.name +
+         (resource.pattern == PatternType::prefixed ? "... for " : " for ") + principal.text() + " from " + host;
+}
+
+bool AccessRule::says_the_same(const AccessRule& other) const {
+  return resource == other.resource && principal == other.principal && host == other.host &&
+         operation == other.operation && permission == other.permission;
+}
+
+bool AccessRuleFilter::matches(const AccessRule& rule) const {
+  return resource.matches(rule.resource) && (!principal || *principal == rule.principal.text()) &&
+         (!host || *host == rule.host) && (operation == AclOperation::any || operation == rule.operation) &&
+         (permission == AclPermission::any || permission == rule.permission);
+}
+
+std::vector<AccessRule> read_rules(const MetadataImage& image) {
+  std::vector<AccessRule> rules;
+  wire::Arena arena;
+  image.for_each_opaque_record(
+      [&](BytesView bytes) {
+        const auto record = read_carried<wire::AccessControlEntryRecord>(bytes, arena);
+        // A principal that cannot be read is nobody's.
+        rules.push_back(
+            {.id = record.id,
+             .resource = {static_cast<ResourceType>(record.resource_type),
+                          static_cast<PatternType>(record.pattern_type), std::string(record.resource_name.view())},
+             .principal = Principal::parse(record.principal.view()).value_or(Principal()),
+             .host = std::string(record.host.view()),
+             .operation = static_cast<AclOperation>(record.operation),
+             .permission = static_cast<AclPermission>(record.permission_type)});
+        arena.reset();
+      },
+      kAclKeys);
+  return rules;
+}
+
+bool AccessRules::are_wanted(const MetadataImage& image, const SettingValues& node) {
+  return image.feature(kSecure) != 0 || !node.get(settings::kAuthorizerClassName).empty();
+}
+
+AccessRules::AccessRules(const std::vector<AccessRule>& rules) {
+  for (const AccessRule& rule : rules) {
+    const bool is_prefix = rule.resource.pattern == PatternType::prefixed;
+    if (is_prefix) prefix_sizes_.insert(rule.resource.name.size());
+    (is_prefix ? prefixed_ : exact_)[{rule.resource.type, rule.resource.name}].push_back(rule);
+  }
+}
+
+AccessRules::AccessRules(const MetadataImage& image, const SettingValues& node) : AccessRules(read_rules(image)) {
+  if (image.feature(kSecure) != 0) {
+    super_users_.insert({"User", std::string(kAdmin)});
+    return;
+  }
+  allows_without_rules_ = node.get(settings::kAllowEveryoneIfNoAclFound);
+  // Kafka separates them by semicolons, because names may have commas.
+  std::string_view rest = node.get(settings::kSuperUsers);
+  while (!rest.empty()) {
+    const size_t end = std::min(rest.find(';'), rest.size());
+    if (const auto user = Principal::parse(rest.substr(0, end))) super_users_.insert(*user);
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+}
+
+template <class Visit>
+void AccessRules::for_each_of(ResourceType type, std::string_view name, Visit&& visit) const {
+  const auto visit_all = [&](const RuleMap& rules, std::string_view key) {
+    const auto found = rules.find(std::pair(type, key));
+    return found == rules.end() || std::ranges::all_of(found->second, visit);
+  };
+  if (!visit_all(exact_, name) || (name != kAnyResourceName && !visit_all(exact_, kAnyResourceName))) return;
+  for (const size_t size : prefix_sizes_) {
+    if (size > name.size() || !visit_all(prefixed_, name.substr(0, size))) return;
+  }
+}
+
+AccessRules::Verdict AccessRules::judge(const Asker& asker, AclOperation operation, ResourceType type,
+                                        std::string_view name) const {
+  if (super_users_.contains(asker.principal)) return {.allowed = true};
+  const AccessRule* allowing = nullptr;
+  const AccessRule* denying = nullptr;
+  bool has_rules = false;
+  for_each_of(type, name, [&](const AccessRule& rule) {
+    has_rules = true;
+    if (!applies(rule, asker)) return true;
+    if (denies(rule, operation)) denying = &rule;
+    if (allowing == nullptr && allows(rule, operation)) allowing = &rule;
+    return denying == nullptr;
+  });
+  if (denying != nullptr) return {.allowed = false, .by = denying};
+  if (allowing != nullptr) return {.allowed = true, .by = allowing};
+  return {.allowed = !has_rules && allows_without_rules_};
+}
+
+bool AccessRules::allows_some(const Asker& asker, AclOperation operation, ResourceType type) const {
+  if (super_users_.contains(asker.principal)) return true;
+  // There is always a name without rules, unless one denies them all.
+  if (allows_without_rules_) {
+    const Verdict verdict = judge(asker, operation, type, kAnyResourceName);
+    return verdict.allowed || verdict.by == nullptr;
+  }
+  // An allowed name counts unless a rule denies it, too. With a prefix, a denial counts that covers all of it.
+  const auto is_open = [&](const RuleMap& rules) {
+    return std::ranges::any_of(rules, [&](const auto& entry) {
+      if (entry.first.first != type) return false;
+      const bool is_allowed = std::ranges::any_of(
+          entry.second, [&](const AccessRule& rule) { return applies(rule, asker) && allows(rule, operation); });
+      if (!is_allowed) return false;
+      const auto& name = entry.first.second;
+      if (&rules == &exact_ && name != kAnyResourceName) return judge(asker, operation, type, name).allowed;
+      bool is_denied = false;
+      const auto look = [&](const AccessRule& rule) {
+        const bool covers = rule.resource.pattern == PatternType::prefixed || rule.resource.name == kAnyResourceName;
+        is_denied |= covers && applies(rule, asker) && denies(rule, operation);
+        return !is_denied;
+      };
+      for_each_of(type, name == kAnyResourceName ? std::string_view() : std::string_view(name), look);
+      return !is_denied;
+    });
+  };
+  return is_open(exact_) || is_open(prefixed_);
+}
+
+int32_t AccessRules::allowed_operations(const Asker& asker, ResourceType type, std::string_view name) const {
+  int32_t bits = 0;
+  for (const AclOperation operation : operations_on(type)) {
+    if (judge(asker, operation, type, name).allowed) bits |= 1 << static_cast<int>(operation);
+  }
+  return bits;
+}
+
+std::span<const AclOperation> operations_on(ResourceType type) {
+  using enum AclOperation;
+  static constexpr AclOperation kOnTopic[] = {read,  write,    create,           remove,
+                                              alter, describe, describe_configs, alter_configs};
+  static constexpr AclOperation kOnGroup[] = {read, remove, describe, describe_configs, alter_configs};
+  static constexpr AclOperation kOnCluster[] = {create,           alter,         describe,        cluster_action,
+                                                describe_configs, alter_configs, idempotent_write};
+  static constexpr AclOperation kOnTransactionalId[] = {write, describe, two_phase_commit};
+  static constexpr AclOperation kOnToken[] = {describe};
+  static constexpr AclOperation kOnUser[] = {create_tokens, describe_tokens};
+  switch (type) {
+    case ResourceType::topic: return kOnTopic;
+    case ResourceType::group: return kOnGroup;
+    case ResourceType::cluster: return kOnCluster;
+    case ResourceType::transactional_id: return kOnTransactionalId;
+    case ResourceType::delegation_token: return kOnToken;
+    case ResourceType::user: return kOnUser;
+    case ResourceType::unknown:
+    case ResourceType::any: break;
+  }
+  return {};
+}
+
+}  // namespace ottla

@@ -1,0 +1,43 @@
+// Tells in the log which requests the access rules have refused. Brokers and the controller each have one.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/access/authorizer.h"
+#include "core/base/log_sink.h"
+#include "core/base/rare_lines.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+// A right that a client lacks. It points into the rules.
+struct MissingRight {
+  MissingRight(AclOperation wanted, ResourceType on, std::string_view named, const AccessRules::Verdict& verdict)
+      : operation(wanted), type(on), name(named.substr(0, limits::kTopicNameSizeMax)), denied_by(verdict.by) {}
+
+  AclOperation operation;
+  ResourceType type;
+  std::string name;
+  const AccessRule* denied_by;  // null: no rule allows it
+};
+
+class RefusalLog {
+ public:
+  void tell(LogSink& sink, Instant now, const AccessRules::Asker& asker, const MissingRight& right) {
+    if (!lines_.may_tell(now)) return;
+    sink.warn("refused a request",
+              {{"user", asker.principal.text()},
+               {"client", asker.host},
+               {"operation", acl_operation_name(right.operation)},
+               {"on", resource_type_name(right.type)},
+               {"name", right.name},
+               {"rule", right.denied_by == nullptr ? std::string("none allows it") : right.denied_by->text()},
+               {"untold", lines_.take_untold()}});
+  }
+
+ private:
+  RareLines lines_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,99 @@
+// Speaks to the servers of SCRAM, PLAIN and OAUTHBEARER, and to SCRAM's client. The first byte chooses one, and each
+// line after it is a message. A login may succeed only if the messages have the secret, or a proof that was made with
+// it.
+#include <vector>
+
+#include "core/access/plain.h"
+#include "core/access/tests/sasl_testing.h"
+#include "core/base/assert.h"
+
+namespace ottla {
+
+// The linker puts this in the place of stretch_password(), which would take nearly all of the time (CMakeLists.txt).
+Digest hash_once(Sha2 kind, BytesView password, BytesView salt,
+                 int32_t) __asm__("__wrap__ZN5ottla16stretch_passwordENS_4Sha2ENS_9BytesViewES1_i");
+Digest hash_once(Sha2 kind, BytesView password, BytesView salt, int32_t) { return hmac(kind, password, salt); }
+
+namespace {
+
+using namespace login_testing;
+using Messages = std::vector<std::string>;
+using Outcome = LoginStep::Outcome;
+
+std::string without_proof(const std::string& last) { return last.substr(0, last.rfind(",p=")); }
+
+void try_scram_server(ScramMechanism mechanism, const Messages& said) {
+  NoEntropy entropy;
+  const Password password(mechanism);
+  ScramServer server(mechanism, password, "secret", entropy);
+  const LoginStep first = server.take(said[0]);
+  OTTLA_ASSERT(first.outcome != Outcome::done);
+  for (size_t i = 1; i < said.size(); ++i) {
+    if (server.take(said[i]).outcome != Outcome::done) continue;
+    OTTLA_ASSERT(first.outcome == Outcome::goes_on && is_alice(server.user()));
+    OTTLA_ASSERT(said[i] == password.prove(said[0], first.answer, without_proof(said[i])));
+  }
+}
+
+void try_scram_client(ScramMechanism mechanism, const Messages& said) {
+  NoEntropy entropy;
+  ScramClient client(mechanism, "alice", "pencil", entropy);
+  const std::string first = client.begin();
+  const LoginStep last = client.take(said[0]);
+  OTTLA_ASSERT(last.outcome != Outcome::done);
+  if (last.outcome == Outcome::refused || said.size() < 2 || client.take(said[1]).outcome != Outcome::done) return;
+  const std::string from_salt = said[0].substr(said[0].find(",s=") + 3);
+  const auto salt = base64_decode(from_salt.substr(0, from_salt.find(',')));
+  OTTLA_ASSERT(salt.has_value());
+  const Password password(mechanism, "pencil", salt->view().text());
+  OTTLA_ASSERT(said[1].starts_with(password.confirm(first, said[0], without_proof(last.answer))));
+}
+
+// Each message is a login. Later ones meet the passwords that the server remembers.
+void try_plain(const Messages& said) {
+  static const Password password(ScramMechanism::sha512);
+  const std::string right = plain_message("alice", "pencil");
+  KnownPasswords known;
+  for (const std::string& message : said) {
+    PlainServer server([](ScramMechanism, std::string_view user) { return password(user); }, "secret", known);
+    LoginStep step = server.take(message);
+    if (step.outcome == Outcome::works) step = server.take(step.work());
+    OTTLA_ASSERT((step.outcome == Outcome::done) == (message == right || message == "alice" + right));
+    OTTLA_ASSERT(step.outcome != Outcome::done || is_alice(server.user()));
+  }
+}
+
+void try_bearer(const Messages& said) {
+  const FewTokens tokens;
+  for (const std::string& message : said) {
+    BearerServer server(tokens, Timestamp::from_ms(0), is_alice);
+    if (server.take(message).outcome != Outcome::done) continue;
+    OTTLA_ASSERT(server.user() == "carol" && message.find("\1auth=Bearer of-carol\1") != message.npos);
+    OTTLA_ASSERT(message.starts_with("n,,\1") || message.starts_with("n,a=carol,\1"));
+  }
+}
+
+}  // namespace
+}  // namespace ottla
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace ottla;
+  if (size == 0) return 0;
+  Messages said(1);
+  for (const char byte : BytesView(data + 1, size - 1).text()) {
+    if (byte == '\n') {
+      said.emplace_back();
+    } else {
+      said.back() += byte;
+    }
+  }
+  switch (data[0] % 6) {  // the corpus has digits here, and '0' counts as 0
+    case 0: try_scram_server(ScramMechanism::sha256, said); break;
+    case 1: try_scram_server(ScramMechanism::sha512, said); break;
+    case 2: try_scram_client(ScramMechanism::sha256, said); break;
+    case 3: try_scram_client(ScramMechanism::sha512, said); break;
+    case 4: try_plain(said); break;
+    default: try_bearer(said);
+  }
+  return 0;
+}

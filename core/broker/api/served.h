@@ -1,0 +1,45 @@
+// The APIs that this broker serves: served.inc as data. ApiVersions lists exactly these, or those for controllers. As
+// in Kafka, a request for another API or version closes its connection.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "core/broker/connection/request_context.h"
+#include "core/wire/registry.h"
+
+namespace ottla {
+
+struct Services;
+
+// Whether a request may be in flight together with others of its connection. Pipelined requests are begun and answered
+// in their order, so a producer's batches are appended as they were sent. A request that must be alone begins when all
+// earlier ones are answered, and holds up all later ones.
+enum class ApiOrder : uint8_t { pipelined, alone };
+
+struct ServedApi {
+  int16_t key;
+  ApiOrder order;
+  // Decodes the body and calls the handler. A malformed body closes the connection.
+  void (*handle)(Services&, RequestPtr);
+
+  [[nodiscard]] const wire::ApiRow& api() const { return *wire::find_api(key); }
+  // ApiVersions is taken in any version: a client that asks it does not know our versions yet.
+  [[nodiscard]] bool takes(wire::Version version) const {
+    return api().versions().contains(version) || (key == kApiVersionsKey && version >= 0);
+  }
+
+  static constexpr int16_t kApiVersionsKey = 18;
+};
+
+std::span<const ServedApi> served_apis();  // ascending keys
+const ServedApi* find_served(int16_t key);
+// Whether a controller has this API, too. Its listeners serve the others as well, but do not list them.
+bool is_for_controllers(int16_t key);
+
+// Decodes the request's body into its arena and returns the message. Null if it is malformed; the connection is closed
+// then.
+const void* decode_body(Request& request);
+
+}  // namespace ottla

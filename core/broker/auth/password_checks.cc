@@ -1,0 +1,59 @@
+#include "core/broker/auth/password_checks.h"
+
+#include <utility>
+
+#include "core/broker/auth/sasl_authenticator.h"
+
+namespace ottla {
+namespace {
+
+class PasswordCheck final : public Job {
+ public:
+  static constexpr std::string_view kName = "password check";
+  explicit PasswordCheck(std::function<std::string()> work) : work_(std::move(work)) {}
+  Step step() override {
+    result_ = work_();
+    return Step::done;
+  }
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] const std::string& result() const { return result_; }
+
+ private:
+  std::function<std::string()> work_;
+  std::string result_;
+};
+
+}  // namespace
+
+void PasswordChecks::add(const std::string& address, std::weak_ptr<ClientLogin> login) {
+  const auto [at, is_new] = waiting_.try_emplace(address);
+  if (is_new) turns_.push_back(address);
+  std::erase_if(at->second, [](const auto& other) { return other.expired(); });
+  at->second.push_back(std::move(login));
+  begin_next();
+}
+
+void PasswordChecks::begin_next() {
+  while (!job_.has_value() && !turns_.empty()) {
+    const auto at = waiting_.find(turns_.front());
+    turns_.pop_front();
+    checked_ = std::move(at->second.front());
+    at->second.pop_front();
+    if (at->second.empty()) {
+      waiting_.erase(at);
+    } else {
+      turns_.push_back(at->first);
+    }
+    if (const auto login = checked_.lock()) job_ = jobs_.start(std::make_unique<PasswordCheck>(login->take_work()));
+  }
+}
+
+bool PasswordChecks::completed(JobId id, const Job& job) {
+  if (job_ != id) return false;
+  job_.reset();
+  if (const auto login = checked_.lock()) login->worked(finished<PasswordCheck>(job).result());
+  begin_next();
+  return true;
+}
+
+}  // namespace ottla

@@ -1,0 +1,68 @@
+// The login of one client, from its connection on until it is known. Until then the connection takes only ApiVersions,
+// SaslHandshake and SaslAuthenticate, in small frames.
+//
+// SaslHandshake names the mechanism, whose messages follow in SaslAuthenticate. Old clients send them without Kafka's
+// headers (`bare`).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "core/access/sasl.h"
+#include "core/broker/auth/password_checks.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
+ public:
+  explicit ClientLogin(std::string address) : address_(std::move(address)) {}
+
+  void begin(std::string mechanism, std::unique_ptr<LoginServer> server, PasswordChecks& checks, bool bare) {
+    mechanism_ = std::move(mechanism);
+    server_ = std::move(server);
+    checks_ = &checks;
+    bare_ = bare;
+  }
+  [[nodiscard]] bool has_begun() const { return server_ != nullptr; }
+  [[nodiscard]] bool takes_bare_messages() const { return has_begun() && bare_; }
+
+  // `reply` gets what the client is to hear: at once, or when its password was checked. It may end this login.
+  using Reply = std::function<void(const LoginStep&)>;
+  void take(std::string_view said, Reply reply) {
+    OTTLA_ASSERT(!waits());
+    LoginStep step = server_->take(said);
+    if (step.outcome != LoginStep::Outcome::works) return reply(step);
+    work_ = std::move(step.work);
+    reply_ = std::move(reply);
+    checks_->add(address_, weak_from_this());
+  }
+  // The client's next message must wait as long.
+  [[nodiscard]] bool waits() const { return reply_ != nullptr; }
+  // For PasswordChecks.
+  std::function<std::string()> take_work() { return std::move(work_); }
+  void worked(std::string_view result) { take(result, std::exchange(reply_, nullptr)); }
+
+  [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
+  [[nodiscard]] std::string_view user() const { return has_begun() ? server_->user() : std::string_view(); }
+
+  // Whether a client that is not known yet may send this request.
+  static bool may_ask(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
+  // Counts a request. False: the client has sent too many.
+  [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kRequestsBeforeLoginMax; }
+
+ private:
+  const std::string address_;
+  std::string mechanism_;
+  std::unique_ptr<LoginServer> server_;
+  PasswordChecks* checks_ = nullptr;
+  std::function<std::string()> work_;
+  Reply reply_;
+  size_t request_count_ = 0;
+  bool bare_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,133 @@
+// One client connection, without its socket: bytes in, requests out, answers in, bytes out.
+//
+//   received bytes -> frame -> header -> request -> (handler) -> answer, in the order of requests -> output
+//
+// Memory. Until it has sent a valid header, a connection may hold at most limits::kReceivedBeforeHeaderMax. After that
+// its buffer doubles as bytes come in. It never grows because a frame merely claims to be large; but a connection that
+// has sent large frames gets a large buffer at once. Between two requests a connection holds no buffer at all. Small
+// frames are copied out of the buffer, so that a request that waits does not keep it; large ones are slices of it.
+//
+// Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
+// them are unanswered, or while more than limits::kOutputUnsentMax bytes of answers are not sent.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/effects.h"
+#include "core/broker/connection/receive_buffer.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/api/served.h"
+#include "core/model/principal.h"
+
+namespace ottla {
+
+class Connections;
+
+class Connection final : public RequestOwner, public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(Connections& all, ConnectionId id, ListenerId listener, std::string host, Principal principal)
+      : all_(all), id_(id), listener_(listener), host_(std::move(host)), principal_(std::move(principal)) {}
+
+  // --- RequestOwner
+  [[nodiscard]] ConnectionId id() const override { return id_; }
+  [[nodiscard]] ListenerId listener() const override { return listener_; }
+  [[nodiscard]] const Principal& principal() const override { return principal_; }
+  [[nodiscard]] std::string_view host() const override { return host_; }
+  [[nodiscard]] bool open() const override { return open_; }
+  void answer(Request& request, const Answer& answer) override;
+  void close(std::string_view reason) override;
+  void hold(Request&) override { ++held_; }
+  void let_go(Request&) override;
+  ClientLogin* login() override { return login_.get(); }
+  void end_login(const LoginStep& step) override;
+
+  [[nodiscard]] size_t in_flight() const { return slots_.size() - first_slot_; }
+  [[nodiscard]] size_t memory() const { return receive_.capacity() + out_.capacity(); }
+
+ private:
+  friend class Connections;
+
+  // Keeps the answer of a request until all earlier requests are answered.
+  struct Slot {
+    BytesBuffer out;
+    std::vector<AnswerGap> gaps;
+    size_t size = 0;  // including the gaps
+    bool answered = false;
+  };
+
+  std::span<uint8_t> room();
+  void received(size_t size);
+  void sent(size_t size);
+  void forget();  // the connection is closed
+
+  void process();
+  bool begin_next();
+  void take_bare_message(size_t size);
+  void log_out();
+  [[nodiscard]] size_t frame_size_max() const;
+  [[nodiscard]] bool may_begin(const ServedApi& api) const;
+  bool check_header_so_far(BytesView frame);
+  bool encode(Request& request, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps);
+  void give_out_answered();
+  // Hands the answers to the host: the bytes in pieces, with the slices of files between them.
+  void flush(Effects& effects);
+  void push(Effects& effects, Output output);
+  void fail(std::string_view reason);
+  // Bytes of answers that the client does not have yet.
+  [[nodiscard]] size_t output_size() const { return unsent_ + out_.size() + gap_bytes_ + waiting_size_; }
+  void update_reading();
+  void touch();
+  void count_receive_buffer();
+
+  Connections& all_;
+  const ConnectionId id_;
+  const ListenerId listener_;
+  const std::string host_;
+  Principal principal_;
+  std::shared_ptr<ClientLogin> login_;  // while the client still has to log in
+  bool has_logged_in_ = false;
+  bool has_failed_login_ = false;  // it begins no request, and gets its answer only when it is closed
+  bool is_logged_out_ = false;     // it gets the answer that it waits for, and is closed then
+  int16_t last_api_key_ = -1;
+  bool open_ = true;
+  bool closing_ = false;  // closed by the broker; the host hears it with this turn's effects
+  bool reading_ = true;   // as the host was told last
+  bool stop_reading_ = false;
+  bool proven_ = false;          // it has sent a valid header
+  bool header_checked_ = false;  // the header of the frame that is being received is valid
+  bool blocked_ = false;         // a whole frame waits for the requests in flight
+  bool alone_ = false;           // the request in flight lets no other begin (ApiOrder::alone)
+  bool processing_ = false;
+  bool touched_ = false;  // stands in the list of connections to look at when the turn ends
+  bool runnable_ = false;
+
+  ReceiveBuffer receive_;
+  size_t last_frame_size_ = 0;
+  size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
+  uint32_t held_ = 0;
+  uint64_t first_place_ = 0;  // Request::place of the first slot
+  std::vector<Slot*> slots_;
+  size_t first_slot_ = 0;
+
+  BytesBuffer out_;
+  std::vector<AnswerGap> gaps_;
+  size_t gap_bytes_ = 0;
+  size_t out_expected_ = 0;
+  size_t waiting_size_ = 0;  // bytes of answers in slots
+  size_t unsent_ = 0;        // bytes that the host has and has not sent
+
+  // The list of all connections by their last activity.
+  Instant active_;
+  Connection* older_ = nullptr;
+  Connection* newer_ = nullptr;
+};
+
+}  // namespace ottla

@@ -1,0 +1,120 @@
+// All client connections of a broker, with what they share: pools, the turn's outputs, and the order in which they fall
+// idle.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "core/base/hash_map.h"
+#include "core/base/log_sink.h"
+#include "core/base/rare_lines.h"
+#include "core/broker/connection/block_pool.h"
+#include "core/broker/connection/connection.h"
+#include "core/broker/auth/pending_authentications.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+class Metrics;
+
+// Takes the requests that connections read. The broker's sink passes them to the handlers of served.inc.
+class RequestSink {
+ public:
+  virtual ~RequestSink() = default;
+  // Null: the API is not served.
+  [[nodiscard]] virtual const ServedApi* find(int16_t key) const = 0;
+  virtual void begin(const ServedApi& api, RequestPtr request) = 0;
+};
+
+class Connections {
+ public:
+  struct Options {
+    size_t frame_size_max = limits::kFrameSizeMax;
+    std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
+    size_t frame_size_before_login_max = limits::kFrameSizeBeforeLoginMax;
+    Duration failed_login_delay{};  // until the client gets the answer, and its connection is closed
+  };
+
+  Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics)
+      : options_(options), requests_(requests), sink_(sink), metrics_(metrics) {}
+  ~Connections();
+  Connections(const Connections&) = delete;
+  Connections& operator=(const Connections&) = delete;
+
+  // These do the work of Broker's client_ functions.
+  void arrived(ConnectionId id, const std::string& host) { lobby_.enter(id, host, now_); }
+  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool has_to_log_in = false);
+  std::span<uint8_t> receive_buffer(ConnectionId id);
+  void received(ConnectionId id, size_t size);
+  void sent(ConnectionId id, size_t size);
+  void closed(ConnectionId id);
+
+  // Closes connections that were idle for too long, and those whose login has failed.
+  void tick(Instant now);
+  [[nodiscard]] Instant next_deadline() const;
+
+  // Whether requests are begun. Until the first call with true, everything that comes in waits.
+  void set_running(bool running);
+  // Goes on with connections that were blocked by earlier requests. True if a request was begun.
+  bool run();
+  // The turn's outputs, closes and changes of reading.
+  void collect(Effects& effects);
+  void close_all(std::string_view reason);
+  // Ends the connections of these users, also those that are still logging in.
+  void log_out(const std::function<bool(std::string_view user)>& is_meant);
+
+  // A turn has something to do here.
+  [[nodiscard]] bool has_work() const { return !touched_.empty(); }
+
+  [[nodiscard]] size_t count() const { return connections_.size(); }
+  [[nodiscard]] size_t in_flight() const { return in_flight_; }
+  [[nodiscard]] bool all_sent() const { return unsent_ == 0 && touched_.empty(); }
+  [[nodiscard]] BlockPool& blocks() { return blocks_; }
+  [[nodiscard]] RequestPool& requests() { return request_pool_; }
+  // The bytes of a connection's buffers, without its requests. For tests and metrics.
+  [[nodiscard]] size_t memory(ConnectionId id) const;
+
+ private:
+  friend class Connection;
+
+  void login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step);
+  void turn_strangers_away(Effects& effects);
+  [[nodiscard]] Instant idle_at() const;
+  void append_newest(Connection& connection);
+  void unlink(Connection& connection);
+  void moved_now(Connection& connection);
+  Connection::Slot* take_slot();
+  void give_back(Connection::Slot* slot);
+
+  Options options_;
+  RequestSink& requests_;
+  LogSink& sink_;
+  Metrics* metrics_;
+  bool running_ = false;
+  Instant now_;
+  BlockPool blocks_;
+  RequestPool request_pool_;
+  AnswerEncoder encoder_;
+  HashMap<ConnectionId, std::shared_ptr<Connection>> connections_;
+  std::vector<std::shared_ptr<Connection>> touched_;
+  std::vector<std::shared_ptr<Connection>> runnable_;
+  std::vector<std::shared_ptr<Connection>> running_now_;
+  std::vector<std::unique_ptr<Connection::Slot>> slots_;
+  std::vector<Connection::Slot*> free_slots_;
+  Connection* oldest_ = nullptr;
+  Connection* newest_ = nullptr;
+  Lobby lobby_;
+  RareLines refused_logins_;
+  std::deque<std::pair<Instant, ConnectionId>> failed_logins_;  // each with the end of its delay, the earliest first
+  size_t in_flight_ = 0;
+  size_t unsent_ = 0;
+  size_t received_capacity_ = 0;  // bytes of all receive buffers
+  Instant next_trim_;
+};
+
+}  // namespace ottla

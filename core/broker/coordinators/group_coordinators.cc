@@ -1,0 +1,58 @@
+#include "core/broker/coordinators/group_coordinators.h"
+
+#include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
+
+namespace ottla {
+
+GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timestamp wall)
+    : options_(options),
+      context_({.settings = GroupSettings(*options.node),
+                .node = options.node,
+                .image = MetadataImage::empty(),
+                .topics_changed = Offset(0),
+                .entropy = options.entropy,
+                .sink = options.sink}),
+      shards_({.self = options.self,
+               .topic = kOffsetsTopic,
+               .maker = this,
+               .replicas = options.replicas,
+               .parking = options.parking,
+               .sink = options.sink,
+               .compression = static_cast<CompressionType>(options.node->get(settings::kOffsetsTopicCompressionCodec)),
+               .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs))},
+              now, wall) {}
+
+std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, Journal& journal) {
+  return std::make_unique<GroupCoordinator>(context_, timeline, journal);
+}
+
+void GroupCoordinators::take_settings() { context_.settings = GroupSettings(*options_.node); }
+
+void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta) {
+  context_.image = image;
+  std::set<std::string, std::less<>> gone;
+  for (const TopicChange& change : delta.topics()) {
+    if (change.after == nullptr) gone.insert(change.before->name);
+    if (change.before == nullptr || change.after == nullptr ||
+        change.before->partitions.size() != change.after->partitions.size()) {
+      context_.topics_changed = image->end();
+    }
+  }
+  if (!gone.empty()) {
+    for (CoordinatorShard* tenant : shards_.serving()) static_cast<GroupCoordinator*>(tenant)->topics_deleted(gone);
+  }
+  shards_.apply(image, delta);
+}
+
+GroupCoordinators::Access GroupCoordinators::access(const TenantShards::Access& found) {
+  return {found.error, static_cast<GroupCoordinator*>(found.tenant), found.loading, found.log, found.partition};
+}
+
+std::vector<GroupCoordinators::Access> GroupCoordinators::all() {
+  std::vector<Access> found;
+  for (const TenantShards::Access& one : shards_.all()) found.push_back(access(one));
+  return found;
+}
+
+}  // namespace ottla

@@ -1,0 +1,69 @@
+// The coordinators of groups on this broker: one for each partition of __consumer_offsets that it leads
+// (core/broker/coordinators/coordinator_shards.h). A request for one that is still loading waits (wait_for_groups() in
+// api/group_requests.h).
+#pragma once
+
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/group/group_coordinator.h"
+#include "core/model/settings_values.h"
+
+namespace ottla {
+
+class GroupCoordinators final : private CoordinatorShardFactory {
+ public:
+  struct Options {
+    BrokerId self = kNoBroker;
+    const SettingValues* node = nullptr;  // this and the following outlive the coordinators
+    ReplicaManager* replicas = nullptr;
+    Parking* parking = nullptr;
+    Entropy* entropy = nullptr;
+    LogSink* sink = nullptr;
+  };
+  // The coordinator of a group, or the error that answers its request.
+  struct Access {
+    ErrorCode error = ErrorCode::none;
+    GroupCoordinator* coordinator = nullptr;
+    bool loading = false;
+    LogNumber log{0};  // the log of the coordinator's partition; 0: there is no coordinator
+    PartitionIndex partition{0};
+  };
+
+  GroupCoordinators(const Options& options, Instant now, Timestamp wall);
+
+  void apply(const ImagePtr& image, const MetadataDelta& delta);
+  // The node's settings have changed.
+  void take_settings();
+  void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
+  [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
+  bool turn() { return shards_.turn(); }
+
+  Access find(std::string_view group) { return access(shards_.find(group)); }
+  void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
+                       ReplyPtr reply) {
+    shards_.end_transaction(partition, end, transaction_version, std::move(reply));
+  }
+  // One for each partition that this broker leads; those that cannot serve now have an error.
+  std::vector<Access> all();
+  void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  [[nodiscard]] std::string trouble() const { return shards_.trouble(); }
+
+  // Refuses requests that wait for other members. Requests that wait for a commit are still answered.
+  void stop_waiting() { shards_.stop_waiting(); }
+  // Refuses everything.
+  void stop() { shards_.stop(); }
+
+ private:
+  static Access access(const TenantShards::Access& found);
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+
+  const Options options_;
+  GroupContext context_;
+  TenantShards shards_;
+};
+
+}  // namespace ottla

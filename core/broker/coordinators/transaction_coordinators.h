@@ -1,0 +1,62 @@
+// The coordinators of transactions on this broker: one for each partition of __transaction_state that it leads
+// (core/broker/coordinators/coordinator_shards.h). A coordinator that finds a decided transaction in its log while it loads finishes it
+// without being asked.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/model/settings_values.h"
+#include "core/transaction/transaction_coordinator.h"
+
+namespace ottla {
+
+struct Services;
+
+class TransactionCoordinators final : private CoordinatorShardFactory, private ProducerIdSource {
+ public:
+  struct Options {
+    BrokerId self = kNoBroker;
+    const SettingValues* node = nullptr;  // this and the following outlive the coordinators
+    Services* services = nullptr;
+    ReplicaManager* replicas = nullptr;
+    Parking* parking = nullptr;
+    MarkerChannel* markers = nullptr;
+    LogSink* sink = nullptr;
+  };
+  // The coordinator of a transactional id, or the error that answers its request.
+  struct Access {
+    ErrorCode error = ErrorCode::none;
+    TransactionCoordinator* coordinator = nullptr;
+    bool loading = false;
+    LogNumber log{0};  // the log of the coordinator's partition
+  };
+
+  TransactionCoordinators(const Options& options, Instant now, Timestamp wall);
+
+  void apply(const ImagePtr& image, const MetadataDelta& delta);
+  // The node's settings have changed.
+  void take_settings();
+  void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
+  [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
+  bool turn() { return shards_.turn(); }
+
+  Access find(std::string_view transactional_id) { return access(shards_.find(transactional_id)); }
+  // One for each partition that this broker leads; those that cannot serve now have an error.
+  std::vector<Access> all();
+  void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  [[nodiscard]] std::string trouble() const { return shards_.trouble(); }
+  void stop() { shards_.stop(); }
+
+ private:
+  static Access access(const TenantShards::Access& found);
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+  std::optional<ProducerId> take() override;
+
+  const Options options_;
+  TransactionContext context_;
+  TenantShards shards_;
+};
+
+}  // namespace ottla

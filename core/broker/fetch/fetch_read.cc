@@ -1,0 +1,216 @@
+#include "core/broker/fetch/fetch_read.h"
+
+#include <algorithm>
+
+#include "core/access/planted_bugs.h"
+#include "core/broker/fetch/cold_reads.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/planted_bugs.h"
+#include "core/broker/topic_rules.h"
+
+namespace ottla {
+namespace {
+
+// The other fields are what Kafka's broker says beside an error.
+void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
+  constexpr wire::Version kStorageErrorSince = 6;
+  if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorSince) {
+    error = ErrorCode::not_leader_or_follower;  // an older client knows how to retry on this one
+  }
+  read.answer.error_code = static_cast<int16_t>(error);
+  read.answer.high_watermark = -1;
+  read.answer.last_stable_offset = -1;
+  read.answer.log_start_offset = -1;
+  read.answer.records = wire::empty;
+  read.records = {};
+  read.refused = true;
+}
+
+// A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it begin anew, at
+// the start or the end. So the leader first makes sure that it has no successor.
+bool may_be_replaced(Replica& replica, FetchItem& item) {
+  const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
+  if (!is_ahead || !replica.leads()) return false;
+  if (item.asked_in != replica.leader_epoch()) {
+    item.asked_in = replica.leader_epoch();
+    item.question = replica.ask_whether_leading();
+  }
+  return !replica.has_confirmed(item.question);
+}
+
+// KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
+bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
+  if (item.last_fetched == kNoLeaderEpoch) return false;
+  const EpochEnd end = log.epoch_end(item.last_fetched);
+  if (end.epoch == kNoLeaderEpoch || end.end_offset < Offset(0)) {
+    refuse(read, ErrorCode::offset_out_of_range, limits);
+    return true;
+  }
+  if (end.epoch >= item.last_fetched && end.end_offset >= item.offset) return false;
+  read.answer.diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.end_offset.value()};
+  read.refused = true;  // the reader has to cut its log first
+  return true;
+}
+
+// False: the list is not all in memory. A cold read was started, or an error is answered because it could not be.
+bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset end, FetchRead& read,
+                  const FetchLimits& limits) {
+  auto found = log.aborted_in(item.offset, end);
+  if (!found.ok()) {
+    refuse(read, error_code(found.error()), limits);
+    return false;
+  }
+  if (found->needs_cold_read) {
+    read.cold = services.cold_reads->start(log, {.offset = found->cold_offset, .end = end, .size_max = 1});
+    if (!read.cold) refuse(read, ErrorCode::kafka_storage_error, limits);
+    return false;
+  }
+  if (is_planted(BrokerBug::aborted_not_listed)) found->aborted.clear();
+  const auto aborted =
+      services.fetch_scratch->aborted.array<wire::FetchResponse::AbortedTransaction>(found->aborted.size());
+  for (size_t i = 0; i < aborted.size(); ++i) {
+    aborted[i] = {.producer_id = found->aborted[i].producer_id.value(),
+                  .first_offset = found->aborted[i].first_offset.value()};
+  }
+  read.answer.aborted_transactions = wire::Array<wire::FetchResponse::AbortedTransaction>(aborted);
+  return true;
+}
+
+void read_records(Services& services, Log& log, FetchItem& item, Offset end, FetchRead& read, FetchLimits& limits) {
+  const bool waited = item.cold_started && !services.cold_reads->pending(log.number(), item.offset);
+  const ReadRequest request{.offset = item.offset,
+                            .end = end,
+                            .size_max = std::min<int64_t>(std::max(item.size_max, 0), limits.size_left),
+                            .at_least_one = limits.at_least_one,
+                            .may_block = waited};
+  auto found = log.read(request);
+  if (!found.ok()) return refuse(read, error_code(found.error()), limits);
+  if (found->needs_cold_read) {
+    // The cold read has ended and the records are still not there: the disk does not give them.
+    if (waited || !services.cold_reads->start(log, request)) {
+      item.cold_started = false;
+      return refuse(read, ErrorCode::kafka_storage_error, limits);
+    }
+    item.cold_started = true;
+    read.cold = true;
+    return;
+  }
+  item.cold_started = false;
+  if (found->records.size == 0) return;
+  if (limits.isolation == Isolation::committed && !list_aborted(services, log, item, found->end_max, read, limits)) {
+    return;
+  }
+  limits.size_left -= std::min(limits.size_left, found->records.size);
+  limits.at_least_one = false;
+  read.records = std::move(found->records);
+}
+
+// A replica in the consumer's rack that is up, in sync, and has what the consumer wants. kNoBroker: the leader will do.
+BrokerId closest_copy(const Services& services, const PartitionImage& partition, const Replica& leader, Offset offset,
+                      std::string_view rack) {
+  BrokerId found = kNoBroker;
+  for (const BrokerId id : partition.in_sync()) {
+    const BrokerImage* broker = services.image->find_broker(id);
+    if (broker == nullptr || broker->fenced || broker->rack != rack) continue;
+    if (id == services.self) return kNoBroker;
+    if (leader.can_serve(id, offset)) found = id;
+  }
+  return found;
+}
+
+// A follower serves consumers that were sent to it. One that has fallen behind sends them back to the leader. Otherwise
+// they would wait here for records that others have long read.
+bool serves_as_follower(const Services& services, const TopicImage* topic, PartitionIndex index) {
+  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
+  return partition != nullptr && std::ranges::find(partition->in_sync(), services.self) != partition->in_sync().end();
+}
+
+}  // namespace
+
+FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item) {
+  Right right = limits.from_follower ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::read;
+  if (is_planted(AccessBug::follower_believed) && limits.from_follower) right = Right::none();
+  return limits.version >= kFetchByIdSince ? limits.rights.find_topic(right, item.topic_id)
+                                           : limits.rights.find_topic(right, item.name);
+}
+
+FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits) {
+  constexpr wire::Version kZstdSince = 10;
+  FetchRead read;
+  read.answer.partition_index = item.index;
+  read.answer.records = wire::empty;
+  read.answer.aborted_transactions = wire::null;
+  const bool by_id = limits.version >= kFetchByIdSince;
+  const bool is_believed = is_planted(AccessBug::follower_believed) && limits.from_follower;
+  const auto [allowed, topic] = find_fetched_topic(limits, item);
+  if (!allowed) {
+    refuse(read, ErrorCode::topic_authorization_failed, limits);
+    return read;
+  }
+  const PartitionIndex index(item.index);
+  const bool any_copy = !limits.rack.empty() && serves_as_follower(services, topic, index);
+  const PartitionAccess access = (any_copy ? access_copy : access_leader)(services, topic, index, item.claimed);
+  read.log = access.number;
+  if (read.log != item.log) item.asked_in = kNoLeaderEpoch;  // a topic that is made anew has the same epochs again
+  if (access.error != ErrorCode::none) {
+    const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
+    refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);
+    read.refused = !unknown;  // a topic may be created while the fetch waits for other partitions
+    return read;
+  }
+  // Our brokers do not replicate by Fetch, so a client that claims to be a follower is none of them.
+  if (limits.from_follower && !is_believed) {
+    refuse(read, ErrorCode::not_leader_or_follower, limits);
+    return read;
+  }
+  Replica& replica = *access.replica;
+  if (!replica.ready()) {
+    refuse(read, ErrorCode::not_leader_or_follower, limits);
+    read.refused = false;
+    read.loading = true;
+    return read;
+  }
+  if (may_be_replaced(replica, item)) {
+    refuse(read, ErrorCode::not_leader_or_follower, limits);
+    read.unsure = true;
+    return read;
+  }
+  Log& log = replica.log();
+  if (item.offset < log.log_start()) {
+    refuse(read, ErrorCode::offset_out_of_range, limits);
+    return read;
+  }
+  read.answer.high_watermark = replica.high_watermark().value();
+  read.answer.last_stable_offset = replica.stable_end().value();
+  read.answer.log_start_offset = log.log_start().value();
+  if (limits.isolation == Isolation::committed) read.answer.aborted_transactions = wire::empty;
+  // This comes before the check against the log's end: a reader whose epoch ended earlier hears where, even if it is
+  // beyond that end.
+  if (diverges(item, log, read, limits)) return read;
+  if (item.offset > log.log_end()) {
+    refuse(read, replica.leads() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
+    return read;
+  }
+  if (replica.leads() && !limits.rack.empty()) {
+    const BrokerId closest =
+        closest_copy(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
+    if (closest != kNoBroker) {
+      read.answer.preferred_read_replica = closest.value();
+      read.refused = true;
+      read.more =
+          true;  // a consumer that cannot read there comes back in the same session without naming the partition
+      return read;
+    }
+  }
+  if (limits.version < kZstdSince && services.topic_rules(*topic).compression == CompressionType::zstd) {
+    refuse(read, ErrorCode::unsupported_compression_type, limits);
+    return read;
+  }
+  const Offset end = replica.readable_end(limits.isolation);
+  if (item.offset >= end) return read;
+  if (limits.size_left > 0 || limits.at_least_one) read_records(services, log, item, end, read, limits);
+  read.more = read.records.size == 0 && !read.refused;
+  return read;
+}
+
+}  // namespace ottla

@@ -1,0 +1,59 @@
+// One partition of a Fetch: looked up, checked and read, within what is left of the answer's size.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/services.h"
+#include "core/io/file.h"
+#include "core/replica/replica.h"
+#include "core/wire/arena.h"
+#include "core/wire/messages/01_fetch.h"
+
+namespace ottla {
+
+inline constexpr wire::Version kFetchByIdSince = 13;
+
+struct FetchLimits {
+  Rights rights;
+  Isolation isolation = Isolation::uncommitted;
+  wire::Version version = 0;
+  bool from_follower = false;
+  std::string_view rack{};  // the consumer's; empty: it reads from leaders only
+  int64_t size_left = 0;
+  bool at_least_one = true;  // nothing was found so far: the first batch is given whatever its size
+};
+
+// A consumer needs READ on the topic, and a client that calls itself a follower CLUSTER_ACTION.
+FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item);
+
+struct FetchRead {
+  wire::FetchResponse::Partition answer;  // without the records
+  FileSlice records;
+  LogNumber log{0};   // the log to watch; 0: none
+  bool cold = false;  // a cold read runs; the log's notice tells when it has ended
+  bool more = false;  // there may be records that were not given: no room, not in memory, or another replica has them
+  bool loading = false;  // the log is being recovered
+  bool unsure = false;   // the offset is out of range if this broker still leads, and the other copies are being asked
+  bool refused = false;  // an error, or another replica to read from, which is answered at once
+};
+
+// What one attempt at an answer needs beside the request's arena. The broker has one, which every fetch uses in its
+// turn.
+struct FetchScratch {
+  std::vector<FileSlice> slices;  // the records of the partitions that gave some, in order
+  wire::Arena aborted;            // their lists of aborted transactions
+
+  void clear() {
+    slices.clear();
+    aborted.reset();
+  }
+};
+
+// Takes what it reads off the limits. The list of aborted transactions lies in the scratch.
+FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits);
+
+}  // namespace ottla

@@ -1,0 +1,216 @@
+#include "core/broker/fetch/fetch_sessions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/base/endian.h"
+#include "core/broker/planted_bugs.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+void FetchSession::begin_fetch(Instant now) {
+  epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+  used_ = now;
+  moved.clear();
+  for (const uint32_t place : dirty_) items[place].tally = {};  // it was of the fetch before
+}
+
+void FetchSession::mark_dirty(uint32_t place) {
+  FetchItem& item = items[place];
+  if (std::exchange(item.dirty, true)) return;
+  item.tally = {};
+  dirty_.push_back(place);
+}
+
+void FetchSession::answered() {
+  const size_t count = dirty_.size();
+  size_t kept = 0;
+  for (size_t at = 0; at < count; ++at) {
+    const uint32_t place = dirty_[at];
+    FetchItem& item = items[place];
+    if (std::exchange(item.gave, false)) {
+      dirty_.push_back(place);
+    } else if (item.failed || item.cold_started || item.more) {
+      dirty_[kept++] = place;
+    } else {
+      item.dirty = false;
+    }
+  }
+  dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(count));
+}
+
+FetchSession* FetchSessions::create(std::span<const FetchItem> items, bool by_id, Instant now) {
+  if (sessions_max_ == 0 || !make_room(items.size(), now)) return nullptr;
+  auto made = std::make_unique<FetchSession>();
+  FetchSession& session = *made;
+  session.id = new_id();
+  session.by_id = by_id;
+  session.created_ = session.used_ = now;
+  sessions_.emplace(session.id, std::move(made));
+  for (const FetchItem& item : items) {
+    if (!want(session, item)) {
+      remove(session.id);
+      return nullptr;
+    }
+  }
+  return &session;
+}
+
+// Ids are drawn at random, so that a client cannot guess another's by counting.
+int32_t FetchSessions::new_id() {
+  while (true) {
+    uint8_t bytes[4];
+    entropy_.fill(bytes);
+    const int32_t id = load_be<int32_t>(bytes) & INT32_MAX;
+    if (id != 0 && !sessions_.contains(id)) return id;
+  }
+}
+
+bool FetchSessions::make_room(size_t size, Instant now) {
+  if (partition_count_ + size > limits::kFetchSessionPartitionsMax) return false;
+  if (sessions_.size() < sessions_max_) return true;
+  const FetchSession* unused = nullptr;
+  const FetchSession* smallest = nullptr;
+  for (const auto& [id, session] : sessions_) {
+    if (session->parked.value() != 0) continue;
+    if (unused == nullptr || session->used_ < unused->used_) unused = session.get();
+    if (session->created_ + kEvictableAfter <= now && (smallest == nullptr || session->size() < smallest->size())) {
+      smallest = session.get();
+    }
+  }
+  if (unused != nullptr && unused->used_ + kEvictableAfter <= now) {
+    remove(unused->id);
+    return true;
+  }
+  if (smallest == nullptr || smallest->size() >= size) return false;
+  remove(smallest->id);
+  return true;
+}
+
+FetchSession* FetchSessions::find(int32_t id) {
+  const auto at = sessions_.find(id);
+  return at == sessions_.end() ? nullptr : at->second.get();
+}
+
+void FetchSessions::remove(int32_t id) {
+  FetchSession* session = find(id);
+  if (session == nullptr) return;
+  for (uint32_t place = 0; place < session->items.size(); ++place) {
+    if (session->items[place].used) unwatch(*session, place);
+  }
+  partition_count_ -= session->size();
+  sessions_.erase(id);
+}
+
+bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
+  const FetchSession::Key key{.topic_id = item.topic_id, .name = item.name, .index = item.index};
+  if (const uint32_t* place = session.places_.find(key); place != nullptr) {
+    FetchItem& known = session.items[*place];
+    known.size_max = item.size_max;
+    known.offset = item.offset;
+    known.claimed = item.claimed;
+    known.last_fetched = item.last_fetched;
+    known.cold_started = false;
+    known.asked_in = kNoLeaderEpoch;
+    // Only in a session's first fetch do these say anything here. If that names a partition twice, the last one counts.
+    known.gave = item.gave;
+    known.more = item.more;
+    known.failed = item.failed;
+    session.mark_dirty(*place);
+    return true;
+  }
+  if (partition_count_ >= limits::kFetchSessionPartitionsMax) return false;
+  uint32_t place = 0;
+  if (session.free_.empty()) {
+    place = static_cast<uint32_t>(session.items.size());
+    session.items.emplace_back();
+  } else {
+    place = session.free_.back();
+    session.free_.pop_back();
+  }
+  FetchItem& added = session.items[place];
+  const bool listed = added.dirty;  // the place may still stand in the list, from the item that was here before
+  added = item;
+  added.used = true;
+  added.dirty = listed;
+  added.log = LogNumber(0);
+  auto name = session.names_.find(item.name);
+  if (name == session.names_.end()) name = session.names_.emplace(item.name, 0).first;
+  ++name->second;
+  added.name = name->first;
+  session.places_[{.topic_id = added.topic_id, .name = added.name, .index = added.index}] = place;
+  ++partition_count_;
+  session.mark_dirty(place);
+  watch(session, added, item.log);
+  return true;
+}
+
+void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) {
+  const uint32_t* found = session.places_.find(key);
+  if (found == nullptr) return;
+  const uint32_t place = *found;
+  unwatch(session, place);
+  FetchItem& item = session.items[place];
+  const auto name = session.names_.find(item.name);
+  const bool listed = item.dirty;  // the next fetch takes unused places off the list
+  item = FetchItem();
+  item.used = false;
+  item.dirty = listed;
+  session.places_.erase(key);
+  if (--name->second == 0) session.names_.erase(name);
+  session.free_.push_back(place);
+  --partition_count_;
+}
+
+void FetchSessions::watch(FetchSession& session, FetchItem& item, LogNumber log) {
+  if (item.log == log) return;
+  const auto place = static_cast<uint32_t>(&item - session.items.data());
+  unwatch(session, place);
+  item.log = log;
+  if (log != LogNumber(0)) watchers_[log].push_back({.session = session.id, .item = place});
+}
+
+void FetchSessions::unwatch(const FetchSession& session, uint32_t place) {
+  const LogNumber log = session.items[place].log;
+  std::vector<Watcher>* watchers = watchers_.find(log);
+  if (log == LogNumber(0) || watchers == nullptr) return;
+  std::erase_if(*watchers, [&](const Watcher& one) { return one.session == session.id && one.item == place; });
+  if (watchers->empty()) watchers_.erase(log);
+}
+
+void FetchSessions::noticed(LogNumber log) {
+  const std::vector<Watcher>* watchers = watchers_.find(log);
+  if (watchers == nullptr) return;
+  std::vector<ParkedId> waking = std::exchange(waking_, {});
+  waking.clear();
+  for (const Watcher& watcher : *watchers) {
+    if (is_planted(BrokerBug::session_forgets_news)) continue;
+    FetchSession& session = *find(watcher.session);
+    session.mark_dirty(watcher.item);
+    if (session.parked.value() == 0) continue;
+    session.moved.push_back(watcher.item);
+    waking.push_back(session.parked);
+  }
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
+  waking_ = std::move(waking);
+}
+
+// A fetch that waits looks for the missing partitions again, and watches their logs if they are there.
+void FetchSessions::image_changed() {
+  std::vector<ParkedId> waking;
+  for (const auto& [id, session] : sessions_) {
+    const size_t moved = session->moved.size();
+    for (uint32_t place = 0; place < session->items.size(); ++place) {
+      const FetchItem& item = session->items[place];
+      if (!item.used || item.log != LogNumber(0)) continue;
+      session->mark_dirty(place);
+      if (session->parked.value() != 0) session->moved.push_back(place);
+    }
+    if (session->moved.size() > moved) waking.push_back(session->parked);
+  }
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
+}
+
+}  // namespace ottla

@@ -1,0 +1,53 @@
+#include "core/broker/peers/alter_partition_manager.h"
+
+#include <utility>
+
+namespace ottla {
+
+namespace {
+
+// An error that speaks of the whole request says nothing of a partition: it may have been carried out.
+AlterIsrResult answer_of(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::none:
+    case ErrorCode::fenced_leader_epoch:
+    case ErrorCode::invalid_update_version:
+    case ErrorCode::unknown_topic_or_partition: return AlterIsrResult::outdated;
+    case ErrorCode::ineligible_replica:
+    case ErrorCode::eligible_leaders_not_available:
+    case ErrorCode::invalid_request: return AlterIsrResult::refused;
+    default: return AlterIsrResult::none;
+  }
+}
+
+}  // namespace
+
+void InSyncRequests::turn(int64_t broker_epoch) {
+  std::vector<AlterIsrRequest> wanted = replicas_.take_alter_isr_requests();
+  if (wanted.empty()) return;
+  AlterPartition request{.id = self_, .epoch = broker_epoch, .partitions = {}};
+  for (const AlterIsrRequest& one : wanted) {
+    std::vector<AlterPartition::Replica> members;
+    for (const AlterIsrRequest::Member& member : one.members) members.push_back({member.id, member.broker_epoch});
+    request.partitions.push_back({.topic = one.topic,
+                                  .index = one.index,
+                                  .leader_epoch = one.leader_epoch,
+                                  .partition_epoch = one.partition_epoch,
+                                  .in_sync = std::move(members),
+                                  .on_disk = one.on_disk});
+  }
+  under_way_.emplace(controller_.send({.what = std::move(request)}), std::move(wanted));
+}
+
+bool InSyncRequests::answered(const ControllerReply& answer) {
+  const auto asked = under_way_.extract(answer.id);
+  if (asked.empty()) return false;
+  const auto* taken = std::get_if<AlterPartitionResult>(&answer.response.what);
+  for (size_t i = 0; i < asked.mapped().size(); ++i) {
+    const bool is_told = answer.response.error == ErrorCode::none && taken != nullptr && i < taken->errors.size();
+    replicas_.answered(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : AlterIsrResult::none);
+  }
+  return true;
+}
+
+}  // namespace ottla

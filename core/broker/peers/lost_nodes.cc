@@ -1,0 +1,40 @@
+#include "core/broker/peers/lost_nodes.h"
+
+#include <algorithm>
+
+namespace ottla {
+
+void LostNodes::apply(const MetadataDelta& delta, Instant now) {
+  // A node that starts cannot tell since when the fenced ones are so. It may be one of them itself.
+  const bool is_first = delta.before()->end() == Offset(0);
+  for (const BrokerId id : delta.brokers()) {
+    const BrokerImage* before = delta.before()->find_broker(id);
+    const BrokerImage* after = delta.after()->find_broker(id);
+    if (after == nullptr || !after->fenced) {
+      fenced_.erase(id);
+    } else if (is_first || (before != nullptr && !before->fenced)) {
+      fenced_[id] = now;
+    }
+  }
+}
+
+bool LostNodes::is_up(const BrokerImage& broker, Instant now) const {
+  if (broker.fenced) return false;
+  const auto lost = lost_.find(broker.id);
+  return lost == lost_.end() || (lost->second.ended != broker.incarnation && !lost->second.is_unsure(now));
+}
+
+bool LostNodes::is_listed(const BrokerImage& broker, Instant now) const {
+  if (!broker.fenced) return true;
+  const auto fenced = fenced_.find(broker.id);
+  return fenced != fenced_.end() && now < fenced->second + kListedMax;
+}
+
+bool LostNodes::await_news(const MetadataImage& image, Instant now) const {
+  return std::any_of(lost_.begin(), lost_.end(), [&](const auto& lost) {
+    const BrokerImage* broker = image.find_broker(lost.first);
+    return lost.second.is_unsure(now) && broker != nullptr && !broker->fenced;
+  });
+}
+
+}  // namespace ottla

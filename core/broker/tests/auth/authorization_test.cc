@@ -1,0 +1,312 @@
+// With an authorizer, the super user sets rules, and alice tries what she may do.
+#include "core/broker/auth/request_authorizer.h"
+
+#include <gtest/gtest.h>
+
+#include "core/access/credentials.h"
+#include "core/broker/tests/broker_testing.h"
+#include "core/sim/seeded_entropy.h"
+#include "core/wire/messages/03_metadata.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/10_find_coordinator.h"
+#include "core/wire/messages/19_create_topics.h"
+#include "core/wire/messages/20_delete_topics.h"
+#include "core/wire/messages/22_init_producer_id.h"
+#include "core/wire/messages/27_write_txn_markers.h"
+#include "core/wire/messages/29_describe_acls.h"
+#include "core/wire/messages/30_create_acls.h"
+#include "core/wire/messages/31_delete_acls.h"
+#include "core/wire/messages/51_alter_user_scram_credentials.h"
+
+namespace ottla {
+namespace {
+
+using enum AclOperation;
+
+const BrokerHost::Settings kGuarded = {
+    {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}, {"super.users", "User:root"}};
+
+class RightsTest : public testing::Test {
+ protected:
+  RightsTest() { create_topic(root, "orders"); }
+
+  ErrorCode create_topic(ConnectionId client, std::string_view name) {
+    wire::CreateTopicsRequest::Topic topic;
+    topic.name = name;
+    topic.num_partitions = 1;
+    topic.replication_factor = 1;
+    wire::CreateTopicsRequest request;
+    request.topics = std::span(&topic, 1);
+    request.timeout_ms = 1000;
+    return code(host.ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
+  }
+  void allow(AclOperation operation, std::string_view name, ResourceType type = ResourceType::topic,
+             AclPermission permission = AclPermission::allow) {
+    wire::CreateAclsRequest::Creation rule;
+    rule.resource_type = static_cast<int8_t>(type);
+    rule.resource_name = name;
+    rule.principal = "User:alice";
+    rule.host = "*";
+    rule.operation = static_cast<int8_t>(operation);
+    rule.permission_type = static_cast<int8_t>(permission);
+    wire::CreateAclsRequest request;
+    request.creations = std::span(&rule, 1);
+    EXPECT_EQ(host.ask<wire::CreateAclsResponse>(root, request, 3).results[0].error_code, 0);
+  }
+  size_t forbid_again(AclOperation operation) {
+    wire::DeleteAclsRequest::Filter filter;
+    filter.resource_type_filter = filter.pattern_type_filter = filter.permission_type = 1;  // any
+    filter.resource_name_filter = filter.principal_filter = filter.host_filter = wire::null;
+    filter.operation = static_cast<int8_t>(operation);
+    wire::DeleteAclsRequest request;
+    request.filters = std::span(&filter, 1);
+    return host.ask<wire::DeleteAclsResponse>(root, request, 3).filter_results[0].matching_acls.size();
+  }
+
+  ErrorCode produce(const std::string& topic) {
+    return code(only(host.ask<wire::ProduceResponse>(alice, ProduceOne(topic, 0, make_batch()).request, 9)).error_code);
+  }
+  ErrorCode fetch(const std::string& topic) {
+    return code(only(host.ask<wire::FetchResponse>(alice, FetchOne(topic, 0, 0).request, 11)).error_code);
+  }
+  ErrorCode commit(std::string_view group, std::string_view topic) {
+    wire::OffsetCommitRequest::Partition partition;
+    wire::OffsetCommitRequest::Topic one;
+    one.name = topic;
+    one.partitions = std::span(&partition, 1);
+    wire::OffsetCommitRequest request;
+    request.group_id = group;
+    request.topics = std::span(&one, 1);
+    return code(host.ask<wire::OffsetCommitResponse>(alice, request, 8).topics[0].partitions[0].error_code);
+  }
+  // The first such request makes the topic of the offsets.
+  void find_coordinator(std::string_view group) {
+    wire::FindCoordinatorRequest request;
+    request.key = group;
+    host.send(root, request, 3);
+    host.pass(Duration::from_s(1));
+    EXPECT_EQ(host.receive<wire::FindCoordinatorResponse>(root).error_code, 0);
+  }
+  std::vector<std::string> topics(ConnectionId client) {
+    std::vector<std::string> names;
+    wire::MetadataRequest request;
+    request.topics = wire::null;
+    for (const auto& topic : host.ask<wire::MetadataResponse>(client, request, 12).topics)
+      names.emplace_back(topic.name.or_empty().view());
+    return names;
+  }
+  ErrorCode metadata(std::string_view topic) {
+    wire::MetadataRequest::Topic one;
+    one.name = topic;
+    wire::MetadataRequest request;
+    request.topics = wire::Array<wire::MetadataRequest::Topic>(std::span(&one, 1));
+    request.allow_auto_topic_creation = true;
+    return code(host.ask<wire::MetadataResponse>(alice, request, 9).topics[0].error_code);
+  }
+  static ErrorCode code(int16_t number) { return error_from_wire(number); }
+
+  BrokerHost host{kGuarded};
+  ConnectionId root = host.connect(ListenerId(0), {"User", "root"});
+  ConnectionId alice = host.connect(ListenerId(0), {"User", "alice"});
+};
+
+TEST_F(RightsTest, records_are_written_and_read_by_those_who_may) {
+  EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(fetch("orders"), ErrorCode::topic_authorization_failed);
+  allow(write, "orders");
+  EXPECT_EQ(produce("orders"), ErrorCode::none);
+  EXPECT_EQ(fetch("orders"), ErrorCode::topic_authorization_failed);
+  allow(read, "orders");
+  EXPECT_EQ(fetch("orders"), ErrorCode::none);
+  allow(write, "orders", ResourceType::topic, AclPermission::deny);
+  EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(forbid_again(write), 2U);
+  EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
+}
+
+// A fetch that waits is judged when there is something to answer.
+TEST_F(RightsTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_meanwhile) {
+  allow(read, "orders");
+  FetchOne waiting("orders", 0, 0);
+  waiting.request.max_wait_ms = 60'000;
+  waiting.request.min_bytes = 1;
+  host.send(alice, waiting.request, 11);
+  host.settle();
+  ASSERT_FALSE(host.has_answer(alice));
+  EXPECT_EQ(forbid_again(read), 1U);
+  host.ask<wire::ProduceResponse>(root, ProduceOne("orders", 0, make_batch()).request, 9);
+  host.pass(Duration::from_s(61));
+  ASSERT_TRUE(host.has_answer(alice));
+  const auto& told = only(host.receive<wire::FetchResponse>(alice));
+  EXPECT_EQ(code(told.error_code), ErrorCode::topic_authorization_failed);
+  EXPECT_TRUE(told.records.or_empty().view().empty());
+}
+
+// A client that may not see a topic cannot find out whether it exists.
+TEST_F(RightsTest, topics_that_exist_and_those_that_do_not_look_alike_to_strangers) {
+  EXPECT_EQ(topics(alice), std::vector<std::string>());
+  EXPECT_EQ(metadata("orders"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(metadata("nothing"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(produce("nothing"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(fetch("nothing"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(topics(root), std::vector<std::string>{"orders"});
+  allow(describe, "orders");
+  EXPECT_EQ(topics(alice), std::vector<std::string>{"orders"});
+  EXPECT_EQ(metadata("orders"), ErrorCode::none);
+}
+
+TEST_F(RightsTest, topics_are_created_and_deleted_by_those_who_may) {
+  EXPECT_EQ(create_topic(alice, "mine"), ErrorCode::topic_authorization_failed);
+  allow(describe, "mine");
+  EXPECT_EQ(metadata("mine"), ErrorCode::topic_authorization_failed) << "it would be created";
+  allow(create, "mine");
+  EXPECT_EQ(create_topic(alice, "mine"), ErrorCode::none);
+  EXPECT_EQ(create_topic(alice, "other"), ErrorCode::topic_authorization_failed);
+  wire::DeleteTopicsRequest request;
+  const wire::String name = "mine";
+  request.topic_names = std::span(&name, 1);
+  request.timeout_ms = 1000;
+  const auto remove_mine = [&] {
+    return code(host.ask<wire::DeleteTopicsResponse>(alice, request, 5).responses[0].error_code);
+  };
+  EXPECT_EQ(remove_mine(), ErrorCode::topic_authorization_failed);
+  allow(remove, "mine");
+  EXPECT_EQ(remove_mine(), ErrorCode::none);
+}
+
+TEST_F(RightsTest, a_group_needs_rights_for_itself_and_for_its_topics) {
+  EXPECT_EQ(commit("billing", "orders"), ErrorCode::group_authorization_failed);
+  allow(read, "billing", ResourceType::group);
+  find_coordinator("billing");
+  EXPECT_EQ(commit("billing", "orders"), ErrorCode::topic_authorization_failed);
+  allow(read, "orders");
+  EXPECT_EQ(commit("billing", "orders"), ErrorCode::none);
+}
+
+TEST_F(RightsTest, producers_begin_where_there_may_be_a_topic_for_them) {
+  wire::InitProducerIdRequest request;
+  request.transactional_id = wire::null;
+  const auto begin = [&] { return code(host.ask<wire::InitProducerIdResponse>(alice, request, 4).error_code); };
+  EXPECT_EQ(begin(), ErrorCode::cluster_authorization_failed);
+  allow(write, "orders");
+  EXPECT_EQ(begin(), ErrorCode::none);
+  request.transactional_id = "t";
+  EXPECT_EQ(begin(), ErrorCode::transactional_id_authorization_failed);
+}
+
+TEST_F(RightsTest, only_administrators_change_the_cluster) {
+  wire::AlterUserScramCredentialsRequest::Deletion deletion;
+  deletion.name = "root";
+  deletion.mechanism = 1;
+  wire::AlterUserScramCredentialsRequest passwords;
+  passwords.deletions = std::span(&deletion, 1);
+  const auto change = [&](ConnectionId client) {
+    return code(host.ask<wire::AlterUserScramCredentialsResponse>(client, passwords, 0).results[0].error_code);
+  };
+  EXPECT_EQ(change(alice), ErrorCode::cluster_authorization_failed);
+  EXPECT_EQ(change(root), ErrorCode::resource_not_found);
+
+  wire::CreateAclsRequest::Creation rule;
+  rule.resource_type = 2;
+  rule.resource_name = "orders";
+  rule.principal = "User:alice";
+  rule.host = "*";
+  rule.operation = 2;
+  rule.permission_type = 3;
+  wire::CreateAclsRequest rules;
+  rules.creations = std::span(&rule, 1);
+  EXPECT_EQ(code(host.ask<wire::CreateAclsResponse>(alice, rules, 3).results[0].error_code),
+            ErrorCode::cluster_authorization_failed);
+
+  wire::DescribeAclsRequest describe_all;
+  describe_all.resource_type_filter = describe_all.pattern_type_filter = 1;
+  describe_all.operation = describe_all.permission_type = 1;
+  describe_all.resource_name_filter = describe_all.principal_filter = describe_all.host_filter = wire::null;
+  EXPECT_EQ(code(host.ask<wire::DescribeAclsResponse>(alice, describe_all, 3).error_code),
+            ErrorCode::cluster_authorization_failed);
+  EXPECT_EQ(host.ask<wire::DescribeAclsResponse>(root, describe_all, 3).resources.size(), 0U);
+  allow(read, "orders");
+  allow(read, "orders");  // a rule that exists is not written again
+  const auto& told = host.ask<wire::DescribeAclsResponse>(root, describe_all, 3);
+  ASSERT_EQ(told.resources.size(), 1U);
+  EXPECT_EQ(told.resources[0].acls.size(), 1U);
+
+  wire::WriteTxnMarkersRequest::Topic topic;
+  const int32_t index = 0;
+  topic.name = "orders";
+  topic.partition_indexes = std::span(&index, 1);
+  wire::WriteTxnMarkersRequest::Marker marker;
+  marker.producer_id = 1;
+  marker.topics = std::span(&topic, 1);
+  wire::WriteTxnMarkersRequest markers;
+  markers.markers = std::span(&marker, 1);
+  EXPECT_EQ(
+      code(host.ask<wire::WriteTxnMarkersResponse>(alice, markers, 1).markers[0].topics[0].partitions[0].error_code),
+      ErrorCode::cluster_authorization_failed);
+}
+
+TEST_F(RightsTest, refusals_are_told_in_the_log_but_not_all_of_them) {
+  for (int i = 0; i < 100; ++i) produce("orders");
+  const std::string log = host.log().text();
+  EXPECT_NE(log.find("refused a request user=User:alice client=127.0.0.1 operation=WRITE on=TOPIC name=orders"),
+            std::string::npos)
+      << log;
+  size_t lines = 0;
+  for (size_t at = log.find("refused a request"); at != log.npos; at = log.find("refused a request", at + 1)) ++lines;
+  EXPECT_EQ(lines, 10U);
+}
+
+TEST(Rights, everybody_may_do_everything_without_an_authorizer) {
+  BrokerHost host;
+  host.create_topic("t", 1);
+  const ConnectionId client = host.connect();
+  EXPECT_EQ(only(host.ask<wire::ProduceResponse>(client, ProduceOne("t", 0, make_batch()).request, 9)).error_code, 0);
+  EXPECT_EQ(error_from_wire(host.ask<wire::DescribeAclsResponse>(client, wire::DescribeAclsRequest(), 3).error_code),
+            ErrorCode::security_disabled);
+}
+
+// The cluster was open before, and its nodes' settings never ask for rules.
+TEST(SecureCluster, judges_everybody_whatever_the_settings_say) {
+  BrokerHost host;
+  const auto may_create = [&](std::string_view topic, const Principal& as) {
+    wire::CreateTopicsRequest::Topic one;
+    one.name = topic;
+    one.num_partitions = one.replication_factor = 1;
+    wire::CreateTopicsRequest request;
+    request.topics = std::span(&one, 1);
+    request.timeout_ms = 1000;
+    const auto client = host.connect(ListenerId(0), as);
+    return error_from_wire(host.ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
+  };
+  const Principal admin{"User", "admin"};
+  EXPECT_EQ(may_create("a", Principal::anonymous()), ErrorCode::none);
+  sim::SeededEntropy entropy(7);
+  host.admin = make_admin_credentials("secret", entropy);
+  for (int start = 0; start < 3; ++start) {
+    host.stop();
+    host.start();
+    EXPECT_EQ(may_create("b", Principal::anonymous()), ErrorCode::topic_authorization_failed);
+    EXPECT_EQ(may_create("c" + std::to_string(start), admin), ErrorCode::none);
+    // It stays so without the password at the start.
+    host.admin.reset();
+  }
+}
+
+TEST(SecureCluster, takes_a_new_password_of_the_admin_at_a_start) {
+  BrokerHost host;
+  sim::SeededEntropy entropy(7);
+  const auto key_after_start_with = [&](const std::optional<AdminCredentials>& admin) {
+    host.admin = admin;
+    host.stop();
+    host.start();
+    return find_credential(*host.broker().image(), ScramMechanism::sha512, "admin")->stored_key;
+  };
+  const AdminCredentials first = make_admin_credentials("first", entropy);
+  const AdminCredentials second = make_admin_credentials("second", entropy);
+  EXPECT_EQ(key_after_start_with(first), first.sha512.stored_key);
+  EXPECT_EQ(key_after_start_with(std::nullopt), first.sha512.stored_key);
+  EXPECT_EQ(key_after_start_with(second), second.sha512.stored_key);
+}
+
+}  // namespace
+}  // namespace ottla

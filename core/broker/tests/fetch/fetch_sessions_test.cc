@@ -1,0 +1,214 @@
+// Fetch sessions, on a whole broker.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "core/broker/tests/fetch/fetch_testing.h"
+
+namespace ottla {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::SizeIs;
+using wire::FetchRequest;
+using wire::FetchResponse;
+using wire::ProduceResponse;
+
+class Sessions : public FetchTest {
+ protected:
+  // Begins a session with the three partitions and returns its id.
+  int32_t begin() {
+    FetchMany all("t", {{0, 0}, {1, 0}, {2, 0}});
+    all.request.session_epoch = 0;
+    const auto& answer = fetch(all.request);
+    EXPECT_THAT(partitions_of(answer), ElementsAre(0, 1, 2));
+    return answer.session_id;
+  }
+  const FetchResponse& next(int32_t id, int32_t epoch, const std::vector<std::pair<int32_t, int64_t>>& changes = {},
+                            int32_t max_wait_ms = 0) {
+    FetchMany many("t", changes);
+    many.request.session_id = id;
+    many.request.session_epoch = epoch;
+    many.request.max_wait_ms = max_wait_ms;
+    host.send(client, many.request, 12);
+    host.settle();
+    if (!host.has_answer(client)) host.pass(Duration::from_ms(max_wait_ms + 1));
+    return host.receive<FetchResponse>(client);
+  }
+};
+
+TEST_F(Sessions, answer_only_with_news) {
+  const int32_t id = begin();
+  ASSERT_NE(id, 0);
+  EXPECT_THAT(partitions_of(next(id, 1)), IsEmpty());
+  produce("a", 1);
+  const auto& news = next(id, 2);
+  EXPECT_THAT(partitions_of(news), ElementsAre(1));
+  EXPECT_EQ(news.session_id, id);
+  // The record comes again until the client asks for the next offset.
+  EXPECT_THAT(partitions_of(next(id, 3)), ElementsAre(1));
+  EXPECT_THAT(partitions_of(next(id, 4, {{1, 1}})), IsEmpty());
+}
+
+TEST_F(Sessions, repeat_the_records_of_a_partition_that_was_named_twice) {
+  produce("a");
+  FetchMany twice("t", {{0, 1}, {0, 0}});
+  twice.request.session_epoch = 0;
+  const int32_t id = fetch(twice.request).session_id;
+  ASSERT_NE(id, 0);
+  EXPECT_THAT(partitions_of(next(id, 1)), ElementsAre(0)) << "the offset is the one that was named last";
+}
+
+TEST_F(Sessions, wake_a_waiting_fetch) {
+  const int32_t id = begin();
+  FetchMany many("t", {});
+  many.request.session_id = id;
+  many.request.session_epoch = 1;
+  many.request.max_wait_ms = 10'000;
+  host.send(client, many.request, 12);
+  host.settle();
+  EXPECT_FALSE(host.has_answer(client));
+  produce("x", 2);
+  ASSERT_TRUE(host.has_answer(client));
+  EXPECT_THAT(partitions_of(host.receive<FetchResponse>(client)), ElementsAre(2));
+}
+
+TEST_F(Sessions, give_each_partition_its_turn) {
+  const int32_t id = begin();
+  for (int32_t partition = 0; partition < 3; ++partition) produce(std::string(1000, 'x'), partition);
+  std::vector<int32_t> firsts;
+  for (int32_t epoch = 1; epoch <= 6; ++epoch) {
+    FetchMany many("t", {});
+    many.request.session_id = id;
+    many.request.session_epoch = epoch;
+    many.request.max_bytes = 100;
+    const auto& answer = fetch(many.request);
+    for (const auto& topic : answer.responses) {
+      for (const auto& partition : topic.partitions) {
+        if (!records_of(partition).empty()) firsts.push_back(partition.partition_index);
+      }
+    }
+  }
+  EXPECT_THAT(firsts, ElementsAre(0, 1, 2, 0, 1, 2));
+}
+
+// A client may begin anew while its old fetch still waits. Without its session that fetch would wait in vain.
+TEST_F(Sessions, answer_a_waiting_fetch_before_they_end) {
+  for (const int32_t epoch : {0, -1}) {
+    const int32_t id = begin();
+    FetchMany waiting("t", {});
+    waiting.request.session_id = id;
+    waiting.request.session_epoch = 1;
+    waiting.request.max_wait_ms = 1'000'000;
+    const ConnectionId other = host.connect();
+    host.send(other, waiting.request, 12);
+    host.settle();
+    ASSERT_FALSE(host.has_answer(other));
+    FetchMany anew("t", {{0, 0}});
+    anew.request.session_id = id;
+    anew.request.session_epoch = epoch;
+    EXPECT_EQ(fetch(anew.request).error_code, 0);
+    ASSERT_TRUE(host.has_answer(other)) << epoch;
+    EXPECT_EQ(host.receive<FetchResponse>(other).error_code, 0) << epoch;
+  }
+}
+
+TEST_F(Sessions, refuse_unknown_ids_and_wrong_epochs) {
+  const int32_t id = begin();
+  FetchMany many("t", {});
+  many.request.session_id = id;
+  many.request.session_epoch = 7;
+  EXPECT_EQ(fetch(many.request).error_code, code(ErrorCode::invalid_fetch_session_epoch));
+  many.request.session_id = id == 1 ? 2 : 1;
+  many.request.session_epoch = 1;
+  EXPECT_EQ(fetch(many.request).error_code, code(ErrorCode::fetch_session_id_not_found));
+  many.request.session_id = id;
+  EXPECT_EQ(fetch(many.request, 13).error_code, code(ErrorCode::fetch_session_topic_id_error));
+  many.request.session_epoch = -1;  // ends it
+  EXPECT_EQ(fetch(many.request).error_code, 0);
+  many.request.session_epoch = 1;
+  EXPECT_EQ(fetch(many.request).error_code, code(ErrorCode::fetch_session_id_not_found));
+}
+
+TEST_F(Sessions, forget_partitions) {
+  const int32_t id = begin();
+  produce("a", 0);
+  produce("b", 1);
+  FetchMany many("t", {});
+  const std::vector<int32_t> gone = {0};
+  std::vector<FetchRequest::ForgottenTopic> forgotten(1);
+  forgotten[0].topic = "t";
+  forgotten[0].partitions = gone;
+  many.request.session_id = id;
+  many.request.session_epoch = 1;
+  many.request.forgotten_topics_data = forgotten;
+  EXPECT_THAT(partitions_of(fetch(many.request)), ElementsAre(1));
+}
+
+TEST_F(Sessions, notice_a_topic_that_is_created_later) {
+  FetchMany all("later", {{0, 0}});
+  all.request.session_epoch = 0;
+  const auto& first = fetch(all.request);
+  ASSERT_THAT(partitions_of(first), ElementsAre(0));
+  EXPECT_EQ(first.responses[0].partitions[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+  host.create_topic("later", 1);
+  produce("x", 0, "later");
+  const auto& second = next(first.session_id, 1);
+  ASSERT_THAT(partitions_of(second), ElementsAre(0));
+  EXPECT_EQ(second.responses[0].partitions[0].error_code, 0);
+  EXPECT_THAT(records_of(second.responses[0].partitions[0]), SizeIs(1));
+}
+
+TEST_F(Sessions, are_bounded_and_further_clients_fetch_without_one) {
+  BrokerHost small(BrokerHost::Settings{{"max.incremental.fetch.session.cache.slots", "2"}});
+  small.create_topic("t", 1);
+  const ConnectionId one = small.connect();
+  FetchMany all("t", {{0, 0}});
+  all.request.session_epoch = 0;
+  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_EQ(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+  small.pass(Duration::from_s(121));
+  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+}
+
+// A broker that looked and parked in different turns would miss a record in between. Fetches and appends come in
+// different orders, and each fetch must be answered by the next append at the latest.
+TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
+  const int32_t id = begin();
+  int64_t offset = 0;
+  for (int32_t epoch = 1; epoch < 200; ++epoch) {
+    FetchMany many("t", {{0, offset}});
+    many.request.session_id = id;
+    many.request.session_epoch = epoch;
+    many.request.max_wait_ms = 100'000;
+    const bool before = epoch % 3 == 0;
+    const ProduceOne one("t", 0, make_batch());
+    if (before) host.send(producer, one.request, 9);
+    host.send(client, many.request, 12);
+    if (!before) host.send(producer, one.request, 9);
+    host.settle();
+    host.receive<ProduceResponse>(producer);
+    ASSERT_TRUE(host.has_answer(client)) << epoch;
+    const auto& answer = host.receive<FetchResponse>(client);
+    for (const auto& partition : answer.responses[0].partitions) {
+      if (partition.partition_index == 0) offset += static_cast<int64_t>(records_of(partition).size());
+    }
+    ASSERT_EQ(offset, epoch);
+  }
+}
+
+TEST_F(Sessions, survive_the_deletion_of_a_topic) {
+  const int32_t id = begin();
+  host.delete_topic("t");
+  const auto& answer = next(id, 1);
+  for (const auto& topic : answer.responses) {
+    for (const auto& partition : topic.partitions) {
+      EXPECT_EQ(partition.error_code, code(ErrorCode::unknown_topic_or_partition));
+    }
+  }
+  EXPECT_THAT(partitions_of(answer), SizeIs(3));
+}
+
+}  // namespace
+}  // namespace ottla

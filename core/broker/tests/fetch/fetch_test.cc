@@ -1,0 +1,196 @@
+// Fetch without sessions, on a whole broker.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "core/broker/tests/fetch/fetch_testing.h"
+
+namespace ottla {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::Pair;
+using testing::SizeIs;
+using wire::FetchResponse;
+
+using Fetch = FetchTest;
+
+TEST_F(Fetch, reads_from_an_offset_in_every_version) {
+  for (int i = 0; i < 4; ++i) produce("v" + std::to_string(i));
+  for (wire::Version version = 4; version <= 18; ++version) {
+    const TopicId id = version >= 13 ? host.topic_id("t") : TopicId();
+    const auto& answer = only(fetch(FetchOne("t", 0, 2, id).request, version));
+    EXPECT_EQ(answer.error_code, 0) << version;
+    EXPECT_EQ(answer.high_watermark, 4);
+    EXPECT_EQ(answer.last_stable_offset, 4);
+    EXPECT_THAT(records_of(answer), ElementsAre(Pair(2, "v2"), Pair(3, "v3")));
+  }
+}
+
+TEST_F(Fetch, sends_large_reads_as_slices_of_the_file) {
+  produce(std::string(100'000, 'x'));
+  EXPECT_EQ(host.sliced_bytes(), 0U);
+  EXPECT_THAT(records_of(only(fetch(FetchOne("t", 0, 0).request))), SizeIs(1));
+  EXPECT_GT(host.sliced_bytes(), 100'000U);
+}
+
+TEST_F(Fetch, waits_for_records_and_is_woken_by_them) {
+  host.send(client, FetchOne("t", 0, 0).request, 12);
+  host.settle();
+  EXPECT_FALSE(host.has_answer(client));
+  produce("there", 1);
+  EXPECT_FALSE(host.has_answer(client));
+  produce("here", 0);
+  ASSERT_TRUE(host.has_answer(client));
+  EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "here")));
+}
+
+TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {
+  host.send(client, FetchOne("t", 0, 0).request, 12);
+  host.pass(Duration::from_ms(499));
+  EXPECT_FALSE(host.has_answer(client));
+  host.pass(Duration::from_ms(2));
+  ASSERT_TRUE(host.has_answer(client));
+  const auto& answer = only(host.receive<FetchResponse>(client));
+  EXPECT_EQ(answer.error_code, 0);
+  EXPECT_EQ(answer.high_watermark, 0);
+  EXPECT_THAT(records_of(answer), IsEmpty());
+}
+
+TEST_F(Fetch, waits_for_its_minimal_size) {
+  FetchOne one("t", 0, 0);
+  one.request.min_bytes = 140;
+  host.send(client, one.request, 12);
+  host.settle();
+  produce("1");
+  EXPECT_FALSE(host.has_answer(client));
+  produce("2");
+  ASSERT_TRUE(host.has_answer(client));
+  EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), SizeIs(2));
+}
+
+TEST_F(Fetch, gives_at_least_one_batch_and_otherwise_keeps_to_the_maximal_size) {
+  for (int32_t partition = 0; partition < 3; ++partition) produce(std::string(10'000, 'x'), partition);
+  FetchMany many("t", {{0, 0}, {1, 0}, {2, 0}});
+  many.request.max_bytes = 100;
+  const auto& tiny = fetch(many.request);
+  ASSERT_THAT(partitions_of(tiny), ElementsAre(0, 1, 2));
+  EXPECT_THAT(records_of(tiny.responses[0].partitions[0]), SizeIs(1));
+  EXPECT_THAT(records_of(tiny.responses[0].partitions[1]), IsEmpty());
+  EXPECT_EQ(tiny.responses[0].partitions[1].high_watermark, 1);
+  many.request.max_bytes = 21'000;
+  const auto& two = fetch(many.request);
+  EXPECT_THAT(records_of(two.responses[0].partitions[1]), SizeIs(1));
+  EXPECT_THAT(records_of(two.responses[0].partitions[2]), IsEmpty());
+}
+
+TEST_F(Fetch, reports_an_error_for_each_partition) {
+  produce("a");
+  FetchOne beyond("t", 0, 2);
+  EXPECT_EQ(only(fetch(beyond.request)).error_code, code(ErrorCode::offset_out_of_range));
+  EXPECT_EQ(only(fetch(FetchOne("nowhere", 0, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(FetchOne("t", 9, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(FetchOne("", 0, 0, Uuid{{9}}).request, 13)).error_code, code(ErrorCode::unknown_topic_id));
+  FetchOne fenced("t", 0, 0);
+  const int32_t epoch = host.broker().image()->find_topic("t")->partitions[0].leader_epoch.value();
+  fenced.partitions[0].current_leader_epoch = epoch + 1;
+  EXPECT_EQ(only(fetch(fenced.request)).error_code, code(ErrorCode::unknown_leader_epoch));
+  FetchOne follower("t", 0, 0);
+  follower.request.replica_id = 2;
+  EXPECT_EQ(only(fetch(follower.request)).error_code, code(ErrorCode::not_leader_or_follower));
+}
+
+TEST_F(Fetch, names_the_leader_and_its_address_since_version_16) {
+  const TopicId id = host.topic_id("t");
+  for (wire::Version version = 13; version <= 18; ++version) {
+    FetchOne misled("t", 0, 0, id);
+    (version < 15 ? misled.request.replica_id : misled.request.replica_state.replica_id) = 2;
+    const auto& answer = fetch(misled.request, version);
+    EXPECT_EQ(only(answer).error_code, code(ErrorCode::not_leader_or_follower)) << version;
+    EXPECT_EQ(only(answer).current_leader.leader_id, version >= 16 ? 1 : -1) << version;
+    ASSERT_EQ(answer.node_endpoints.size(), version >= 16 ? 1U : 0U) << version;
+    if (version < 16) continue;
+    EXPECT_EQ(answer.node_endpoints[0].node_id, 1);
+    EXPECT_EQ(answer.node_endpoints[0].host.view(), "here");
+    EXPECT_EQ(answer.node_endpoints[0].port, 9092);
+    EXPECT_TRUE(fetch(FetchOne("t", 7, 0, id).request, version)
+                    .node_endpoints.empty());  // this error does not concern the leader
+  }
+}
+
+TEST_F(Fetch, reports_where_the_log_diverges_from_what_the_reader_has) {
+  produce("a");
+  const int32_t epoch = host.broker().image()->find_topic("t")->partitions[0].leader_epoch.value();
+  host.stop();
+  host.start();  // begins a new epoch at offset 1
+  producer = host.connect();
+  client = host.connect();
+  produce("b");
+  FetchOne one("t", 0, 2);
+  one.partitions[0].last_fetched_epoch = epoch;
+  const auto& answer = only(fetch(one.request));
+  EXPECT_EQ(answer.diverging_epoch.epoch, epoch);
+  EXPECT_EQ(answer.diverging_epoch.end_offset, 1);
+}
+
+TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
+  for (int i = 0; i < 20; ++i) produce(std::string(1000, static_cast<char>('a' + i)));
+  host.stop();
+  host.start();
+  client = host.connect();
+  host.jobs_run = false;
+  FetchOne one("t", 0, 0);
+  one.request.max_wait_ms = 0;
+  host.send(client, one.request, 12);
+  host.turn();
+  EXPECT_FALSE(host.has_answer(client));
+  host.jobs_run = true;
+  host.run_jobs();
+  host.settle();
+  ASSERT_TRUE(host.has_answer(client));
+  EXPECT_FALSE(records_of(only(host.receive<FetchResponse>(client))).empty());
+}
+
+TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
+  for (int i = 0; i < 20; ++i) produce(std::string(1000, static_cast<char>('a' + i)));
+  host.stop();
+  host.start();
+  client = host.connect();
+  FetchOne end("t", 0, 20);
+  end.request.max_wait_ms = 0;
+  host.ask<FetchResponse>(client, end.request, 12);  // the log is loaded
+  host.disk().faults().add({.operation = IoOperation::read, .for_ever = true, .path_contains = "t-0/"});
+  FetchOne one("t", 0, 0);
+  one.request.max_wait_ms = 30'000;
+  host.send(client, one.request, 12);
+  host.settle();
+  ASSERT_TRUE(host.has_answer(client));
+  EXPECT_EQ(only(host.receive<FetchResponse>(client)).error_code, code(ErrorCode::kafka_storage_error));
+  EXPECT_LE(host.disk().faults().hit_count(), 3U) << "the read was repeated";
+}
+
+TEST_F(Fetch, is_dropped_when_its_client_goes) {
+  FetchOne one("t", 0, 0);
+  one.request.max_wait_ms = INT32_MAX;
+  host.send(client, one.request, 12);
+  host.settle();
+  host.disconnect(client);
+  host.pass(Duration::from_s(6));
+  produce("x");
+  client = host.connect();
+  EXPECT_THAT(records_of(only(fetch(FetchOne("t", 0, 0).request))), SizeIs(1));
+}
+
+TEST_F(Fetch, is_answered_after_earlier_requests_of_its_connection) {
+  produce("a");
+  host.send(client, FetchOne("t", 1, 0).request, 12);  // has nothing to read yet
+  host.send(client, FetchOne("t", 0, 0).request, 12);  // has something to read
+  host.settle();
+  EXPECT_FALSE(host.has_answer(client));
+  produce("b", 1);
+  EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "b")));
+  EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "a")));
+}
+
+}  // namespace
+}  // namespace ottla
