@@ -33,9 +33,8 @@ install(FILES "${PROJECT_BINARY_DIR}/ottla.pc" DESTINATION "${CMAKE_INSTALL_LIBD
 # The library's tests use it as everybody does, through the headers and the shared library.
 if(OTTLA_TESTS)
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" bindings-tests/c/*.cc bindings-tests/c/*.c)
-  add_executable(bindings_c_test ${sources})
-  target_link_libraries(bindings_c_test PRIVATE ottla ottla_test_main ottla_flags)
-  set_target_properties(bindings_c_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test" C_STANDARD 11
-                                                   C_STANDARD_REQUIRED ON C_EXTENSIONS OFF)
-  set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_TEST_LINES "unit bindings_c_test\n")
+  ottla_test_program(bindings_c_test ${sources})
+  target_link_libraries(bindings_c_test PRIVATE ottla)
+  set_source_files_properties(bindings-tests/c/signatures.c bindings-tests/c/strict.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  set_target_properties(bindings_c_test PROPERTIES C_STANDARD 11 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF)
 endif()

@@ -1,4 +1,4 @@
-# The libraries that the rooms link. Those that are missing are all named at once, as Debian names them: who has pip compile
+# The libraries that the modules link. Those that are missing are all named at once, as Debian names them: who has pip compile
 # Ottla has not read CONTRIBUTING.md.
 
 set(missing "")

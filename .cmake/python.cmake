@@ -1,7 +1,7 @@
 # The Python package: ottla._native, libottla.so and the program. scikit-build-core puts them into a wheel (pyproject.toml). The
-# package uses the library as everybody does, through its headers, so python/ may include no room.
+# package uses the library as everybody does, through its headers, so python/ may include no module.
 
-set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_ROOM_LINES "python: \n")
+set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_MODULE_LINES "python: \n")
 
 if(OTTLA_BUILT)
   file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/include")

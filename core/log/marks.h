@@ -4,8 +4,7 @@
 //   environment.marks.hit(Mark::torn_tail);
 //
 // The owner of a data directory has a Marks object and passes it on. So there is no global state, and two worlds in one
-// process count separately. Marks are counted where tests are built (OTTLA_MARKS, from CMake). Elsewhere the object is
-// empty and hit() does nothing. Jobs on several threads may use one Marks at once.
+// process count separately. Jobs on several threads may use one Marks at once.
 #pragma once
 
 #include <array>
@@ -33,7 +32,6 @@ inline constexpr size_t kMarkCount = std::size(kMarkNames);
 
 class Marks {
  public:
-#ifdef OTTLA_MARKS
   void hit(Mark mark) { counts_[static_cast<size_t>(mark)].fetch_add(1, std::memory_order_relaxed); }
   [[nodiscard]] uint64_t count(Mark mark) const {
     return counts_[static_cast<size_t>(mark)].load(std::memory_order_relaxed);
@@ -41,9 +39,6 @@ class Marks {
 
  private:
   std::array<std::atomic<uint64_t>, kMarkCount> counts_{};
-#else
-  void hit(Mark) {}
-#endif
 };
 
 }  // namespace ottla

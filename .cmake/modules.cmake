@@ -1,0 +1,152 @@
+# How a module is built. Each module is a folder and a library:
+#
+#   *.cc                     the library, with its subfolders
+#   *.capnp                  a Cap'n Proto schema, compiled into the library; its header is <MODULE/NAME.capnp.h>
+#   tests/*_test.cc          the module's one test program                                    (with OTTLA_TESTS)
+#   tests/*_testing.{h,cc}   test support, shared with the tests of other modules
+#   tests/*_bench.cc         a benchmark program each, built by the target `benchmarks`
+#   tests/*_fuzz.cc          a libFuzzer program each                                         (with OTTLA_FUZZ)
+#
+# The table in the top CMakeLists.txt calls ottla_module() for each module. CMake writes the modules' dependencies to
+# BUILD/modules.txt for `make check-layers`, and the test programs to BUILD/tests.txt for the test runner.
+
+set_property(GLOBAL PROPERTY OTTLA_MODULE_LINES "")
+set_property(GLOBAL PROPERTY OTTLA_TEST_LINES "")
+add_custom_target(benchmarks)
+
+function(ottla_target_name out folder)
+  string(REPLACE "/" "_" name "${folder}")
+  set(${out} "${name}" PARENT_SCOPE)
+endfunction()
+
+# The library's sources, without those of a module in a subfolder.
+function(ottla_library_sources out folder)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/${folder}/*.cc")
+  list(FILTER found EXCLUDE REGEX "/tests/")
+  foreach(inner IN LISTS OTTLA_INNER_MODULES)
+    if(inner MATCHES "^${folder}/")
+      list(FILTER found EXCLUDE REGEX "^${inner}/")
+    endif()
+  endforeach()
+  set(${out} "${found}" PARENT_SCOPE)
+endfunction()
+
+function(ottla_test_sources out folder suffix)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/${folder}/tests/*_${suffix}.cc")
+  set(${out} "${found}" PARENT_SCOPE)
+endfunction()
+
+# Adds the code that Cap'n Proto generates from the module's schemas. We do not judge its warnings.
+function(ottla_schemas target folder)
+  file(GLOB schemas CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/${folder}/*.capnp")
+  if(schemas)
+    set(CAPNPC_SRC_PREFIX "${PROJECT_SOURCE_DIR}")
+    set(CAPNPC_OUTPUT_DIR "${PROJECT_BINARY_DIR}/schemas")
+    file(MAKE_DIRECTORY "${CAPNPC_OUTPUT_DIR}")
+    capnp_generate_cpp(generated headers ${schemas})
+    set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS -w)
+    target_sources(${target} PRIVATE ${generated})
+    target_include_directories(${target} SYSTEM PUBLIC "${CAPNPC_OUTPUT_DIR}")
+    add_custom_target(${target}_schemas DEPENDS ${headers})  # for tools that read the sources and build nothing else
+  endif()
+endfunction()
+
+# A GoogleTest program that the test runner runs. Its own code only calls the libraries, so it is not optimised.
+function(ottla_test_program name)
+  add_executable(${name} ${ARGN})
+  target_link_libraries(${name} PRIVATE ottla_test_main ottla_flags)
+  target_compile_definitions(${name} PRIVATE OTTLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  target_compile_options(${name} PRIVATE ${OTTLA_TEST_OPTIMISATION})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
+  set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_TEST_LINES "${name}\n")
+endfunction()
+
+# ottla_module(folder [PROGRAM name] [USES folder...] [LINKS library...] [TEST_USES folder...])
+#   USES       the modules that this one may include and link, which `make check-layers` checks
+#   LINKS      third-party libraries
+#   TEST_USES  modules that its tests and benchmarks use beyond USES
+#   PROGRAM    the module is a program of this name instead of a library
+function(ottla_module folder)
+  cmake_parse_arguments(module "" "PROGRAM" "USES;LINKS;TEST_USES" ${ARGN})
+  ottla_target_name(target "${folder}")
+  ottla_target_name(uses "${module_USES}")
+  set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_MODULE_LINES "${folder}: ${module_USES}\n")
+
+  ottla_library_sources(sources "${folder}")
+  if(module_PROGRAM)
+    add_executable(${target} ${sources})
+    set_target_properties(${target} PROPERTIES OUTPUT_NAME "${module_PROGRAM}" RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+  else()
+    add_library(${target} STATIC EXCLUDE_FROM_ALL ${sources})
+  endif()
+  ottla_schemas(${target} "${folder}")
+  target_link_libraries(${target} PUBLIC ${uses} ${module_LINKS} PRIVATE ottla_flags)
+  if(folder MATCHES "^core/")
+    target_compile_options(${target} PRIVATE -fno-exceptions -fno-rtti)
+  endif()
+
+  if(OTTLA_FUZZ)
+    ottla_module_fuzzers("${folder}" "${target}")
+  endif()
+  if(OTTLA_TESTS AND NOT module_PROGRAM)
+    ottla_module_tests("${folder}" "${target}")
+  endif()
+endfunction()
+
+function(ottla_module_fuzzers folder target)
+  ottla_target_name(test_uses "${module_TEST_USES}")
+  ottla_test_sources(fuzzers "${folder}" fuzz)
+  foreach(file IN LISTS fuzzers)
+    get_filename_component(name "${file}" NAME_WE)
+    add_executable(${name} "${file}")
+    target_link_libraries(${name} PRIVATE ${target} ottla_flags)
+    # A fuzzer may use test support: X_testing.cc beside X_fuzz.cc, and the modules that tests may use.
+    string(REGEX REPLACE "_fuzz\\.cc$" "_testing.cc" support "${file}")
+    if(EXISTS "${PROJECT_SOURCE_DIR}/${support}")
+      target_sources(${name} PRIVATE "${support}")
+      target_link_libraries(${name} PRIVATE ${test_uses})
+    endif()
+    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/fuzz")
+  endforeach()
+endfunction()
+
+function(ottla_module_tests folder target)
+  set(libraries ${target})
+  foreach(used IN LISTS module_TEST_USES module_USES)
+    ottla_target_name(name "${used}")
+    # Evaluated when all modules are known, since tests may use modules further down in the table.
+    list(APPEND libraries "${name}" "$<TARGET_NAME_IF_EXISTS:${name}_testing>")
+  endforeach()
+
+  ottla_test_sources(support "${folder}" testing)
+  if(support)
+    add_library(${target}_testing STATIC EXCLUDE_FROM_ALL ${support})
+    # Test support may use GoogleTest's assertions, and benchmarks may use test support.
+    target_link_libraries(${target}_testing PUBLIC ${libraries} GTest::gtest PRIVATE ottla_flags)
+    list(APPEND libraries ${target}_testing)
+  endif()
+
+  ottla_test_sources(tests "${folder}" test)
+  if(tests AND folder MATCHES "^(${OTTLA_TESTED})$")
+    ottla_test_program(${target}_test ${tests})
+    target_link_libraries(${target}_test PRIVATE ${libraries})
+  endif()
+
+  ottla_test_sources(benchmarks "${folder}" bench)
+  foreach(file IN LISTS benchmarks)
+    get_filename_component(name "${file}" NAME_WE)
+    add_executable(${name} EXCLUDE_FROM_ALL "${file}")
+    target_link_libraries(${name} PRIVATE ${libraries} ottla_flags)
+    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bench")
+    add_dependencies(benchmarks ${name})
+  endforeach()
+endfunction()
+
+function(ottla_write_tables)
+  get_property(modules GLOBAL PROPERTY OTTLA_MODULE_LINES)
+  get_property(tests GLOBAL PROPERTY OTTLA_TEST_LINES)
+  string(REPLACE ";" " " modules "${modules}")
+  file(WRITE "${PROJECT_BINARY_DIR}/modules.txt" "${modules}")
+  file(WRITE "${PROJECT_BINARY_DIR}/tests.txt" "${tests}")
+endfunction()
