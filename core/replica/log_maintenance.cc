@@ -20,11 +20,11 @@ void LogMaintenance::begin(Instant now) {
     compactors_.push_back(std::make_unique<Compactor>(*directory, jobs_, entropy_, options));
   }
   log_starts_.assign(directories_.size(), false);
-  next_retention_ = now + std::min(first_pause(), retention_interval());
-  next_compaction_ = now + std::min(first_pause(), compaction_interval());
+  next_retention_ = now + std::min(initial_delay(), retention_interval());
+  next_compaction_ = now + std::min(initial_delay(), compaction_interval());
 }
 
-Duration LogMaintenance::first_pause() const { return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs)); }
+Duration LogMaintenance::initial_delay() const { return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs)); }
 
 Duration LogMaintenance::retention_interval() const {
   return Duration::from_ms(node_.get(settings::kLogRetentionCheckIntervalMs));
@@ -74,7 +74,7 @@ void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, 
   };
   std::erase_if(loading_, [&](const TopicPartition& partition) { return !waits(partition); });
 
-  for (size_t count = 0; count < kLookedAtMax && loading_.size() < kLoadingMax;) {
+  for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax;) {
     if (walk_->directory == directories_.size()) {
       if (loading_.empty()) walk_.reset();
       return;
@@ -86,7 +86,7 @@ void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, 
     }
     walk_->after = log->partition();
     ++count;
-    if (leaves_alone(*log, wall)) continue;
+    if (can_skip(*log, wall)) continue;
     Replica* replica = finder.replica_of(*log);
     if (replica == nullptr) continue;
     if (log->state() == LogState::ready) {
@@ -97,7 +97,7 @@ void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, 
   }
 }
 
-bool LogMaintenance::leaves_alone(const Log& log, Timestamp wall) const {
+bool LogMaintenance::can_skip(const Log& log, Timestamp wall) const {
   switch (log.state()) {
     case LogState::quarantined:
     case LogState::offline: return true;

@@ -49,7 +49,7 @@ class LogMaintenance {
 
  private:
   static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
-  static constexpr size_t kLookedAtMax = 256;                // logs in a step
+  static constexpr size_t kLogsPerStepMax = 256;                // logs in a step
   static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
   static constexpr Duration kLogStartDelay = Duration::from_s(1);
 
@@ -58,9 +58,9 @@ class LogMaintenance {
     TopicPartition after{};  // the last one looked at
   };
 
-  [[nodiscard]] bool leaves_alone(const Log& log, Timestamp wall) const;
+  [[nodiscard]] bool can_skip(const Log& log, Timestamp wall) const;
   // Before the first round, unless rounds come more often.
-  [[nodiscard]] Duration first_pause() const;
+  [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
   void walk(Finder& finder, ReplicaContext& context, Instant now, Timestamp wall);

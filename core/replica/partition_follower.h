@@ -26,22 +26,22 @@ class PartitionFollower {
                                                      Instant now);
   void answered(const ReplicationResponse::Partition& answer, Log& log, Instant now);
   // Appends what has come. Returns false if it belongs to an older stream, or if the follower has to ask again.
-  bool take(const ReplicationBatches::Partition& copied, Log& log, Timestamp wall, Instant now);
+  bool take(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
   // What the leader has to hear: both ends, when either has moved.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
   // The link to the leader has ended.
   void lost(Instant now);
 
-  [[nodiscard]] Instant next_look() const { return is_open_ ? Instant::never() : ask_at_; }
+  [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
 
  private:
-  static constexpr Duration kPauseMin = Duration::from_ms(10);
+  static constexpr Duration kBackoffMin = Duration::from_ms(10);
 
-  void ask_after(Instant now, Duration pause);
-  void ask_later(Instant now);  // after a pause that doubles each time
+  void retry_after(Instant now, Duration pause);
+  void retry_with_backoff(Instant now);  // after a pause that doubles each time
   void cut(const ReplicationResponse::Partition& answer, Log& log, Instant now);
   // Where the leader sends from.
-  [[nodiscard]] Offset next_offset(const Log& log) const { return begins_within_.value_or(log.log_end()); }
+  [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
 
   const BrokerId leader_;
   const LeaderEpoch epoch_;
@@ -49,13 +49,13 @@ class PartitionFollower {
   const PartitionIndex index_;
   StreamNumber stream_;
   bool is_open_ = false;
-  Instant ask_at_;
-  Duration pause_ = kPauseMin;
-  std::optional<ReplicaEnds> told_;
-  uint64_t question_ = 0;  // the leader's latest
-  uint64_t told_question_ = 0;
+  Instant send_at_;
+  Duration backoff_ = kBackoffMin;
+  std::optional<ReplicaEnds> reported_;
+  uint64_t check_ = 0;  // the leader's latest
+  uint64_t reported_check_ = 0;
   // The leader's log starts here, within a batch. The own log is empty, and begins where that batch does.
-  std::optional<Offset> begins_within_;
+  std::optional<Offset> start_inside_batch_;
 };
 
 }  // namespace ottla

@@ -10,8 +10,8 @@ namespace ottla {
 namespace {
 
 // Pauses before a request is repeated, and before another one follows a request that was refused.
-constexpr Duration kRepeatAfter = Duration::from_ms(100);
-constexpr Duration kAskAnewAfter = Duration::from_ms(200);
+constexpr Duration kRetryBackoff = Duration::from_ms(100);
+constexpr Duration kRejectedBackoff = Duration::from_ms(200);
 
 using Verdict = ReplicationResponse::Verdict;
 
@@ -31,9 +31,9 @@ std::optional<Offset> end_of(BytesView batches) {
 
 // --- The partition
 
-void PartitionLeader::take_image(const PartitionImage& image, int64_t min_isr) {
+void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) {
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
-  if (asked_.has_value() && image.partition_epoch > asked_->partition_epoch) forget_request();
+  if (pending_isr_.has_value() && image.partition_epoch > pending_isr_->partition_epoch) clear_pending_isr();
   std::vector<Follower> followers;
   std::vector<KnownReplica> known(1, known_.empty() ? KnownReplica() : known_.front());
   const auto is_in_sync = [&](BrokerId id) { return std::ranges::find(image.isr(), id) != image.isr().end(); };
@@ -45,13 +45,13 @@ void PartitionLeader::take_image(const PartitionImage& image, int64_t min_isr) {
     if (is_new_epoch) replica.ends = ends_in_new_epoch(replica.ends);
     replica.in_sync = is_in_sync(id);
     followers.push_back(before == nullptr || is_new_epoch ? Follower{.id = id} : *before);
-    followers.back().has_all = replica.in_sync || std::ranges::find(image.elr(), id) != image.elr().end();
+    followers.back().in_isr_or_elr = replica.in_sync || std::ranges::find(image.elr(), id) != image.elr().end();
     known.push_back(replica);
   }
   followers_ = std::move(followers);
   known_ = std::move(known);
   if (is_new_epoch) {
-    forget_request();
+    clear_pending_isr();
     begun_ = false;
     reader_ = {};
   }
@@ -64,21 +64,21 @@ void PartitionLeader::take_image(const PartitionImage& image, int64_t min_isr) {
 }
 
 void PartitionLeader::set_min_isr(int64_t min_isr) {
-  needed_ = effective_min_isr(min_isr, replica_count_, adding_count_);
+  min_isr_ = effective_min_isr(min_isr, replica_count_, adding_count_);
 }
 
-void PartitionLeader::begin_epoch(Offset start, const Own& own) {
+void PartitionLeader::begin_epoch(Offset start, const LocalState& own) {
   begun_ = true;
   epoch_start_ = start;
   for (Follower& one : followers_) measure_lag(one, own);
 }
 
-Offset PartitionLeader::next_high_watermark(const Own& own) {
+Offset PartitionLeader::next_high_watermark(const LocalState& own) {
   known_.front().ends = own.ends;
   for (Follower& one : followers_) {
     if (one.behind_since == Instant::never()) measure_lag(one, own);
   }
-  return ottla::next_high_watermark(own.high_watermark, known_, needed_, own.persisted);
+  return ottla::next_high_watermark(own.high_watermark, known_, min_isr_, own.persisted);
 }
 
 // --- Streams
@@ -96,12 +96,12 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   const bool is_known = asked.leader_epoch == leader_epoch_ && asked.partition_epoch <= partition_epoch_;
   if (one == nullptr || !begun_ || !is_known) return answer;
   *one = {.id = follower,
-          .has_all = one->has_all,
+          .in_isr_or_elr = one->in_isr_or_elr,
           .broker_epoch = broker_epoch,
-          .waits_in = one->waits_in,
+          .queued_in = one->queued_in,
           .behind_since = one->behind_since,
-          .goal = one->goal,
-          .goal_set = one->goal_set};
+          .catch_up_target = one->catch_up_target,
+          .catch_up_target_at = one->catch_up_target_at};
   // It may have lost its tail since it spoke last.
   if (!is_planted(ReplicaBug::old_streams_believed)) known(*one).ends = {};
   const bool is_empty = asked.log_start == asked.log_end;
@@ -110,7 +110,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
   answer.epoch_end = log.epoch_end(asked.last_epoch);
   if (needs_full_truncation(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
-      (!is_empty && !one->has_all && asked.log_end < log.forgotten_end() &&
+      (!is_empty && !one->in_isr_or_elr && asked.log_end < log.forgotten_end() &&
        !is_planted(ReplicaBug::tombstones_missed))) {
     answer.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty && (answer.epoch_end.epoch != asked.last_epoch || answer.epoch_end.end_offset < asked.log_end)) {
@@ -125,19 +125,19 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   return answer;
 }
 
-bool PartitionLeader::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own) {
+bool PartitionLeader::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
   known(*one).ends = progress.ends;
-  one->confirmed_question = progress.question;
+  one->confirmed_question = progress.leadership_check;
   measure_lag(*one, own);
   return true;
 }
 
 void PartitionLeader::close(BrokerId follower) {
   if (Follower* one = find(follower)) one->stream = {};
-  if (!is_planted(ReplicaBug::turn_lost_with_link)) wake_later(follower);
+  if (!is_planted(ReplicaBug::turn_lost_with_link)) dequeue(follower);
 }
 
 bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
@@ -149,70 +149,70 @@ bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
 uint64_t PartitionLeader::ask_whether_leading() {
   if (std::ranges::none_of(followers_, [&](const Follower& one) { return may_lead(one); })) return 0;
   const bool is_sent =
-      std::ranges::any_of(followers_, [&](const Follower& one) { return one.told_question == question_; });
-  if (is_sent) ++question_;
-  return question_;
+      std::ranges::any_of(followers_, [&](const Follower& one) { return one.sent_check == check_; });
+  if (is_sent) ++check_;
+  return check_;
 }
 
 uint64_t PartitionLeader::confirmed_question() const {
-  uint64_t least = question_;
+  uint64_t least = check_;
   for (const Follower& one : followers_) {
     if (may_lead(one)) least = std::min(least, one.confirmed_question);
   }
   return least;
 }
 
-void PartitionLeader::wake_later(BrokerId follower) {
-  if (Follower* one = find(follower)) one->waits_in.reset();
+void PartitionLeader::dequeue(BrokerId follower) {
+  if (Follower* one = find(follower)) one->queued_in.reset();
 }
 
-PendingUpdate PartitionLeader::news_for(const Follower& follower, const Own& own) const {
+PendingUpdate PartitionLeader::pending_update(const Follower& follower, const LocalState& own) const {
   if (follower.stream == StreamNumber()) return PendingUpdate::none;
-  const bool is_asked = may_lead(follower) && follower.told_question < question_;
-  if (is_asked || follower.sent_end < own.ends.log_end || follower.told_log_start < own.log_start)
+  const bool is_check_due = may_lead(follower) && follower.sent_check < check_;
+  if (is_check_due || follower.sent_end < own.ends.log_end || follower.sent_log_start < own.log_start)
     return PendingUpdate::records;
-  return follower.told_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
+  return follower.sent_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
 }
 
-PartitionLeader::Piece PartitionLeader::next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max) {
-  using What = Piece::What;
-  Piece piece;
+PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const LocalState& own, Log& log, size_t size_max) {
+  using What = Chunk::What;
+  Chunk chunk;
   Follower* one = find(follower);
-  if (one == nullptr) return piece;
-  const auto waits_in = std::exchange(one->waits_in, std::nullopt);
-  if (news_for(*one, own) == PendingUpdate::none) return piece;
+  if (one == nullptr) return chunk;
+  const auto queued_in = std::exchange(one->queued_in, std::nullopt);
+  if (pending_update(*one, own) == PendingUpdate::none) return chunk;
   const ReplicationStream stream{.topic = topic_, .index = index_, .number = one->stream};
   const auto end_stream = [&](Verdict why) {
     one->stream = {};
-    piece.what = What::stream_end;
-    piece.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = own.log_start};
-    return piece;
+    chunk.what = What::stream_end;
+    chunk.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = own.log_start};
+    return chunk;
   };
-  if (one->sent_end < own.log_start || misses_some(*one, log)) return end_stream(Verdict::offset_out_of_range);
-  piece.next = {.stream = stream,
+  if (one->sent_end < own.log_start || misses_tombstones(*one, log)) return end_stream(Verdict::offset_out_of_range);
+  chunk.next = {.stream = stream,
                 .start = one->sent_end,
                 .batches = {},
                 .high_watermark = own.high_watermark,
                 .log_start = own.log_start,
-                .question = question_};
+                .leadership_check = check_};
   if (one->sent_end < own.ends.log_end) {
     auto read = reader_.read(log, one->sent_end, own.ends.log_end, size_max);
     if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_ready);
     // The log's notice wakes the follower again, when the bytes were fetched from the disk or the log is ready.
-    if (!read.ok() || !read->has_value()) return piece;
+    if (!read.ok() || !read->has_value()) return chunk;
     // After a failed sync the page cache may have lost the last batches. The log writes them again. Until then other
     // bytes may be read here.
     const std::optional<Offset> end = end_of((*read)->batches);
-    if (!end.has_value()) return piece;
-    piece.next.batches = std::move((*read)->batches);
+    if (!end.has_value()) return chunk;
+    chunk.next.batches = std::move((*read)->batches);
     one->sent_end = *end;
   }
-  piece.what = What::batches;
-  one->waits_in = waits_in;
-  one->told_high_watermark = own.high_watermark;
-  one->told_log_start = own.log_start;
-  one->told_question = question_;
-  return piece;
+  chunk.what = What::batches;
+  one->queued_in = queued_in;
+  one->sent_high_watermark = own.high_watermark;
+  one->sent_log_start = own.log_start;
+  one->sent_check = check_;
+  return chunk;
 }
 
 Offset PartitionLeader::read_from() const {
@@ -225,20 +225,20 @@ Offset PartitionLeader::read_from() const {
 
 // --- The in-sync set
 
-void PartitionLeader::measure_lag(Follower& follower, const Own& own) {
-  const ReplicaEnds& said = known(follower).ends;
-  const Offset end = own.persisted ? said.synced_end : said.log_end;
+void PartitionLeader::measure_lag(Follower& follower, const LocalState& own) {
+  const ReplicaEnds& reported = known(follower).ends;
+  const Offset end = own.persisted ? reported.synced_end : reported.log_end;
   if (end >= own.ends.log_end) {
     follower.behind_since = Instant::never();
-  } else if (follower.behind_since == Instant::never() || end >= follower.goal) {
-    follower.behind_since = follower.behind_since == Instant::never() ? own.now : follower.goal_set;
-    follower.goal = own.ends.log_end;
-    follower.goal_set = own.now;
+  } else if (follower.behind_since == Instant::never() || end >= follower.catch_up_target) {
+    follower.behind_since = follower.behind_since == Instant::never() ? own.now : follower.catch_up_target_at;
+    follower.catch_up_target = own.ends.log_end;
+    follower.catch_up_target_at = own.now;
   }
 }
 
 // With fewer in sync than needed, somebody who is eligible may have everything only in its memory.
-bool PartitionLeader::all_on_disk(const Own& own) const {
+bool PartitionLeader::all_on_disk(const LocalState& own) const {
   if (!own.persisted || !has_min_isr()) return false;
   return std::ranges::all_of(known_, [&](const KnownReplica& one) {
     const ReplicaEnds& ends = &one == &known_.front() ? own.ends : one.ends;
@@ -246,10 +246,10 @@ bool PartitionLeader::all_on_disk(const Own& own) const {
   });
 }
 
-void PartitionLeader::maybe_alter_isr(const Own& own, Duration lag_max) {
-  if (!begun_ || asked_.has_value()) return;
-  looked_too_early_ = own.now < ask_at_;
-  if (looked_too_early_) return;
+void PartitionLeader::maybe_alter_isr(const LocalState& own, Duration lag_max) {
+  if (!begun_ || pending_isr_.has_value()) return;
+  update_deferred_ = own.now < send_at_;
+  if (update_deferred_) return;
   std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
   for (const Follower& one : followers_) {
@@ -261,12 +261,12 @@ void PartitionLeader::maybe_alter_isr(const Own& own, Duration lag_max) {
     changes |= wanted != replica.in_sync;
     if (wanted) members.push_back({.id = one.id, .broker_epoch = replica.in_sync ? -1 : one.broker_epoch});
   }
-  const bool on_disk = !on_disk_ && members.size() >= needed_ && all_on_disk(own);
+  const bool on_disk = !on_disk_ && members.size() >= min_isr_ && all_on_disk(own);
   if (!changes && !on_disk) return;
   for (const Follower& one : followers_) {
     known(one).asked = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
   }
-  asked_ = {.topic = topic_,
+  pending_isr_ = {.topic = topic_,
             .index = index_,
             .leader_epoch = leader_epoch_,
             .partition_epoch = partition_epoch_,
@@ -274,52 +274,52 @@ void PartitionLeader::maybe_alter_isr(const Own& own, Duration lag_max) {
             .on_disk = on_disk};
 }
 
-Instant PartitionLeader::next_look(Duration lag_max) const {
-  if (!begun_ || under_way_) return Instant::never();
-  if (asked_.has_value()) return ask_at_;
-  Instant next = looked_too_early_ ? ask_at_ : Instant::never();
+Instant PartitionLeader::next_deadline(Duration lag_max) const {
+  if (!begun_ || in_flight_) return Instant::never();
+  if (pending_isr_.has_value()) return send_at_;
+  Instant next = update_deferred_ ? send_at_ : Instant::never();
   for (size_t i = 0; i < followers_.size(); ++i) {
     const bool is_behind = followers_[i].behind_since != Instant::never();
     if (known_[i + 1].in_sync && is_behind) next = std::min(next, followers_[i].behind_since + lag_max);
-    if (!known_[i + 1].in_sync && followers_[i].stream != StreamNumber() && !is_behind) next = std::min(next, ask_at_);
+    if (!known_[i + 1].in_sync && followers_[i].stream != StreamNumber() && !is_behind) next = std::min(next, send_at_);
   }
-  return std::max(next, ask_at_);
+  return std::max(next, send_at_);
 }
 
 // A request that is under way may be carried out yet, so this one comes after its answer.
 Instant PartitionLeader::resign(Instant now) {
-  if (under_way_ || std::ranges::none_of(followers_, &Follower::has_all)) return Instant::never();
-  if (asked_.has_value() || now < ask_at_) return ask_at_;
-  asked_ = {.topic = topic_,
+  if (in_flight_ || std::ranges::none_of(followers_, &Follower::in_isr_or_elr)) return Instant::never();
+  if (pending_isr_.has_value() || now < send_at_) return send_at_;
+  pending_isr_ = {.topic = topic_,
             .index = index_,
             .leader_epoch = leader_epoch_,
             .partition_epoch = partition_epoch_,
             .members = {}};
   for (const Follower& one : followers_) {
-    if (known(one).in_sync) asked_->members.push_back({.id = one.id});
+    if (known(one).in_sync) pending_isr_->members.push_back({.id = one.id});
   }
   return Instant::never();
 }
 
 std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
-  if (!asked_.has_value() || under_way_ || now < ask_at_) return std::nullopt;
-  under_way_ = true;
-  return asked_;
+  if (!pending_isr_.has_value() || in_flight_ || now < send_at_) return std::nullopt;
+  in_flight_ = true;
+  return pending_isr_;
 }
 
 void PartitionLeader::answered(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
-  if (!asked_.has_value() || asked_->partition_epoch != partition_epoch) return;
+  if (!pending_isr_.has_value() || pending_isr_->partition_epoch != partition_epoch) return;
   if (is_planted(ReplicaBug::lost_answer_awaited) && answer == AlterIsrResult::none) return;
-  under_way_ = false;
-  ask_at_ = now + kRepeatAfter;
+  in_flight_ = false;
+  send_at_ = now + kRetryBackoff;
   if (!may_forget_request(answer)) return;
-  forget_request();
-  ask_at_ = now + kAskAnewAfter;
+  clear_pending_isr();
+  send_at_ = now + kRejectedBackoff;
 }
 
-void PartitionLeader::forget_request() {
-  asked_.reset();
-  under_way_ = false;
+void PartitionLeader::clear_pending_isr() {
+  pending_isr_.reset();
+  in_flight_ = false;
   for (KnownReplica& one : known_) one.asked = false;
 }
 

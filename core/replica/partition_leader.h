@@ -47,7 +47,7 @@ enum class PendingUpdate : uint8_t {
 class PartitionLeader {
  public:
   // The leader itself, at the moment of a call.
-  struct Own {
+  struct LocalState {
     ReplicaEnds ends;
     Offset log_start;
     Offset high_watermark;
@@ -58,21 +58,21 @@ class PartitionLeader {
   PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index) : self_(self), topic_(topic), index_(index) {}
 
   // The next version of the partition, which answers what was asked for under an older one.
-  void take_image(const PartitionImage& image, int64_t min_isr);
+  void apply_image(const PartitionImage& image, int64_t min_isr);
   void set_min_isr(int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
-  void begin_epoch(Offset start, const Own& own);
+  void begin_epoch(Offset start, const LocalState& own);
   [[nodiscard]] bool has_begun() const { return begun_; }
 
-  [[nodiscard]] bool has_min_isr() const { return ottla::has_min_isr(known_, needed_); }
-  [[nodiscard]] Offset next_high_watermark(const Own& own);
+  [[nodiscard]] bool has_min_isr() const { return ottla::has_min_isr(known_, min_isr_); }
+  [[nodiscard]] Offset next_high_watermark(const LocalState& own);
 
   // --- Streams (messages.h)
 
   ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
                              const Log& log);
   // The follower tells what it has. Returns false if this belongs to an older stream.
-  bool heard(BrokerId follower, const ReplicationProgress::Partition& progress, const Own& own);
+  bool heard(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own);
   void close(BrokerId follower);
   // Whether the follower's copy has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
@@ -87,26 +87,26 @@ class PartitionLeader {
   // right account (then `is_new`), or has more urgent news now. The account changes when a follower joins the in-sync
   // set, because producers wait for it from then on.
   template <class Wake>
-  void wake_followers(const Own& own, Wake wake) {
+  void wake_followers(const LocalState& own, Wake wake) {
     for (size_t i = 0; i < followers_.size(); ++i) {
       Follower& one = followers_[i];
       const bool counts = known_[i + 1].in_sync || known_[i + 1].asked;
       const ReplicationWindow window = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
-      const PendingUpdate news = news_for(one, own);
-      if (news == PendingUpdate::none || (one.waits_in == window && one.waits_with >= news)) continue;
-      const bool is_new = one.waits_in != window;
-      one.waits_in = window;
-      one.waits_with = news;
-      wake(one.id, window, news, is_new);
+      const PendingUpdate update = pending_update(one, own);
+      if (update == PendingUpdate::none || (one.queued_in == window && one.queued_with >= update)) continue;
+      const bool is_new = one.queued_in != window;
+      one.queued_in = window;
+      one.queued_with = update;
+      wake(one.id, window, update, is_new);
     }
   }
-  [[nodiscard]] bool waits_in(BrokerId follower, ReplicationWindow window) const {
+  [[nodiscard]] bool queued_in(BrokerId follower, ReplicationWindow window) const {
     return std::ranges::any_of(followers_,
-                               [&](const Follower& one) { return one.id == follower && one.waits_in == window; });
+                               [&](const Follower& one) { return one.id == follower && one.queued_in == window; });
   }
   // The follower does not wait for its turn any more.
-  void wake_later(BrokerId follower);
-  struct Piece {
+  void dequeue(BrokerId follower);
+  struct Chunk {
     enum class What : uint8_t {
       nothing,     // the follower does not wait any more
       batches,     // `next` has to be sent, and there may be more
@@ -117,16 +117,16 @@ class PartitionLeader {
     ReplicationResponse::Partition end;
   };
   // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
-  Piece next_piece(BrokerId follower, const Own& own, Log& log, size_t size_max);
+  Chunk next_chunk(BrokerId follower, const LocalState& own, Log& log, size_t size_max);
   void job_ended(JobId id) { reader_.job_ended(id); }
   // The least offset that a follower has to be sent next.
   [[nodiscard]] Offset read_from() const;
 
   // --- The in-sync set
 
-  // Decides whether to ask for another one. It is due when somebody has told something, and at next_look().
-  void maybe_alter_isr(const Own& own, Duration lag_max);
-  [[nodiscard]] Instant next_look(Duration lag_max) const;
+  // Decides whether to ask for another one. It is due when somebody has told something, and at next_deadline().
+  void maybe_alter_isr(const LocalState& own, Duration lag_max);
+  [[nodiscard]] Instant next_deadline(Duration lag_max) const;
   // The leader's log has failed. Asks for a set without this broker, so that a copy leads that has everything. Returns
   // when to call this again.
   Instant resign(Instant now);
@@ -137,42 +137,42 @@ class PartitionLeader {
  private:
   struct Follower {
     BrokerId id = kNoBroker;
-    bool has_all = false;       // it is in sync or eligible, so it has every record that was acknowledged
+    bool in_isr_or_elr = false;       // it is in sync or eligible, so it has every record that was acknowledged
     StreamNumber stream{};      // 0: it has none
     int64_t broker_epoch = -1;  // its registration when it opened the stream
     Offset log_start{};         // its own, when the stream began
     Offset sent_end{};
     Offset forgotten_end{};  // in the leader's log, when the stream began
-    Offset told_high_watermark{};
-    Offset told_log_start{};
-    uint64_t told_question = 0;
+    Offset sent_high_watermark{};
+    Offset sent_log_start{};
+    uint64_t sent_check = 0;
     uint64_t confirmed_question = 0;
-    std::optional<ReplicationWindow> waits_in{};  // for its turn to be sent something
-    PendingUpdate waits_with = PendingUpdate::none;
-    // Since when the follower has been behind; never: it has everything. `goal` is where the log ended at `goal_set`. A
-    // follower that reaches it lacks only newer records, so it has been behind only since `goal_set`.
+    std::optional<ReplicationWindow> queued_in{};  // for its turn to be sent something
+    PendingUpdate queued_with = PendingUpdate::none;
+    // Since when the follower has been behind; never: it has everything. `catch_up_target` is where the log ended at `catch_up_target_at`. A
+    // follower that reaches it lacks only newer records, so it has been behind only since `catch_up_target_at`.
     Instant behind_since = Instant::never();
-    Offset goal{};
-    Instant goal_set{};
+    Offset catch_up_target{};
+    Instant catch_up_target_at{};
   };
 
   // Whether the follower would miss tombstones that were dropped before they were sent to it.
-  [[nodiscard]] static bool misses_some(const Follower& follower, const Log& log) {
+  [[nodiscard]] static bool misses_tombstones(const Follower& follower, const Log& log) {
     return follower.sent_end < log.forgotten_end() && follower.forgotten_end < log.forgotten_end();
   }
   // Whether the controller may have elected the follower: it has everything, or the leader has asked for it.
   [[nodiscard]] bool may_lead(const Follower& follower) const {
-    return follower.has_all || known_[static_cast<size_t>(&follower - followers_.data()) + 1].asked;
+    return follower.in_isr_or_elr || known_[static_cast<size_t>(&follower - followers_.data()) + 1].asked;
   }
-  [[nodiscard]] PendingUpdate news_for(const Follower& follower, const Own& own) const;
+  [[nodiscard]] PendingUpdate pending_update(const Follower& follower, const LocalState& own) const;
   Follower* find(BrokerId follower);
   KnownReplica& known(const Follower& follower) {
     return known_[static_cast<size_t>(&follower - followers_.data()) + 1];
   }
   // Whether all that are in sync or eligible have what was acknowledged on their disks.
-  [[nodiscard]] bool all_on_disk(const Own& own) const;
-  void measure_lag(Follower& follower, const Own& own);
-  void forget_request();
+  [[nodiscard]] bool all_on_disk(const LocalState& own) const;
+  void measure_lag(Follower& follower, const LocalState& own);
+  void clear_pending_isr();
 
   const BrokerId self_;
   const TopicId topic_;
@@ -181,19 +181,19 @@ class PartitionLeader {
   int32_t partition_epoch_ = -1;
   size_t replica_count_ = 0;
   size_t adding_count_ = 0;
-  size_t needed_ = 1;
+  size_t min_isr_ = 1;
   bool begun_ = false;
   bool on_disk_ = false;  // the controller has written that all_on_disk()
   Offset epoch_start_;
   std::vector<Follower> followers_;  // in the order of the replicas
   std::vector<KnownReplica> known_;  // this broker, and then the followers
   RecordsReader reader_;
-  uint64_t question_ = 0;  // whether this broker still leads
+  uint64_t check_ = 0;  // whether this broker still leads
 
-  std::optional<AlterIsrRequest> asked_;
-  bool under_way_ = false;
-  Instant ask_at_;  // no request is sent before
-  bool looked_too_early_ = false;
+  std::optional<AlterIsrRequest> pending_isr_;
+  bool in_flight_ = false;
+  Instant send_at_;  // no request is sent before
+  bool update_deferred_ = false;
 };
 
 }  // namespace ottla

@@ -44,14 +44,14 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
   return leads() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
-bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_sync_; }
+bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
 
 LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   if (!leads() || !ready()) return Failure(LogError::not_ready);
   append.epoch = leader_epoch_;
   OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
   if (!appended.duplicate) {
-    mark_moved();
+    mark_changed();
     advance();
   }
   return appended;
@@ -75,7 +75,7 @@ LogResult<> Replica::delete_records(Offset offset) {
   if (offset <= log_.log_start()) return {};
   OTTLA_TRY_DONE(log_.raise_log_start(offset));
   context_.log_starts.push_back(number());
-  mark_moved();
+  mark_changed();
   return {};
 }
 
@@ -85,7 +85,7 @@ LogResult<size_t> Replica::retain(Timestamp wall, Instant now, Marks& marks) {
   // are gone, and they would be sent back and forth.
   if (!leads()) return log_.release_below_log_start(now);
   OTTLA_TRY(const size_t gone, apply_retention(log_, high_watermark_, wall, now, marks));
-  if (gone > 0) mark_moved();
+  if (gone > 0) mark_changed();
   return gone;
 }
 
@@ -94,16 +94,16 @@ ReplicatedLog& Replica::replicated() {
   return *replicated_;
 }
 
-void Replica::take_settings(const TopicSettings& settings) {
+void Replica::apply_settings(const TopicSettings& settings) {
   log_.set_settings(settings.log);
   min_isr_ = settings.min_isr;
   if (as_leader_ != nullptr) as_leader_->set_min_isr(min_isr_);
-  mark_moved();
+  mark_changed();
   advance();
 }
 
 // Images come in the order of the metadata log, so the epoch never goes back.
-void Replica::take_image(const PartitionImage& image, const TopicSettings& settings) {
+void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings) {
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
   if (is_new_epoch) epoch_begun_ = false;
@@ -111,14 +111,14 @@ void Replica::take_image(const PartitionImage& image, const TopicSettings& setti
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
   min_isr_ = settings.min_isr;
-  in_sync_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
-  take_copies(image, is_new_epoch);
-  take_settings(settings);
+  in_isr_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
+  update_role(image, is_new_epoch);
+  apply_settings(settings);
   begin_epoch();
 }
 
-void Replica::log_noticed(std::optional<JobId> job) {
-  mark_moved();
+void Replica::on_log_notice(std::optional<JobId> job) {
+  mark_changed();
   if (job.has_value() && replicated_ != nullptr) replicated_->job_ended(*job);
   if (job.has_value() && as_leader_ != nullptr) as_leader_->job_ended(*job);
   begin_epoch();
@@ -132,8 +132,8 @@ void Replica::log_noticed(std::optional<JobId> job) {
 // Happens as soon as the log is ready. If the log has an epoch above the image's, then the metadata log is not the one
 // that this log was written under, and it is not safe to write to it.
 void Replica::begin_epoch() {
-  const bool is_told = as_leader_ == nullptr || as_leader_->has_begun();
-  if ((epoch_begun_ && is_told) || log_.state() != LogState::ready) return;
+  const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
+  if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
   // What readers have seen before a restart they see after it, even if too few are in sync now.
   high_watermark_ =
       std::clamp(std::max(high_watermark_, log_.noted_high_watermark()), log_.log_start(), log_.log_end());
@@ -162,9 +162,9 @@ void Replica::advance() {
   log_.high_watermark_rose(least);
 }
 
-void Replica::mark_moved() {
-  if (std::exchange(moved_, true)) return;
-  context_.moved.push_back(number());
+void Replica::mark_changed() {
+  if (std::exchange(changed_, true)) return;
+  context_.changed.push_back(number());
 }
 
 }  // namespace ottla

@@ -46,11 +46,11 @@ struct ReplicaContext {
   Duration lag_max;              // replica.lag.time.max.ms
   size_t replication_window_size = 0;        // as in ReplicaManager::Options
   bool fetch_from_follower = false;  // as in ReplicaManager::Options
-  std::vector<LogNumber> moved;  // replicas that moved, each once, in the order in which they did
+  std::vector<LogNumber> changed;  // replicas that moved, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be written down; may name one many times
-  std::vector<AlterIsrRequest> in_sync_requests;  // to the controller
-  Instant next_look = Instant::never();         // when a replica with copies elsewhere has something to do
+  std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
+  Instant next_deadline = Instant::never();         // when a replica with copies elsewhere has something to do
 };
 
 class Replica {
@@ -96,8 +96,8 @@ class Replica {
   // A leader that was cut off may have been replaced, and then remembers old things. Asks the copies that may have been
   // elected. Returns the question's number; 0: there is nobody to ask. The replica moves when a question is confirmed.
   uint64_t ask_whether_leading();
-  [[nodiscard]] bool has_confirmed(uint64_t question) const {
-    return as_leader_ == nullptr || as_leader_->confirmed_question() >= question;
+  [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
+    return as_leader_ == nullptr || as_leader_->confirmed_question() >= leadership_check;
   }
   // Whether a consumer that wants the record at `offset` can be sent to this follower.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const {
@@ -126,33 +126,33 @@ class Replica {
   friend class ReplicationTraffic;
 
   // --- Called by Replicas and Upkeep
-  void take_image(const PartitionImage& image, const TopicSettings& settings);
-  void take_settings(const TopicSettings& settings);
+  void apply_image(const PartitionImage& image, const TopicSettings& settings);
+  void apply_settings(const TopicSettings& settings);
   // Something of its log moved, perhaps because `job` ended.
-  void log_noticed(std::optional<JobId> job);
+  void on_log_notice(std::optional<JobId> job);
   // The least offset that a copy on another broker still has to read. Compaction keeps tombstones from there on.
   [[nodiscard]] Offset read_from() const { return as_leader_ == nullptr ? Offset(INT64_MAX) : as_leader_->read_from(); }
-  [[nodiscard]] bool has_copies() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
+  [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
   // A follower has a question that is due.
-  [[nodiscard]] bool has_question() const;
+  [[nodiscard]] bool has_request_due() const;
   // Asks for another in-sync set if that is due, and takes care that somebody looks again in time.
-  void look();
+  void poll();
   // Returns how many segments left the log.
   LogResult<size_t> retain(Timestamp wall, Instant now, Marks& marks);
 
   // --- Called by ReplicationTraffic
-  [[nodiscard]] PartitionLeader::Own own() const;
-  PartitionLeader::Piece next_piece(BrokerId follower, ReplicationWindow window, size_t size_max);
+  [[nodiscard]] PartitionLeader::LocalState own() const;
+  PartitionLeader::Chunk next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max);
   void heard(BrokerId follower, const ReplicationProgress::Partition& progress);
-  void take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall);
+  void take(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
   void answered(BrokerId leader, const ReplicationResponse::Partition& answer);
-  void lost_link(BrokerId broker);
+  void on_disconnect(BrokerId broker);
 
-  void take_copies(const PartitionImage& image, bool is_new_epoch);
+  void update_role(const PartitionImage& image, bool is_new_epoch);
   void begin_epoch();
   void advance();
   void follow_high_watermark(Offset leaders);
-  void mark_moved();
+  void mark_changed();
 
   ReplicaContext& context_;
   Log& log_;
@@ -163,13 +163,13 @@ class Replica {
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
   int32_t min_isr_ = 1;
-  bool in_sync_ = false;                  // this broker is in the in-sync set
+  bool in_isr_ = false;                  // this broker is in the in-sync set
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other copies
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;
   Offset epoch_start_;           // where the log ended when this broker began to lead
   bool epoch_begun_ = false;     // the log is ready for leader_epoch_, and knows that it began if this broker leads
-  bool moved_ = false;           // stands in context_.moved
+  bool changed_ = false;           // stands in context_.moved
   std::optional<Instant> used_;  // when a request last asked for it; empty if only upkeep did
 
   std::unique_ptr<ReplicaLog> replicated_;

@@ -6,13 +6,13 @@
 
 namespace ottla {
 
-void Replica::take_copies(const PartitionImage& image, bool is_new_epoch) {
+void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   const PartitionIndex index = partition().partition;
   if (!leads() || image.replicas().size() == 1) {
     as_leader_.reset();
   } else {
     if (as_leader_ == nullptr) as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index);
-    as_leader_->take_image(image, min_isr_);
+    as_leader_->apply_image(image, min_isr_);
   }
   if (leads() || leader_ == kNoBroker) {
     as_follower_.reset();
@@ -21,7 +21,7 @@ void Replica::take_copies(const PartitionImage& image, bool is_new_epoch) {
   }
 }
 
-PartitionLeader::Own Replica::own() const {
+PartitionLeader::LocalState Replica::own() const {
   return {.ends = {.log_end = log_.log_end(), .synced_end = log_.synced_end()},
           .log_start = log_.log_start(),
           .high_watermark = high_watermark_,
@@ -29,28 +29,28 @@ PartitionLeader::Own Replica::own() const {
           .now = context_.now};
 }
 
-bool Replica::has_question() const {
-  return as_follower_ != nullptr && ready() && as_follower_->next_look() <= context_.now;
+bool Replica::has_request_due() const {
+  return as_follower_ != nullptr && ready() && as_follower_->next_deadline() <= context_.now;
 }
 
-void Replica::look() {
+void Replica::poll() {
   const bool resigns = as_leader_ != nullptr && state() == ReplicaState::failed;
   if (!ready() && !resigns) return;  // the log's notice comes here again
-  Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_look();
+  Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_deadline();
   if (as_leader_ != nullptr) {
     if (resigns) next = as_leader_->resign(context_.now);
     if (!resigns) as_leader_->maybe_alter_isr(own(), context_.lag_max);
-    if (auto request = as_leader_->take_request(context_.now)) context_.in_sync_requests.push_back(std::move(*request));
-    if (!resigns) next = as_leader_->next_look(context_.lag_max);
+    if (auto request = as_leader_->take_request(context_.now)) context_.alter_isr_requests.push_back(std::move(*request));
+    if (!resigns) next = as_leader_->next_deadline(context_.lag_max);
   }
-  if (next > context_.now) context_.next_look = std::min(context_.next_look, next);
+  if (next > context_.now) context_.next_deadline = std::min(context_.next_deadline, next);
 }
 
 // A log that loads gives notice when it is ready, and the follower is woken again.
-PartitionLeader::Piece Replica::next_piece(BrokerId follower, ReplicationWindow window, size_t size_max) {
-  if (as_leader_ == nullptr || !as_leader_->waits_in(follower, window)) return {};
-  if (ready()) return as_leader_->next_piece(follower, own(), log_, size_max);
-  as_leader_->wake_later(follower);
+PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max) {
+  if (as_leader_ == nullptr || !as_leader_->queued_in(follower, window)) return {};
+  if (ready()) return as_leader_->next_chunk(follower, own(), log_, size_max);
+  as_leader_->dequeue(follower);
   return {};
 }
 
@@ -60,37 +60,37 @@ void Replica::heard(BrokerId follower, const ReplicationProgress::Partition& pro
   if (!as_leader_->heard(follower, progress, own())) return;
   const Offset before = high_watermark_;
   advance();
-  if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_moved();
-  look();  // the follower may join
+  if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_changed();
+  poll();  // the follower may join
 }
 
 uint64_t Replica::ask_whether_leading() {
   if (as_leader_ == nullptr) return 0;
-  mark_moved();
+  mark_changed();
   return as_leader_->ask_whether_leading();
 }
 
-void Replica::take(BrokerId leader, const ReplicationBatches::Partition& copied, Timestamp wall) {
+void Replica::take(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
   if (!ready()) return as_follower_->lost(context_.now);
-  mark_moved();
-  if (!as_follower_->take(copied, log_, wall, context_.now)) return;
-  follow_high_watermark(copied.high_watermark);
-  const Offset start = std::min(copied.log_start, high_watermark_);
+  mark_changed();
+  if (!as_follower_->take(data, log_, wall, context_.now)) return;
+  follow_high_watermark(data.high_watermark);
+  const Offset start = std::min(data.log_start, high_watermark_);
   if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
 }
 
 void Replica::answered(BrokerId leader, const ReplicationResponse::Partition& answer) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
   as_follower_->answered(answer, log_, context_.now);
-  mark_moved();
+  mark_changed();
 }
 
-void Replica::lost_link(BrokerId broker) {
+void Replica::on_disconnect(BrokerId broker) {
   if (as_leader_ != nullptr) as_leader_->close(broker);
   if (as_follower_ == nullptr || as_follower_->leader() != broker) return;
   as_follower_->lost(context_.now);
-  mark_moved();
+  mark_changed();
 }
 
 void Replica::follow_high_watermark(Offset leaders) {

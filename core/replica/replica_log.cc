@@ -45,33 +45,33 @@ LogResult<> ReplicaLog::drop_prefix(Offset end) { return replica_.delete_records
 
 void ReplicaLog::observe(Observer* observer) {
   observer_ = observer;
-  told_epoch_.reset();
-  told_committed_ = Offset(0);
-  told_failure_ = false;
+  notified_epoch_.reset();
+  notified_committed_ = Offset(0);
+  notified_failure_ = false;
   unready_read_.reset();
-  replica_.mark_moved();
+  replica_.mark_changed();
 }
 
 // Each call may make the observer append, read, or stop observing, so everything is looked up anew after it.
-void ReplicaLog::tell() {
+void ReplicaLog::notify_observer() {
   const std::optional<LeaderEpoch> epoch = leading();
   // A leader whose log is being rewritten after a failed sync leads on. But one that was replaced hears so before its
   // log is cut.
   const bool is_rewriting =
-      replica_.state() == ReplicaState::loading && replica_.leads() && replica_.leader_epoch() == told_epoch_;
-  if (observer_ != nullptr && told_epoch_.has_value() && told_epoch_ != epoch && !is_rewriting) {
-    observer_->leadership_lost(*std::exchange(told_epoch_, std::nullopt));
+      replica_.state() == ReplicaState::loading && replica_.leads() && replica_.leader_epoch() == notified_epoch_;
+  if (observer_ != nullptr && notified_epoch_.has_value() && notified_epoch_ != epoch && !is_rewriting) {
+    observer_->leadership_lost(*std::exchange(notified_epoch_, std::nullopt));
   }
-  if (observer_ != nullptr && replica_.state() == ReplicaState::failed && !std::exchange(told_failure_, true)) {
+  if (observer_ != nullptr && replica_.state() == ReplicaState::failed && !std::exchange(notified_failure_, true)) {
     observer_->failed(replica_.log().state() == LogState::offline ? LogError::offline : LogError::quarantined);
   }
-  if (observer_ != nullptr && epoch.has_value() && told_epoch_ != epoch) {
-    told_epoch_ = epoch;
+  if (observer_ != nullptr && epoch.has_value() && notified_epoch_ != epoch) {
+    notified_epoch_ = epoch;
     observer_->leadership_gained(*epoch, replica_.log_end());
   }
-  if (observer_ != nullptr && replica_.high_watermark() > told_committed_) {
-    told_committed_ = replica_.high_watermark();
-    observer_->committed(told_committed_);
+  if (observer_ != nullptr && replica_.high_watermark() > notified_committed_) {
+    notified_committed_ = replica_.high_watermark();
+    observer_->committed(notified_committed_);
   }
   if (observer_ != nullptr && unready_read_.has_value() && replica_.state() != ReplicaState::loading) {
     observer_->readable(*std::exchange(unready_read_, std::nullopt));

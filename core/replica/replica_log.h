@@ -1,4 +1,4 @@
-// A replica as the log that a state machine is built on (replicated_log.h). Its observer hears what moved from tell(),
+// A replica as the log that a state machine is built on (replicated_log.h). Its observer hears what moved from notify_observer(),
 // which only ReplicaManager::take_notices() calls.
 #pragma once
 
@@ -34,14 +34,14 @@ class ReplicaLog final : public ReplicatedLog {
   // A job of the replica's log ended.
   void job_ended(JobId id) { reader_.job_ended(id); }
   // Tells the observer what has changed since the last call.
-  void tell();
+  void notify_observer();
 
  private:
   Replica& replica_;
   Observer* observer_ = nullptr;
-  std::optional<LeaderEpoch> told_epoch_;
-  Offset told_committed_;
-  bool told_failure_ = false;
+  std::optional<LeaderEpoch> notified_epoch_;
+  Offset notified_committed_;
+  bool notified_failure_ = false;
   std::optional<Offset> unready_read_;  // a read that came while the log was not ready
   RecordsReader reader_;
 };

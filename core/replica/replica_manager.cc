@@ -18,7 +18,7 @@ std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>&
   return logs;
 }
 
-constexpr Duration kMakeAgainAfter = Duration::from_ms(5);
+constexpr Duration kCreateAgainAfter = Duration::from_ms(5);
 constexpr Duration kLoadAgainAfter = Duration::from_s(1);
 
 }  // namespace
@@ -67,14 +67,14 @@ Replica* ReplicaManager::obtain(const TopicImage& topic, PartitionIndex partitio
   const PartitionImage* image = now == nullptr ? nullptr : now->find(partition);
   if (image == nullptr || !image->has_replica(options_.self) || stopping_) return nullptr;
   Place place = place_of(*now, partition);
-  if (place.log == nullptr) place = make_log(*now, partition);
+  if (place.log == nullptr) place = create_log(*now, partition);
   if (place.log == nullptr) return nullptr;
 
   auto made = std::make_unique<Replica>(context_, *place.log, now->id);
   Replica* replica = made.get();
   by_partition_[{now->id, partition}] = replica;
   replicas_.emplace(replica->number(), std::move(made));
-  replica->take_image(*image, *settings_of(*now));
+  replica->apply_image(*image, *settings_of(*now));
   place.log->load();
   return replica;
 }
@@ -104,21 +104,21 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
     for (const LogNumber number : std::exchange(to_load_, {})) {
       if (Replica* replica = find(number)) replica->log().load();
     }
-    for (const auto& [id, index] : std::exchange(to_copy_, {})) {
+    for (const auto& [id, index] : std::exchange(to_replicate_, {})) {
       const TopicImage* topic = image_->find_topic(id);
-      if (topic != nullptr && topic->find(index) != nullptr) begin_copying(*topic, index);
+      if (topic != nullptr && topic->find(index) != nullptr) start_replication(*topic, index);
     }
   }
-  if (now >= context_.next_look) look_at_copies();
-  make_more();
+  if (now >= context_.next_deadline) run_replica_timers();
+  create_pending_logs();
   maintenance_.tick(*this, context_, replicas_, now, wall);
-  if (now >= next_rest_) put_to_sleep(wall);
+  if (now >= next_idle_scan_) unload_idle_logs(wall);
 }
 
 Instant ReplicaManager::next_deadline() const {
   Instant next = std::min(load_again_, maintenance_.next_deadline());
-  if (!stopping_) next = std::min({next, next_rest_, context_.next_look, traffic_.next_deadline()});
-  if (!to_make_.empty() && !stopping_) next = std::min(next, now_ + kMakeAgainAfter);
+  if (!stopping_) next = std::min({next, next_idle_scan_, context_.next_deadline, traffic_.next_deadline()});
+  if (!to_create_.empty() && !stopping_) next = std::min(next, now_ + kCreateAgainAfter);
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
   // DeleteRecords has raised a log start. The next tick takes note of it and sets the time to write it down.
   return context_.log_starts.empty() || stopping_ ? next : std::min(next, now_);
@@ -134,7 +134,7 @@ bool ReplicaManager::completed(JobId id, JobResult&& result) {
     ours = ours || directory.logs->completed(id, std::move(result));
   }
   if (ours) collect(id);
-  go_on_stopping();
+  continue_stopping();
   return ours;
 }
 
@@ -144,10 +144,10 @@ void ReplicaManager::collect(std::optional<JobId> job) {
     for (const LogNotice& notice : directory.logs->take_notices()) {
       Replica* replica = find(notice.log);
       if (replica == nullptr) {
-        context_.moved.push_back(notice.log);
+        context_.changed.push_back(notice.log);
         continue;
       }
-      replica->log_noticed(job);
+      replica->on_log_notice(job);
       if (replica->log().state() != LogState::dormant) continue;
       to_load_.push_back(notice.log);
       load_again_ = std::min(load_again_, now_ + kLoadAgainAfter);
@@ -158,19 +158,19 @@ void ReplicaManager::collect(std::optional<JobId> job) {
 std::span<const ReplicaNotice> ReplicaManager::take_notices() {
   collect(std::nullopt);
   notices_.clear();
-  for (const LogNumber number : context_.moved) notices_.push_back({number});
-  context_.moved.clear();
+  for (const LogNumber number : context_.changed) notices_.push_back({number});
+  context_.changed.clear();
   for (const ReplicaNotice& notice : notices_) {
     Replica* replica = find(notice.number);
     if (replica == nullptr) continue;
-    replica->moved_ = false;
-    if (!replica->has_copies()) continue;
-    traffic_.moved(notice.number);
-    replica->look();
+    replica->changed_ = false;
+    if (!replica->has_other_replicas()) continue;
+    traffic_.changed(notice.number);
+    replica->poll();
   }
   for (size_t index = 0; index < notices_.size(); ++index) {
     Replica* replica = find(notices_[index].number);
-    if (replica != nullptr && replica->replicated_ != nullptr) replica->replicated_->tell();
+    if (replica != nullptr && replica->replicated_ != nullptr) replica->replicated_->notify_observer();
   }
   return notices_;
 }
@@ -178,7 +178,7 @@ std::span<const ReplicaNotice> ReplicaManager::take_notices() {
 void ReplicaManager::forget(LogNumber number) {
   const auto found = replicas_.find(number);
   if (found == replicas_.end()) return;
-  found->second->mark_moved();  // requests that wait for it find it gone
+  found->second->mark_changed();  // requests that wait for it find it gone
   by_partition_.erase({found->second->topic_id(), found->second->partition().partition});
   replicas_.erase(found);
 }
@@ -186,12 +186,12 @@ void ReplicaManager::forget(LogNumber number) {
 void ReplicaManager::stop() {
   if (std::exchange(stopping_, true)) return;
   maintenance_.stop();
-  go_on_stopping();
+  continue_stopping();
 }
 
 // The next start believes the note of how far logs are compacted only after a clean stop. So the note is saved before
 // the directories write down that the stop was clean.
-void ReplicaManager::go_on_stopping() {
+void ReplicaManager::continue_stopping() {
   if (!stopping_ || !maintenance_.stopped()) return;
   for (const Directory& directory : directories_) directory.logs->stop();
 }

@@ -4,7 +4,7 @@
 // in them, and everything else is left as it lies. From then on the partitions follow the image: one that appears gets
 // a log, one that goes is deleted, and a leader begins its epoch.
 //
-// Turn: tick() with the time; apply() when the image moved; take_notices() for what moved; sync() and speak() after the
+// Turn: tick() with the time; apply() when the image moved; take_notices() for what moved; sync() and drain_messages() after the
 // turn's appends. Jobs' results come to completed(), and what other brokers say to receive().
 //
 // A partition that nobody uses costs its part of the image and its dormant log, and nothing here. One with copies on
@@ -102,13 +102,13 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void receive(BrokerId from, const ReplicationMessage& message);
   void peer_closed(BrokerId peer);
   // Appends what other brokers have to hear.
-  void speak(std::vector<ReplicationEnvelope>& out);
+  void drain_messages(std::vector<ReplicationEnvelope>& out);
   // What the controller has to be asked. Each request must be answered once, `none` if nobody knows what became of it.
-  std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.in_sync_requests, {}); }
+  std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.alter_isr_requests, {}); }
   void answered(const AlterIsrRequest& request, AlterIsrResult answer);
 
   // What is here of partitions that nobody may lead any more. If there are many, each call tells some of them.
-  std::vector<ReplicaLogInfo> remains();
+  std::vector<ReplicaLogInfo> log_infos();
 
   // Begins the jobs that sync, seal and checkpoint everything. Appends fail from here on.
   void stop();
@@ -131,30 +131,30 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   };
 
   // replicas_apply.cc
-  void begin_following();
+  void on_first_image();
   void adopt_logs();
   void adopt(size_t directory, Log& log);
   void set_aside(size_t directory, Log& log, std::string_view why);
-  [[nodiscard]] bool is_another_topics(size_t directory, Log& log, const TopicId& topic);
+  [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
   // False: the data directory that the metadata name for this broker's replica is missing.
   bool apply_partition(const TopicImage& topic, PartitionIndex index);
   void remove(const TopicImage& topic, PartitionIndex index);
   void apply_settings(const MetadataDelta& delta);
-  void take_topic_settings(const TopicImage& topic);
-  Place make_log(const TopicImage& topic, PartitionIndex index);
+  void apply_topic_settings(const TopicImage& topic);
+  Place create_log(const TopicImage& topic, PartitionIndex index);
   // The directory for a new log, as an index; none if the one that the image names is not here.
   [[nodiscard]] std::optional<size_t> choose_directory(const PartitionImage& image) const;
   TopicSettingsPtr settings_of(const TopicImage& topic);
 
-  void make_more();
+  void create_pending_logs();
 
   // replicas_copies.cc
   Replica* find(const TopicId& topic, PartitionIndex index) override;
-  void begin_copying(const TopicImage& topic, PartitionIndex index);
-  void look_at_copies();
+  void start_replication(const TopicImage& topic, PartitionIndex index);
+  void run_replica_timers();
 
   // replicas_rest.cc
-  void put_to_sleep(Timestamp wall);
+  void unload_idle_logs(Timestamp wall);
   [[nodiscard]] bool is_idle(const Log& log, Timestamp wall);
 
   Replica* obtain(const TopicImage& topic, PartitionIndex partition);
@@ -163,9 +163,9 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   Replica* replica_of(Log& log) override;
   void forget(LogNumber number);
   void collect(std::optional<JobId> job);
-  void go_on_stopping();
+  void continue_stopping();
 
-  static constexpr size_t kMadeInTurnMax = 256;
+  static constexpr size_t kCreatedInTurnMax = 256;
 
   Options options_;
   LogSink& sink_;
@@ -178,21 +178,21 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   std::map<LogNumber, std::unique_ptr<Replica>> replicas_;
   HashMap<Key, Replica*, KeyHash> by_partition_;
   std::vector<ReplicaNotice> notices_;
-  std::deque<std::pair<TopicId, PartitionIndex>> to_make_;  // new partitions that have no log yet
-  size_t made_in_turn_ = 0;
+  std::deque<std::pair<TopicId, PartitionIndex>> to_create_;  // new partitions that have no log yet
+  size_t created_in_turn_ = 0;
   std::vector<LogNumber> to_load_;  // logs whose load failed and may succeed later
   Instant load_again_ = Instant::never();
   LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
   // Partitions with copies whose log could not be made. They are tried again with to_load_.
-  std::vector<std::pair<TopicId, PartitionIndex>> to_copy_;
-  std::set<std::pair<TopicId, PartitionIndex>> lost_;  // partitions that nobody may lead any more
+  std::vector<std::pair<TopicId, PartitionIndex>> to_replicate_;
+  std::set<std::pair<TopicId, PartitionIndex>> leaderless_;  // partitions that nobody may lead any more
   std::set<Uuid> missing_directories_;                 // that the log has told of
-  std::pair<TopicId, PartitionIndex> told_lost_;       // the last that remains() told of
+  std::pair<TopicId, PartitionIndex> last_reported_;       // the last that log_infos() told of
   // How far the walk that looks for idle logs has come, and when it goes on or begins anew.
-  size_t rest_directory_ = 0;
-  TopicPartition rest_after_{};
-  Instant next_rest_ = Instant::never();
+  size_t idle_scan_directory_ = 0;
+  TopicPartition idle_scan_after_{};
+  Instant next_idle_scan_ = Instant::never();
   Instant now_;
   Timestamp wall_;
   bool stopping_ = false;

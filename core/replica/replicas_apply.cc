@@ -21,7 +21,7 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
     settings_.erase(change.before->id);
   }
   apply_settings(delta);
-  if (first) begin_following();
+  if (first) on_first_image();
   struct Missing {
     size_t count = 0;
     std::string first;
@@ -43,10 +43,10 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
 }
 
-void ReplicaManager::begin_following() {
+void ReplicaManager::on_first_image() {
   adopt_logs();
   maintenance_.begin(now_);
-  next_rest_ = now_;
+  next_idle_scan_ = now_;
 }
 
 // Compares the logs that lie in the directories with the first image.
@@ -66,7 +66,7 @@ void ReplicaManager::adopt(size_t directory, Log& log) {
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.partition);
   if (image == nullptr) return set_aside(directory, log, "no such partition");
   if (!image->has_replica(options_.self)) return set_aside(directory, log, "not on this broker");
-  if (is_another_topics(directory, log, topic->id)) return set_aside(directory, log, "another topic of that name");
+  if (belongs_to_other_topic(directory, log, topic->id)) return set_aside(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
   if (place_of(*topic, partition.partition).log != &log) return set_aside(directory, log, "in two data directories");
   log.set_settings(settings_of(*topic)->log);
@@ -75,7 +75,7 @@ void ReplicaManager::adopt(size_t directory, Log& log) {
 // The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
 // created anew since, the checkpoint has the old id. The partition's own file then has the new one. Without such a file
 // the checkpoint is right, and if neither knows the log, its name is believed.
-bool ReplicaManager::is_another_topics(size_t directory, Log& log, const TopicId& topic) {
+bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
   const bool known = !log.topic_id().is_zero();
   const std::string path = log.folder() + "/" + std::string(kPartitionMetadataFile);
@@ -105,35 +105,35 @@ bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     remove(topic, index);
     return true;
   }
-  needs_unclean_recovery(image) ? void(lost_.emplace(topic.id, index)) : void(lost_.erase({topic.id, index}));
+  needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index)) : void(leaderless_.erase({topic.id, index}));
   if (Replica** known = by_partition_.find({topic.id, index})) {
-    (*known)->take_image(image, *settings_of(topic));
+    (*known)->apply_image(image, *settings_of(topic));
     return true;
   }
   if (place_of(topic, index).log == nullptr) {
     // Nothing changes that before the next image of the partition, so nobody tries again.
     if (!choose_directory(image).has_value()) return false;
-    if (made_in_turn_ == kMadeInTurnMax) {
-      to_make_.emplace_back(topic.id, index);
+    if (created_in_turn_ == kCreatedInTurnMax) {
+      to_create_.emplace_back(topic.id, index);
       return true;
     }
-    ++made_in_turn_;
-    if (image.replicas().size() == 1) (void)make_log(topic, index);
+    ++created_in_turn_;
+    if (image.replicas().size() == 1) (void)create_log(topic, index);
   }
-  if (image.replicas().size() > 1) begin_copying(topic, index);
+  if (image.replicas().size() > 1) start_replication(topic, index);
   return true;
 }
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
 // work, and each new partition keeps a file open until then. A partition that is asked for earlier is made at once
 // (obtain()).
-void ReplicaManager::make_more() {
-  made_in_turn_ = 0;
+void ReplicaManager::create_pending_logs() {
+  created_in_turn_ = 0;
   const bool busy = std::any_of(directories_.begin(), directories_.end(),
                                 [](const Directory& directory) { return directory.logs->syncing(); });
-  while (!busy && !to_make_.empty() && made_in_turn_ < kMadeInTurnMax) {
-    const auto [id, index] = to_make_.front();
-    to_make_.pop_front();
+  while (!busy && !to_create_.empty() && created_in_turn_ < kCreatedInTurnMax) {
+    const auto [id, index] = to_create_.front();
+    to_create_.pop_front();
     const TopicImage* topic = image_->find_topic(id);
     if (topic != nullptr && topic->find(index) != nullptr) apply_partition(*topic, index);
   }
@@ -141,7 +141,7 @@ void ReplicaManager::make_more() {
 
 // The replica is gone after this call. Requests that wait for it are woken by its number.
 void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
-  lost_.erase({topic.id, index});
+  leaderless_.erase({topic.id, index});
   const TopicPartition partition{topic.name, index};
   const Place place = place_of(topic, index);
   if (place.log == nullptr || place.log->topic_id() != topic.id) return;
@@ -167,7 +167,7 @@ std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& ima
   return chosen;
 }
 
-ReplicaManager::Place ReplicaManager::make_log(const TopicImage& topic, PartitionIndex index) {
+ReplicaManager::Place ReplicaManager::create_log(const TopicImage& topic, PartitionIndex index) {
   const TopicPartition partition{topic.name, index};
   const std::optional<size_t> directory = choose_directory(*topic.find(index));
   if (!directory.has_value()) return {};
@@ -211,7 +211,7 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
   if (first) return;
   if (node_changed) {
     image_->for_each_topic([&](const TopicImage& topic) {
-      take_topic_settings(topic);
+      apply_topic_settings(topic);
       return true;
     });
     return;
@@ -221,16 +221,16 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
     const TopicImage* topic = image_->find_topic(resource.name);
     if (topic == nullptr) continue;
     settings_.erase(topic->id);
-    take_topic_settings(*topic);
+    apply_topic_settings(*topic);
   }
 }
 
-void ReplicaManager::take_topic_settings(const TopicImage& topic) {
+void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
   const TopicSettingsPtr settings = settings_of(topic);
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionIndex partition(static_cast<int32_t>(index));
     if (Replica** known = by_partition_.find({topic.id, partition})) {
-      (*known)->take_settings(*settings);
+      (*known)->apply_settings(*settings);
     } else if (Log* log = place_of(topic, partition).log) {
       log->set_settings(settings->log);
     }

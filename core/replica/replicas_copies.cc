@@ -8,15 +8,15 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kCopyAgainAfter = Duration::from_s(1);
-constexpr size_t kRemainsToldMax = 1000;
+constexpr Duration kReplicationRetryAfter = Duration::from_s(1);
+constexpr size_t kLogInfosReportedMax = 1000;
 
 }  // namespace
 
-void ReplicaManager::begin_copying(const TopicImage& topic, PartitionIndex index) {
+void ReplicaManager::start_replication(const TopicImage& topic, PartitionIndex index) {
   if (obtain(topic, index) != nullptr || stopping_) return;
-  to_copy_.emplace_back(topic.id, index);
-  load_again_ = std::min(load_again_, now_ + kCopyAgainAfter);
+  to_replicate_.emplace_back(topic.id, index);
+  load_again_ = std::min(load_again_, now_ + kReplicationRetryAfter);
 }
 
 Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
@@ -24,20 +24,20 @@ Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
   return replica == nullptr ? nullptr : *replica;
 }
 
-void ReplicaManager::look_at_copies() {
-  context_.next_look = Instant::never();
+void ReplicaManager::run_replica_timers() {
+  context_.next_deadline = Instant::never();
   for (auto& [number, replica] : replicas_) {
-    if (replica->has_question()) replica->mark_moved();  // it is asked at the end of the turn
-    if (replica->has_copies()) replica->look();
+    if (replica->has_request_due()) replica->mark_changed();  // it is asked at the end of the turn
+    if (replica->has_other_replicas()) replica->poll();
   }
 }
 
-std::vector<ReplicaLogInfo> ReplicaManager::remains() {
+std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
   std::vector<ReplicaLogInfo> told;
-  for (size_t left = std::min(lost_.size(), kRemainsToldMax); left > 0; --left) {
-    auto at = lost_.upper_bound(told_lost_);
-    if (at == lost_.end()) at = lost_.begin();
-    told_lost_ = *at;
+  for (size_t left = std::min(leaderless_.size(), kLogInfosReportedMax); left > 0; --left) {
+    auto at = leaderless_.upper_bound(last_reported_);
+    if (at == leaderless_.end()) at = leaderless_.begin();
+    last_reported_ = *at;
     const Replica* replica = find(at->first, at->second);
     if (replica == nullptr || !replica->ready()) continue;
     const LeaderEpochs& epochs = replica->log().epochs();
@@ -59,21 +59,21 @@ void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
 void ReplicaManager::peer_closed(BrokerId peer) {
   traffic_.peer_closed(peer);
   for (auto& [number, replica] : replicas_) {
-    if (replica->has_copies()) replica->lost_link(peer);
+    if (replica->has_other_replicas()) replica->on_disconnect(peer);
   }
 }
 
-void ReplicaManager::speak(std::vector<ReplicationEnvelope>& out) {
+void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
   if (stopping_) return;
   const BrokerImage* self = image_->find_broker(options_.self);
-  traffic_.speak(self == nullptr ? -1 : self->epoch, out);
+  traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
 }
 
 void ReplicaManager::answered(const AlterIsrRequest& request, AlterIsrResult answer) {
   Replica* replica = find(request.topic, request.index);
   if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
   replica->as_leader_->answered(request.partition_epoch, answer, now_);
-  replica->mark_moved();
+  replica->mark_changed();
 }
 
 }  // namespace ottla

@@ -1,7 +1,7 @@
 // Puts logs to sleep that nobody uses, so that a broker's memory grows with the partitions in use and not with all of
 // them.
 //
-// A walk goes over all logs every kRestInterval, a few at a time. A log falls asleep in two walks: the first one begins
+// A walk goes over all logs every kIdleScanInterval, a few at a time. A log falls asleep in two walks: the first one begins
 // to write what a stop would write.
 #include <algorithm>
 
@@ -12,30 +12,30 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kRestInterval = Duration::from_s(10);
-constexpr Duration kRestStep = Duration::from_ms(100);
-constexpr size_t kRestLookedAtMax = 1024;
-constexpr size_t kRestBegunMax = 8;  // logs that begin to write in one step: others need the disk too
+constexpr Duration kIdleScanInterval = Duration::from_s(10);
+constexpr Duration kIdleScanStep = Duration::from_ms(100);
+constexpr size_t kIdleScanLogsMax = 1024;
+constexpr size_t kIdleScanFlushesMax = 8;  // logs that begin to write in one step: others need the disk too
 
 }  // namespace
 
-void ReplicaManager::put_to_sleep(Timestamp wall) {
-  next_rest_ = now_ + kRestStep;
+void ReplicaManager::unload_idle_logs(Timestamp wall) {
+  next_idle_scan_ = now_ + kIdleScanStep;
   size_t begun = 0;
-  for (size_t count = 0; count < kRestLookedAtMax && begun < kRestBegunMax; ++count) {
-    if (rest_directory_ == directories_.size()) {
+  for (size_t count = 0; count < kIdleScanLogsMax && begun < kIdleScanFlushesMax; ++count) {
+    if (idle_scan_directory_ == directories_.size()) {
       const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
-      rest_directory_ = 0;
-      next_rest_ = now_ + std::min(kRestInterval, idle);
+      idle_scan_directory_ = 0;
+      next_idle_scan_ = now_ + std::min(kIdleScanInterval, idle);
       return;
     }
-    Log* log = directories_[rest_directory_].logs->next_after(rest_after_);
+    Log* log = directories_[idle_scan_directory_].logs->next_after(idle_scan_after_);
     if (log == nullptr) {
-      ++rest_directory_;
-      rest_after_ = {};
+      ++idle_scan_directory_;
+      idle_scan_after_ = {};
       continue;
     }
-    rest_after_ = log->partition();
+    idle_scan_after_ = log->partition();
     if (!is_idle(*log, wall)) continue;
     if (log->sleep(now_)) {
       forget(log->number());
@@ -51,7 +51,7 @@ bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   const Replica* replica = find(log.number());
   if (replica == nullptr) return true;
   const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
-  if (replica->has_copies() || lost_.contains({replica->topic_id(), log.partition().partition})) return false;
+  if (replica->has_other_replicas() || leaderless_.contains({replica->topic_id(), log.partition().partition})) return false;
   if (replica->replicated_ != nullptr || (replica->used_.has_value() && now_ - *replica->used_ < idle)) return false;
   return !maintenance_.needs(log, replica->high_watermark(), wall);
 }

@@ -78,7 +78,7 @@ struct ReplicationBatches {
     Bytes batches;  // none: only the rest is news
     Offset high_watermark;
     Offset log_start;
-    uint64_t question = 0;  // whether the follower still follows in this epoch; 0: none so far
+    uint64_t leadership_check = 0;  // whether the follower still follows in this epoch; 0: none so far
   };
   ReplicationWindow window = ReplicationWindow::in_sync;
   std::vector<Partition> partitions;
@@ -88,7 +88,7 @@ struct ReplicationProgress {
   struct Partition {
     ReplicationStream stream;
     ReplicaEnds ends;
-    uint64_t question = 0;  // the latest that came, while it still followed this leader
+    uint64_t leadership_check = 0;  // the latest that came, while it still followed this leader
   };
   std::vector<Partition> partitions;
   std::array<uint64_t, kReplicationWindowCount> received{};  // bytes since the link was opened

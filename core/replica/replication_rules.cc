@@ -21,7 +21,7 @@ void set_in_sync(ReplicaStatus& copy, bool in_sync) {
   copy.in_sync = in_sync;
 }
 
-Offset end_that_counts(const ReplicaEnds& ends, bool persisted) { return persisted ? ends.synced_end : ends.log_end; }
+Offset effective_end(const ReplicaEnds& ends, bool persisted) { return persisted ? ends.synced_end : ends.log_end; }
 
 }  // namespace
 
@@ -49,8 +49,8 @@ ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted) {
 // --- Leading
 
 // Another leader may have had it cut its log in between.
-ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said) {
-  return is_planted(ReplicaBug::believes_earlier_epochs) ? said : ReplicaEnds();
+ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported) {
+  return is_planted(ReplicaBug::believes_earlier_epochs) ? reported : ReplicaEnds();
 }
 
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
@@ -73,15 +73,15 @@ Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, s
   Offset least(INT64_MAX);
   for (const KnownReplica& one : replicas) {
     const bool counts = one.in_sync || (one.asked && !is_planted(ReplicaBug::asked_do_not_count));
-    if (counts) least = std::min(least, end_that_counts(one.ends, persisted));
+    if (counts) least = std::min(least, effective_end(one.ends, persisted));
   }
   return least == Offset(INT64_MAX) ? now : std::max(now, least);
 }
 
 // Up to the start of the epoch as well: a new leader's high watermark is what it heard as a follower, and more may be
 // acknowledged.
-bool may_join_isr(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted) {
-  const Offset end = end_that_counts(said, persisted && !is_planted(ReplicaBug::joins_before_sync));
+bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epoch_start, bool persisted) {
+  const Offset end = effective_end(reported, persisted && !is_planted(ReplicaBug::joins_before_sync));
   return end >= high_watermark && (end >= epoch_start || is_planted(ReplicaBug::joins_below_epoch));
 }
 
@@ -126,12 +126,12 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 // would be enough to leave the partition without a leader until the controller has compared what is left of it.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  bool has_all = last == ShutdownKind::killed;
+  bool in_isr_or_elr = last == ShutdownKind::killed;
   if (last == ShutdownKind::power_lost) {
-    has_all = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
+    in_isr_or_elr = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
               is_planted(ReplicaBug::believes_every_memory);
   }
-  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible &= has_all;
+  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible &= in_isr_or_elr;
 }
 
 BrokerId choose_leader(const LeaderAndIsr& partition) {

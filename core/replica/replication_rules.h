@@ -56,7 +56,7 @@ struct KnownReplica {
 };
 
 // What the leader still believes of what a replica said, when a new leader epoch begins.
-ReplicaEnds ends_in_new_epoch(const ReplicaEnds& said);
+ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported);
 // How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
 // until they are there, a partition needs no more than it had before.
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding);
@@ -65,7 +65,7 @@ bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed);
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted);
 // Whether the leader may ask for an in-sync set with this replica. `epoch_start` is where the leader's log ended when
 // its epoch began.
-bool may_join_isr(const ReplicaEnds& said, Offset high_watermark, Offset epoch_start, bool persisted);
+bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epoch_start, bool persisted);
 
 // What the leader has heard of its request for another in-sync set.
 enum class AlterIsrResult : uint8_t {

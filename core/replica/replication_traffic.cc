@@ -9,11 +9,11 @@ namespace ottla {
 
 namespace {
 
-constexpr size_t kPieceSizeMax = 256 * limits::kKiB;  // of one partition, before the next has its turn
+constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, before the next has its turn
 constexpr size_t kPartitionsInMessage = 1'000;
 // A new high watermark waits so long for the next records, which carry it. Otherwise it would take a message for itself
 // after each record of a slow producer.
-constexpr Duration kHighWatermarkWaits = Duration::from_ms(5);
+constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 
 }  // namespace
 
@@ -21,38 +21,38 @@ constexpr Duration kHighWatermarkWaits = Duration::from_ms(5);
 
 void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& message, Timestamp wall) {
   wall_ = wall;
-  std::visit([&](const auto& said) { hear(from, said); }, message);
+  std::visit([&](const auto& reported) { on_message(from, reported); }, message);
 }
 
-void ReplicationTraffic::hear(BrokerId from, const ReplicationRequest& asked) {
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationRequest& asked) {
   Peer& peer = peers_[from];
   for (const ReplicationRequest::Partition& one : asked.partitions) {
     Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
     if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
-      peer.answers.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
+      peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
       continue;
     }
-    peer.answers.partitions.push_back(replica->as_leader_->open(from, asked.broker_epoch, one, replica->log()));
-    replica->mark_moved();
+    peer.responses.partitions.push_back(replica->as_leader_->open(from, asked.broker_epoch, one, replica->log()));
+    replica->mark_changed();
   }
 }
 
-void ReplicationTraffic::hear(BrokerId from, const ReplicationResponse& answered) {
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationResponse& answered) {
   for (const ReplicationResponse::Partition& one : answered.partitions) {
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->answered(from, one);
   }
 }
 
 // The bytes count as taken even if nobody wants them any more, or the leader would wait for them for ever.
-void ReplicationTraffic::hear(BrokerId from, const ReplicationBatches& copied) {
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationBatches& data) {
   Peer& peer = peers_[from];
-  for (const ReplicationBatches::Partition& one : copied.partitions) {
-    peer.progress.received[static_cast<size_t>(copied.window)] += one.batches.size();
+  for (const ReplicationBatches::Partition& one : data.partitions) {
+    peer.progress.received[static_cast<size_t>(data.window)] += one.batches.size();
     if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->take(from, one, wall_);
   }
 }
 
-void ReplicationTraffic::hear(BrokerId from, const ReplicationProgress& progress) {
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationProgress& progress) {
   Peer& peer = peers_[from];
   for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.windows[i].received = progress.received[i];
   for (const ReplicationProgress::Partition& one : progress.partitions) {
@@ -65,11 +65,11 @@ void ReplicationTraffic::hear(BrokerId from, const ReplicationProgress& progress
 void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
   if (replica.as_leader_ != nullptr) {
-    const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate news, bool is_new) {
+    const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate update, bool is_new) {
       Window& window = peers_[follower].windows[static_cast<size_t>(which)];
       if (is_new) window.waiting.push_back(replica.number());
-      const bool can_wait = news == PendingUpdate::high_watermark && !context_.fetch_from_follower;
-      window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkWaits : context_.now);
+      const bool can_wait = update == PendingUpdate::high_watermark && !context_.fetch_from_follower;
+      window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkDelay : context_.now);
     };
     replica.as_leader_->wake_followers(replica.own(), wake);
   }
@@ -83,20 +83,20 @@ void ReplicationTraffic::gather(Replica& replica) {
     last_stream_ = next;
     peers_[following.leader()].requests.partitions.push_back(*asked);
   }
-  replica.look();
+  replica.poll();
 }
 
-void ReplicationTraffic::speak(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out) {
-  for (const LogNumber number : moved_) {
+void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out) {
+  for (const LogNumber number : changed_) {
     if (Replica* replica = replicas_.find(number)) gather(*replica);
   }
-  moved_.clear();
+  changed_.clear();
   for (auto& [id, peer] : peers_) {
     if (!peer.requests.partitions.empty()) {
       peer.requests.broker_epoch = broker_epoch;
       out.push_back({.to = id, .message = std::exchange(peer.requests, {})});
     }
-    if (!peer.answers.partitions.empty()) out.push_back({.to = id, .message = std::exchange(peer.answers, {})});
+    if (!peer.responses.partitions.empty()) out.push_back({.to = id, .message = std::exchange(peer.responses, {})});
     if (!peer.progress.partitions.empty() || peer.progress.received != peer.reported_received) {
       out.push_back({.to = id, .message = peer.progress});
       peer.progress.partitions.clear();
@@ -121,7 +121,7 @@ Instant ReplicationTraffic::next_deadline() const {
 // Each partition that waits sends a piece, round after round, until the window is full or nobody waits.
 void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
                                       std::vector<ReplicationEnvelope>& out) {
-  using What = PartitionLeader::Piece::What;
+  using What = PartitionLeader::Chunk::What;
   Window& window = peer.windows[static_cast<size_t>(which)];
   if (window.due > context_.now) return;
   ReplicationBatches message{.window = which, .partitions = {}};
@@ -131,26 +131,26 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
     out.push_back({.to = to, .message = std::exchange(message, {.window = which, .partitions = {}})});
     size = 0;
   };
-  const size_t piece_size = std::min(kPieceSizeMax, context_.replication_window_size / 4);
+  const size_t chunk_size = std::min(kChunkSizeMax, context_.replication_window_size / 4);
   std::vector<LogNumber>& waiting = window.waiting;
   size_t next = 0;  // whose turn it is
   while (!waiting.empty() && window.sent - window.received < context_.replication_window_size) {
     next %= waiting.size();
     Replica* replica = replicas_.find(waiting[next]);
-    PartitionLeader::Piece piece;
-    if (replica != nullptr && replica->as_leader_ != nullptr) piece = replica->next_piece(to, which, piece_size);
-    if (piece.what == What::stream_end)
-      out.push_back({.to = to, .message = ReplicationResponse{.partitions = {piece.end}}});
-    if (piece.what != What::batches) {
+    PartitionLeader::Chunk chunk;
+    if (replica != nullptr && replica->as_leader_ != nullptr) chunk = replica->next_chunk(to, which, chunk_size);
+    if (chunk.what == What::stream_end)
+      out.push_back({.to = to, .message = ReplicationResponse{.partitions = {chunk.end}}});
+    if (chunk.what != What::batches) {
       waiting[next] = waiting.back();  // the last one has not had its turn either
       waiting.pop_back();
       continue;
     }
     ++next;
-    window.sent += piece.next.batches.size();
-    size += piece.next.batches.size();
-    message.partitions.push_back(std::move(piece.next));
-    if (size >= piece_size || message.partitions.size() == kPartitionsInMessage) send();
+    window.sent += chunk.next.batches.size();
+    size += chunk.next.batches.size();
+    message.partitions.push_back(std::move(chunk.next));
+    if (size >= chunk_size || message.partitions.size() == kPartitionsInMessage) send();
   }
   // Whoever had no turn is first next time.
   if (next < waiting.size())

@@ -27,14 +27,14 @@ class ReplicationTraffic {
   ReplicationTraffic(Finder& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
 
   // Something of this replica has moved, and others may have to hear of it at the end of the turn.
-  void moved(LogNumber number) { moved_.push_back(number); }
+  void changed(LogNumber number) { changed_.push_back(number); }
   void receive(BrokerId from, const ReplicationMessage& message, Timestamp wall);
   // What was on its way is lost. The owner tells the replicas.
   void peer_closed(BrokerId peer) { peers_.erase(peer); }
 
   // Appends what has to be said, at the end of a turn. `broker_epoch`: this broker's registration.
-  void speak(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
-  // When speak() has something to say that could wait.
+  void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
+  // When drain_messages() has something to say that could wait.
   [[nodiscard]] Instant next_deadline() const;
 
  private:
@@ -46,17 +46,17 @@ class ReplicationTraffic {
   };
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
-    ReplicationResponse answers;
+    ReplicationResponse responses;
     // For a leader: what this broker asks and tells, and how many bytes it has taken.
     ReplicationRequest requests;
     ReplicationProgress progress;
     std::array<uint64_t, kReplicationWindowCount> reported_received{};
   };
 
-  void hear(BrokerId from, const ReplicationRequest& asked);
-  void hear(BrokerId from, const ReplicationResponse& answered);
-  void hear(BrokerId from, const ReplicationBatches& copied);
-  void hear(BrokerId from, const ReplicationProgress& progress);
+  void on_message(BrokerId from, const ReplicationRequest& asked);
+  void on_message(BrokerId from, const ReplicationResponse& answered);
+  void on_message(BrokerId from, const ReplicationBatches& data);
+  void on_message(BrokerId from, const ReplicationProgress& progress);
 
   void gather(Replica& replica);
   void send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
@@ -64,7 +64,7 @@ class ReplicationTraffic {
   Finder& replicas_;
   ReplicaContext& context_;
   std::map<BrokerId, Peer> peers_;
-  std::vector<LogNumber> moved_;
+  std::vector<LogNumber> changed_;
   StreamNumber last_stream_;
   Timestamp wall_;
 };

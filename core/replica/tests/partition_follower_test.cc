@@ -33,12 +33,12 @@ TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   RecordsReader reader;
   const auto read = reader.read(world.ready("t", 0).log(), Offset(1), Offset(2), 1000);
   ASSERT_TRUE(read.ok() && read->has_value());
-  const ReplicationBatches::Partition copied{.stream = asked->stream,
+  const ReplicationBatches::Partition data{.stream = asked->stream,
                                              .start = Offset(1),
                                              .batches = (*read)->batches,
                                              .high_watermark = Offset(1),
                                              .log_start = Offset(0)};
-  EXPECT_TRUE(following.take(copied, log, world.wall, world.now));
+  EXPECT_TRUE(following.take(data, log, world.wall, world.now));
   EXPECT_EQ(log.log_end(), Offset(2));
   EXPECT_EQ(following.take_progress(log)->ends.log_end, Offset(2));
   EXPECT_FALSE(following.take_progress(log).has_value());  // nothing has moved

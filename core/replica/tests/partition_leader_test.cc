@@ -20,14 +20,14 @@ class PartitionLeaderTest : public testing::Test {
   PartitionLeaderTest() {
     world_.create_topic("t", 1, {{"ottla.durability", "replicated"}});
     append(4);
-    take_image({1, 2, 3}, 10);
+    apply_image({1, 2, 3}, 10);
     as_leader_.begin_epoch(Offset(0), own());
   }
 
   void append(int count) {
     for (int i = 0; i < count; ++i) ASSERT_TRUE(world_.append("t", 0, {"a"}).ok());
   }
-  void take_image(const std::vector<int32_t>& in_sync, int32_t partition_epoch) {
+  void apply_image(const std::vector<int32_t>& in_sync, int32_t partition_epoch) {
     ReplicaSets sets;
     for (const int32_t id : {1, 2, 3}) sets.brokers.emplace_back(id);
     for (const int32_t id : in_sync) sets.brokers.emplace_back(id);
@@ -38,10 +38,10 @@ class PartitionLeaderTest : public testing::Test {
     image.leader_epoch = kEpoch;
     image.partition_epoch = partition_epoch;
     image.sets = std::make_shared<const ReplicaSets>(std::move(sets));
-    as_leader_.take_image(image, 2);
+    as_leader_.apply_image(image, 2);
   }
   Log& log() { return world_.ready("t").log(); }
-  PartitionLeader::Own own() {
+  PartitionLeader::LocalState own() {
     return {.ends = {.log_end = log().log_end(), .synced_end = log().synced_end()},
             .log_start = log().log_start(),
             .high_watermark = high_watermark_,
@@ -56,7 +56,7 @@ class PartitionLeaderTest : public testing::Test {
                                        .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
     return as_leader_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
-  Offset hear(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
+  Offset on_message(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                            .ends = {Offset(log_end), Offset(synced_end)}};
     as_leader_.heard(BrokerId(follower), progress, own());
@@ -85,65 +85,65 @@ class PartitionLeaderTest : public testing::Test {
 TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
-  EXPECT_EQ(hear(2, 1, 4), Offset(0));
-  EXPECT_EQ(hear(3, 1, 3), Offset(3));
-  EXPECT_EQ(hear(3, 1, 4), Offset(4));
+  EXPECT_EQ(on_message(2, 1, 4), Offset(0));
+  EXPECT_EQ(on_message(3, 1, 3), Offset(3));
+  EXPECT_EQ(on_message(3, 1, 4), Offset(4));
 }
 
 TEST_F(PartitionLeaderTest, believes_nothing_that_belongs_to_an_older_stream) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
-  hear(2, 1, 4);
+  on_message(2, 1, 4);
   ASSERT_EQ(open(2, 2, 1), Verdict::accepted);  // it has lost its tail
-  EXPECT_EQ(hear(2, 1, 4), Offset(0));
-  EXPECT_EQ(hear(3, 1, 4), Offset(0));
-  EXPECT_EQ(hear(2, 2, 2), Offset(2));
+  EXPECT_EQ(on_message(2, 1, 4), Offset(0));
+  EXPECT_EQ(on_message(3, 1, 4), Offset(0));
+  EXPECT_EQ(on_message(2, 2, 2), Offset(2));
 }
 
 // An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
 TEST_F(PartitionLeaderTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
-  take_image({1, 2}, 11);
+  apply_image({1, 2}, 11);
   EXPECT_EQ(open(3, 1, 3, 3), Verdict::needs_full_truncation);
   EXPECT_EQ(open(3, 2, 0, 0), Verdict::accepted);
   EXPECT_EQ(open(2, 1, 3, 3), Verdict::accepted) << "it may be elected, so its end must not fall";
 }
 
 TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
-  take_image({1, 2}, 11);
+  apply_image({1, 2}, 11);
   open(2, 1, 0);
   open(3, 1, 0);
-  hear(2, 1, 4);
+  on_message(2, 1, 4);
   EXPECT_EQ(asks(), Ids());
-  EXPECT_EQ(hear(3, 1, 4), Offset(4));
+  EXPECT_EQ(on_message(3, 1, 4), Offset(4));
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   append(1);
-  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
   // The answer is lost, so the same request is repeated, and still counts.
   as_leader_.answered(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
-  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
   as_leader_.answered(11, AlterIsrResult::refused, now_);
-  EXPECT_EQ(hear(2, 1, 5), Offset(5));
+  EXPECT_EQ(on_message(2, 1, 5), Offset(5));
 }
 
 TEST_F(PartitionLeaderTest, gives_up_a_follower_that_stays_behind) {
   open(2, 1, 0);
   open(3, 1, 0);
-  hear(2, 1, 4);
-  hear(3, 1, 4);
+  on_message(2, 1, 4);
+  on_message(3, 1, 4);
   now_ = now_ + Duration::from_s(3600);  // nothing was written meanwhile, so nobody is behind
   EXPECT_EQ(asks(), Ids());
   append(1);
-  EXPECT_EQ(hear(2, 1, 5), Offset(4));
+  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
   now_ = now_ + kLagMax - Duration::from_ms(1);
   EXPECT_EQ(asks(), Ids());
-  EXPECT_EQ(as_leader_.next_look(kLagMax), now_ + Duration::from_ms(1));
+  EXPECT_EQ(as_leader_.next_deadline(kLagMax), now_ + Duration::from_ms(1));
   now_ = now_ + Duration::from_ms(1);
   EXPECT_EQ(asks(), (Ids{1, 2}));
-  EXPECT_EQ(hear(2, 1, 5), Offset(4));  // the controller may not have written it yet
-  take_image({1, 2}, 11);
-  EXPECT_EQ(hear(2, 1, 5), Offset(5));
+  EXPECT_EQ(on_message(2, 1, 5), Offset(4));  // the controller may not have written it yet
+  apply_image({1, 2}, 11);
+  EXPECT_EQ(on_message(2, 1, 5), Offset(5));
 }
 
 // It is always a few records behind, but never for long with the same ones.
@@ -151,8 +151,8 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
   open(2, 1, 0);
   open(3, 1, 0);
   for (int64_t end = 4; end < 50; ++end) {
-    hear(2, 1, end);
-    hear(3, 1, end - 2);
+    on_message(2, 1, end);
+    on_message(3, 1, end - 2);
     append(1);
     now_ = now_ + Duration::from_ms(500);
     EXPECT_EQ(asks(), Ids());
@@ -163,24 +163,24 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
 TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   open(2, 1, 0);
   open(3, 1, 0);
-  hear(2, 1, 4);
-  ASSERT_EQ(hear(3, 1, 4), Offset(4));
+  on_message(2, 1, 4);
+  ASSERT_EQ(on_message(3, 1, 4), Offset(4));
   EXPECT_EQ(asks(), Ids());
   persisted_ = true;
   world_.set("t", "ottla.durability", "persisted");
-  hear(2, 1, 4, 4);
-  hear(3, 1, 4, 4);
+  on_message(2, 1, 4, 4);
+  on_message(3, 1, 4, 4);
   EXPECT_EQ(asks(), Ids()) << "its own disk does not have it";
   world_.settle();
-  hear(3, 1, 4, 3);
+  on_message(3, 1, 4, 3);
   EXPECT_EQ(asks(), Ids());
-  hear(3, 1, 4, 4);
+  on_message(3, 1, 4, 4);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_TRUE(says_on_disk_);
 
   as_leader_.answered(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(asks(), Ids()) << "not at once";
-  const Instant later = as_leader_.next_look(kLagMax);
+  const Instant later = as_leader_.next_deadline(kLagMax);
   ASSERT_NE(later, Instant::never());
   now_ = later;
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
@@ -200,17 +200,17 @@ TEST_F(PartitionLeaderTest, sends_what_a_follower_lacks_and_then_the_high_waterm
   as_leader_.wake_followers(own(), wake);
   as_leader_.wake_followers(own(), wake);  // it waits already
   EXPECT_EQ(woken, std::vector{BrokerId(2)});
-  const auto next = [&] { return as_leader_.next_piece(BrokerId(2), own(), log(), 1 << 20); };
-  PartitionLeader::Piece piece = next();
-  ASSERT_EQ(piece.what, PartitionLeader::Piece::What::batches);
-  EXPECT_EQ(piece.next.start, Offset(1));
-  EXPECT_EQ(BatchView::first_of(piece.next.batches)->base_offset(), Offset(1));
-  EXPECT_EQ(next().what, PartitionLeader::Piece::What::nothing);
+  const auto next = [&] { return as_leader_.next_chunk(BrokerId(2), own(), log(), 1 << 20); };
+  PartitionLeader::Chunk chunk = next();
+  ASSERT_EQ(chunk.what, PartitionLeader::Chunk::What::batches);
+  EXPECT_EQ(chunk.next.start, Offset(1));
+  EXPECT_EQ(BatchView::first_of(chunk.next.batches)->base_offset(), Offset(1));
+  EXPECT_EQ(next().what, PartitionLeader::Chunk::What::nothing);
   high_watermark_ = Offset(4);
-  piece = next();
-  ASSERT_EQ(piece.what, PartitionLeader::Piece::What::batches);
-  EXPECT_TRUE(piece.next.batches.empty());
-  EXPECT_EQ(piece.next.high_watermark, Offset(4));
+  chunk = next();
+  ASSERT_EQ(chunk.what, PartitionLeader::Chunk::What::batches);
+  EXPECT_TRUE(chunk.next.batches.empty());
+  EXPECT_EQ(chunk.next.high_watermark, Offset(4));
 }
 
 }  // namespace

@@ -16,15 +16,15 @@ class ReplicationTrafficTest : public testing::Test {
   // What this broker says in a turn.
   std::vector<ReplicationMessage> turn() {
     world.take_notices();
-    std::vector<ReplicationEnvelope> said;
-    world.replicas().speak(said);
+    std::vector<ReplicationEnvelope> reported;
+    world.replicas().drain_messages(reported);
     std::vector<ReplicationMessage> messages;
-    for (ReplicationEnvelope& one : said) messages.push_back(std::move(one.message));
+    for (ReplicationEnvelope& one : reported) messages.push_back(std::move(one.message));
     return messages;
   }
   // What it says of one kind.
   template <class Message>
-  std::vector<typename Message::Partition> said() {
+  std::vector<typename Message::Partition> reported() {
     std::vector<typename Message::Partition> all;
     for (const ReplicationMessage& message : turn()) {
       const auto* one = std::get_if<Message>(&message);
@@ -51,8 +51,8 @@ class ReplicationTrafficTest : public testing::Test {
   }
 
   // The other broker tells what it has.
-  void tell(int32_t partition, const ReplicaEnds& ends, uint64_t question = 0) {
-    const ReplicationProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .question = question};
+  void notify_observer(int32_t partition, const ReplicaEnds& ends, uint64_t leadership_check = 0) {
+    const ReplicationProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .leadership_check = leadership_check};
     world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .received = {}});
     world.take_notices();
   }
@@ -71,14 +71,14 @@ TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_
   }
   world.settle();
   follow(kPartitions);
-  const auto first = said<ReplicationBatches>();
+  const auto first = reported<ReplicationBatches>();
   ASSERT_LT(first.size(), static_cast<size_t>(kPartitions));
   ASSERT_EQ(first.front().stream.index, PartitionIndex(0));
 
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
-  EXPECT_TRUE(said<ReplicationBatches>().empty());
+  EXPECT_TRUE(reported<ReplicationBatches>().empty());
   world.assign("t", 0, {1, 2}, {1, 2});
-  const auto next = said<ReplicationBatches>();
+  const auto next = reported<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().start, Offset(1));
   EXPECT_FALSE(next.front().batches.empty());
@@ -96,9 +96,9 @@ TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_w
   world.settle();
   ASSERT_EQ(replica.state(), ReplicaState::leading);
   follow(1);
-  const auto answers = said<ReplicationResponse>();
-  ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers.front().verdict, ReplicationResponse::Verdict::accepted);
+  const auto responses = reported<ReplicationResponse>();
+  ASSERT_EQ(responses.size(), 1U);
+  EXPECT_EQ(responses.front().verdict, ReplicationResponse::Verdict::accepted);
 }
 
 // Before it hears the answer, the controller may have added the follower and elected it.
@@ -108,17 +108,17 @@ TEST_F(ReplicationTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_le
   Replica& replica = world.ready("t");
   EXPECT_EQ(replica.ask_whether_leading(), 0U);
   follow(1);
-  said<ReplicationResponse>();
-  tell(0, {Offset(0), Offset(0)});
+  reported<ReplicationResponse>();
+  notify_observer(0, {Offset(0), Offset(0)});
   ASSERT_EQ(world.replicas().take_alter_isr_requests().size(), 1U);
-  const uint64_t question = replica.ask_whether_leading();
-  ASSERT_NE(question, 0U);
-  const auto asked = said<ReplicationBatches>();
+  const uint64_t leadership_check = replica.ask_whether_leading();
+  ASSERT_NE(leadership_check, 0U);
+  const auto asked = reported<ReplicationBatches>();
   ASSERT_EQ(asked.size(), 1U);
-  EXPECT_EQ(asked.front().question, question);
-  EXPECT_FALSE(replica.has_confirmed(question));
-  tell(0, {Offset(0), Offset(0)}, question);
-  EXPECT_TRUE(replica.has_confirmed(question));
+  EXPECT_EQ(asked.front().leadership_check, leadership_check);
+  EXPECT_FALSE(replica.has_confirmed(leadership_check));
+  notify_observer(0, {Offset(0), Offset(0)}, leadership_check);
+  EXPECT_TRUE(replica.has_confirmed(leadership_check));
 }
 
 // Otherwise each record of a slow producer would cost a second message to every follower.
@@ -127,24 +127,24 @@ TEST_F(ReplicationTrafficTest, lets_a_new_high_watermark_wait_for_the_next_recor
   world.assign("t", 0, {1, 2}, {1, 2});
   world.settle();
   follow(1);
-  said<ReplicationResponse>();
+  reported<ReplicationResponse>();
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
-  ASSERT_EQ(said<ReplicationBatches>().size(), 1U);
-  tell(0, {Offset(1), Offset(1)});
+  ASSERT_EQ(reported<ReplicationBatches>().size(), 1U);
+  notify_observer(0, {Offset(1), Offset(1)});
   ASSERT_EQ(world.ready("t").high_watermark(), Offset(1));
-  EXPECT_TRUE(said<ReplicationBatches>().empty());
+  EXPECT_TRUE(reported<ReplicationBatches>().empty());
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   world.settle();
-  const auto next = said<ReplicationBatches>();
+  const auto next = reported<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().high_watermark, Offset(1));
 
-  tell(0, {Offset(2), Offset(2)});
-  EXPECT_TRUE(said<ReplicationBatches>().empty());
+  notify_observer(0, {Offset(2), Offset(2)});
+  EXPECT_TRUE(reported<ReplicationBatches>().empty());
   EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(5));
   world.pass(Duration::from_ms(5));
-  const auto last = said<ReplicationBatches>();
+  const auto last = reported<ReplicationBatches>();
   ASSERT_EQ(last.size(), 1U);
   EXPECT_EQ(last.front().high_watermark, Offset(2));
   EXPECT_TRUE(last.front().batches.empty());
@@ -157,15 +157,15 @@ TEST_F(ReplicationTrafficTest, tells_a_new_log_start_together_with_the_next_ques
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
   follow(1);
-  said<ReplicationBatches>();
-  tell(0, {Offset(1), Offset(1)});
+  reported<ReplicationBatches>();
+  notify_observer(0, {Offset(1), Offset(1)});
   Replica& replica = world.ready("t");
   ASSERT_EQ(replica.high_watermark(), Offset(1));
   ASSERT_TRUE(replica.delete_records(Offset(1)).ok());
-  const uint64_t question = replica.ask_whether_leading();
-  const auto asked = said<ReplicationBatches>();
+  const uint64_t leadership_check = replica.ask_whether_leading();
+  const auto asked = reported<ReplicationBatches>();
   ASSERT_EQ(asked.size(), 1U);
-  EXPECT_EQ(asked.front().question, question);
+  EXPECT_EQ(asked.front().leadership_check, leadership_check);
   EXPECT_EQ(asked.front().log_start, Offset(1));
 }
 
@@ -176,7 +176,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
   world.ready("t");
   const auto answer = [&](ReplicationResponse::Verdict verdict, Offset start) {
     world.pass(Duration::from_s(1));
-    const auto asked = said<ReplicationRequest>();
+    const auto asked = reported<ReplicationRequest>();
     ASSERT_EQ(asked.size(), 1U);
     const ReplicationResponse::Partition one{
         .stream = asked.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
@@ -186,12 +186,12 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     BytesBuffer changed;
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
-    const ReplicationBatches::Partition copied{.stream = asked.front().stream,
+    const ReplicationBatches::Partition data{.stream = asked.front().stream,
                                                .start = {},
                                                .batches = changed.freeze(),
                                                .high_watermark = {},
                                                .log_start = {}};
-    world.replicas().receive(kOther, ReplicationBatches{.partitions = {copied}});
+    world.replicas().receive(kOther, ReplicationBatches{.partitions = {data}});
     world.settle();
   };
   answer(ReplicationResponse::Verdict::needs_full_truncation, Offset(-5));
@@ -207,7 +207,7 @@ TEST_F(ReplicationTrafficTest, asks_less_and_less_often_while_the_leader_is_not_
   size_t questions = 0;
   for (int step = 0; step < 1000; ++step) {
     world.pass(Duration::from_ms(10));
-    for (const ReplicationRequest::Partition& one : said<ReplicationRequest>()) {
+    for (const ReplicationRequest::Partition& one : reported<ReplicationRequest>()) {
       ++questions;
       const ReplicationResponse::Partition no{.stream = one.stream, .epoch_end = {}, .log_start = {}};
       world.replicas().receive(kOther, ReplicationResponse{.partitions = {no}});
