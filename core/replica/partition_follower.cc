@@ -47,31 +47,31 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
                                        .last_epoch = log.epochs().latest()};
 }
 
-void PartitionFollower::answered(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
-  if (answer.stream.number != stream_ || stream_ == StreamNumber()) return;
-  if (answer.log_start < Offset(0)) return retry_with_backoff(now);
-  switch (answer.verdict) {
+void PartitionFollower::on_response(const ReplicationResponse::Partition& response, Log& log, Instant now) {
+  if (response.stream.number != stream_ || stream_ == StreamNumber()) return;
+  if (response.log_start < Offset(0)) return retry_with_backoff(now);
+  switch (response.verdict) {
     case ReplicationResponse::Verdict::accepted:
       is_open_ = true;
       backoff_ = kBackoffMin;
       return;
-    case ReplicationResponse::Verdict::diverged: return cut(answer, log, now);
+    case ReplicationResponse::Verdict::diverged: return cut(response, log, now);
     case ReplicationResponse::Verdict::needs_full_truncation:
       start_inside_batch_.reset();
-      return retry_after(now, log.restart_at(answer.log_start).ok() ? Duration() : kErrorBackoff);
+      return retry_after(now, log.restart_at(response.log_start).ok() ? Duration() : kErrorBackoff);
     case ReplicationResponse::Verdict::not_ready: return retry_with_backoff(now);
     case ReplicationResponse::Verdict::offset_out_of_range: return retry_after(now, Duration());
   }
 }
 
-void PartitionFollower::cut(const ReplicationResponse::Partition& answer, Log& log, Instant now) {
-  const Offset end = truncation_point(log.log_end(), answer.epoch_end, log.epoch_end(answer.epoch_end.epoch));
+void PartitionFollower::cut(const ReplicationResponse::Partition& response, Log& log, Instant now) {
+  const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
   if (is_planted(ReplicaBug::empty_epoch_kept) && end == log.log_end()) return retry_after(now, kBackoffMin);
-  const auto cut = end < log.log_start() ? log.restart_at(answer.log_start) : log.truncate_to(end);
+  const auto cut = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
   retry_after(now, cut.ok() ? Duration() : kErrorBackoff);
 }
 
-bool PartitionFollower::take(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now) {
+bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now) {
   if (!is_open_ || data.stream.number != stream_) return false;
   bool is_valid = data.start == next_offset(log);
   for (BytesView rest = data.batches; is_valid && !rest.empty();) {
@@ -110,6 +110,6 @@ std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(c
       .stream = {.topic = topic_, .index = index_, .number = stream_}, .ends = ends, .leadership_check = check_};
 }
 
-void PartitionFollower::lost(Instant now) { retry_with_backoff(now); }
+void PartitionFollower::on_disconnect(Instant now) { retry_with_backoff(now); }
 
 }  // namespace ottla

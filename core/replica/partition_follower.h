@@ -24,13 +24,13 @@ class PartitionFollower {
   // The question that is due, as the stream `number`. The log is ready.
   std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
                                                      Instant now);
-  void answered(const ReplicationResponse::Partition& answer, Log& log, Instant now);
+  void on_response(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Appends what has come. Returns false if it belongs to an older stream, or if the follower has to ask again.
-  bool take(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
+  bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
   // What the leader has to hear: both ends, when either has moved.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
   // The link to the leader has ended.
-  void lost(Instant now);
+  void on_disconnect(Instant now);
 
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
 
@@ -39,7 +39,7 @@ class PartitionFollower {
 
   void retry_after(Instant now, Duration pause);
   void retry_with_backoff(Instant now);  // after a pause that doubles each time
-  void cut(const ReplicationResponse::Partition& answer, Log& log, Instant now);
+  void cut(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Where the leader sends from.
   [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
 

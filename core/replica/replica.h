@@ -143,9 +143,9 @@ class Replica {
   // --- Called by ReplicationTraffic
   [[nodiscard]] PartitionLeader::LocalState own() const;
   PartitionLeader::Chunk next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max);
-  void heard(BrokerId follower, const ReplicationProgress::Partition& progress);
-  void take(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
-  void answered(BrokerId leader, const ReplicationResponse::Partition& answer);
+  void on_progress(BrokerId follower, const ReplicationProgress::Partition& progress);
+  void on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
+  void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
 
   void update_role(const PartitionImage& image, bool is_new_epoch);

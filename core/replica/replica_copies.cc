@@ -54,10 +54,10 @@ PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow 
   return {};
 }
 
-void Replica::heard(BrokerId follower, const ReplicationProgress::Partition& progress) {
+void Replica::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress) {
   if (as_leader_ == nullptr || !ready()) return;
   const uint64_t confirmed = as_leader_->confirmed_question();
-  if (!as_leader_->heard(follower, progress, own())) return;
+  if (!as_leader_->on_progress(follower, progress, own())) return;
   const Offset before = high_watermark_;
   advance();
   if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_changed();
@@ -70,26 +70,26 @@ uint64_t Replica::ask_whether_leading() {
   return as_leader_->ask_whether_leading();
 }
 
-void Replica::take(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall) {
+void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
-  if (!ready()) return as_follower_->lost(context_.now);
+  if (!ready()) return as_follower_->on_disconnect(context_.now);
   mark_changed();
-  if (!as_follower_->take(data, log_, wall, context_.now)) return;
+  if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
   const Offset start = std::min(data.log_start, high_watermark_);
   if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
 }
 
-void Replica::answered(BrokerId leader, const ReplicationResponse::Partition& answer) {
+void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
-  as_follower_->answered(answer, log_, context_.now);
+  as_follower_->on_response(response, log_, context_.now);
   mark_changed();
 }
 
 void Replica::on_disconnect(BrokerId broker) {
   if (as_leader_ != nullptr) as_leader_->close(broker);
   if (as_follower_ == nullptr || as_follower_->leader() != broker) return;
-  as_follower_->lost(context_.now);
+  as_follower_->on_disconnect(context_.now);
   mark_changed();
 }
 

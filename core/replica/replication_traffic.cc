@@ -24,22 +24,22 @@ void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& messag
   std::visit([&](const auto& reported) { on_message(from, reported); }, message);
 }
 
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationRequest& asked) {
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationRequest& request) {
   Peer& peer = peers_[from];
-  for (const ReplicationRequest::Partition& one : asked.partitions) {
+  for (const ReplicationRequest::Partition& one : request.partitions) {
     Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
     if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
       peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
       continue;
     }
-    peer.responses.partitions.push_back(replica->as_leader_->open(from, asked.broker_epoch, one, replica->log()));
+    peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, one, replica->log()));
     replica->mark_changed();
   }
 }
 
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationResponse& answered) {
-  for (const ReplicationResponse::Partition& one : answered.partitions) {
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->answered(from, one);
+void ReplicationTraffic::on_message(BrokerId from, const ReplicationResponse& on_response) {
+  for (const ReplicationResponse::Partition& one : on_response.partitions) {
+    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_response(from, one);
   }
 }
 
@@ -48,7 +48,7 @@ void ReplicationTraffic::on_message(BrokerId from, const ReplicationBatches& dat
   Peer& peer = peers_[from];
   for (const ReplicationBatches::Partition& one : data.partitions) {
     peer.progress.received[static_cast<size_t>(data.window)] += one.batches.size();
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->take(from, one, wall_);
+    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_batches(from, one, wall_);
   }
 }
 
@@ -56,7 +56,7 @@ void ReplicationTraffic::on_message(BrokerId from, const ReplicationProgress& pr
   Peer& peer = peers_[from];
   for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.windows[i].received = progress.received[i];
   for (const ReplicationProgress::Partition& one : progress.partitions) {
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->heard(from, one);
+    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_progress(from, one);
   }
 }
 
@@ -79,9 +79,9 @@ void ReplicationTraffic::gather(Replica& replica) {
     peers_[following.leader()].progress.partitions.push_back(*progress);
   }
   const StreamNumber next(last_stream_.value() + 1);
-  if (const auto asked = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
+  if (const auto request = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
     last_stream_ = next;
-    peers_[following.leader()].requests.partitions.push_back(*asked);
+    peers_[following.leader()].requests.partitions.push_back(*request);
   }
   replica.poll();
 }

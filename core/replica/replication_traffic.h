@@ -53,8 +53,8 @@ class ReplicationTraffic {
     std::array<uint64_t, kReplicationWindowCount> reported_received{};
   };
 
-  void on_message(BrokerId from, const ReplicationRequest& asked);
-  void on_message(BrokerId from, const ReplicationResponse& answered);
+  void on_message(BrokerId from, const ReplicationRequest& request);
+  void on_message(BrokerId from, const ReplicationResponse& on_response);
   void on_message(BrokerId from, const ReplicationBatches& data);
   void on_message(BrokerId from, const ReplicationProgress& progress);
 
