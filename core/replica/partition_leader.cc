@@ -125,7 +125,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   return answer;
 }
 
-bool PartitionLeader::heard(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own) {
+bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
@@ -307,7 +307,7 @@ std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
   return pending_isr_;
 }
 
-void PartitionLeader::answered(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
+void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
   if (!pending_isr_.has_value() || pending_isr_->partition_epoch != partition_epoch) return;
   if (is_planted(ReplicaBug::lost_answer_awaited) && answer == AlterIsrResult::none) return;
   in_flight_ = false;

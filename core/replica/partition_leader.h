@@ -72,7 +72,7 @@ class PartitionLeader {
   ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
                              const Log& log);
   // The follower tells what it has. Returns false if this belongs to an older stream.
-  bool heard(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own);
+  bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own);
   void close(BrokerId follower);
   // Whether the follower's copy has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
@@ -132,7 +132,7 @@ class PartitionLeader {
   Instant resign(Instant now);
   // The request that has to be sent now. It stays under way until it is answered.
   std::optional<AlterIsrRequest> take_request(Instant now);
-  void answered(int32_t partition_epoch, AlterIsrResult answer, Instant now);
+  void on_alter_isr_result(int32_t partition_epoch, AlterIsrResult answer, Instant now);
 
  private:
   struct Follower {

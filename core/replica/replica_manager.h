@@ -105,7 +105,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void drain_messages(std::vector<ReplicationEnvelope>& out);
   // What the controller has to be asked. Each request must be answered once, `none` if nobody knows what became of it.
   std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.alter_isr_requests, {}); }
-  void answered(const AlterIsrRequest& request, AlterIsrResult answer);
+  void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult answer);
 
   // What is here of partitions that nobody may lead any more. If there are many, each call tells some of them.
   std::vector<ReplicaLogInfo> log_infos();

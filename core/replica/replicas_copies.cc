@@ -69,10 +69,10 @@ void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
   traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
 }
 
-void ReplicaManager::answered(const AlterIsrRequest& request, AlterIsrResult answer) {
+void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult answer) {
   Replica* replica = find(request.topic, request.index);
   if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
-  replica->as_leader_->answered(request.partition_epoch, answer, now_);
+  replica->as_leader_->on_alter_isr_result(request.partition_epoch, answer, now_);
   replica->mark_changed();
 }
 

@@ -59,7 +59,7 @@ class PartitionLeaderTest : public testing::Test {
   Offset on_message(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                            .ends = {Offset(log_end), Offset(synced_end)}};
-    as_leader_.heard(BrokerId(follower), progress, own());
+    as_leader_.on_progress(BrokerId(follower), progress, own());
     return high_watermark_ = as_leader_.next_high_watermark(own());
   }
   // The members of the set that the leader asks for now.
@@ -119,11 +119,11 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   append(1);
   EXPECT_EQ(on_message(2, 1, 5), Offset(4));
   // The answer is lost, so the same request is repeated, and still counts.
-  as_leader_.answered(11, AlterIsrResult::none, now_);
+  as_leader_.on_alter_isr_result(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_EQ(on_message(2, 1, 5), Offset(4));
-  as_leader_.answered(11, AlterIsrResult::refused, now_);
+  as_leader_.on_alter_isr_result(11, AlterIsrResult::refused, now_);
   EXPECT_EQ(on_message(2, 1, 5), Offset(5));
 }
 
@@ -178,7 +178,7 @@ TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   EXPECT_TRUE(says_on_disk_);
 
-  as_leader_.answered(10, AlterIsrResult::refused, now_);
+  as_leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(asks(), Ids()) << "not at once";
   const Instant later = as_leader_.next_deadline(kLagMax);
   ASSERT_NE(later, Instant::never());
