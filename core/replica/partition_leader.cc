@@ -89,11 +89,11 @@ PartitionLeader::Follower* PartitionLeader::find(BrokerId follower) {
 }
 
 ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t broker_epoch,
-                                             const ReplicationRequest::Partition& asked, const Log& log) {
-  ReplicationResponse::Partition answer{.stream = asked.stream, .epoch_end = {}, .log_start = log.log_start()};
+                                             const ReplicationRequest::Partition& in_pending_isr, const Log& log) {
+  ReplicationResponse::Partition answer{.stream = in_pending_isr.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
   // A follower that knows a newer version of the partition may have left the in-sync set by it.
-  const bool is_known = asked.leader_epoch == leader_epoch_ && asked.partition_epoch <= partition_epoch_;
+  const bool is_known = in_pending_isr.leader_epoch == leader_epoch_ && in_pending_isr.partition_epoch <= partition_epoch_;
   if (one == nullptr || !begun_ || !is_known) return answer;
   *one = {.id = follower,
           .in_isr_or_elr = one->in_isr_or_elr,
@@ -104,22 +104,22 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
           .catch_up_target_at = one->catch_up_target_at};
   // It may have lost its tail since it spoke last.
   if (!is_planted(ReplicaBug::old_streams_believed)) known(*one).ends = {};
-  const bool is_empty = asked.log_start == asked.log_end;
+  const bool is_empty = in_pending_isr.log_start == in_pending_isr.log_end;
   // An empty log has no epoch to compare. If its start comes from a deletion that a power cut has taken from this log,
   // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
-  answer.epoch_end = log.epoch_end(asked.last_epoch);
-  if (needs_full_truncation(asked.log_start, asked.log_end, log.log_start()) || (is_empty && asked.log_end > empty_end_max) ||
-      (!is_empty && !one->in_isr_or_elr && asked.log_end < log.forgotten_end() &&
+  answer.epoch_end = log.epoch_end(in_pending_isr.last_epoch);
+  if (needs_full_truncation(in_pending_isr.log_start, in_pending_isr.log_end, log.log_start()) || (is_empty && in_pending_isr.log_end > empty_end_max) ||
+      (!is_empty && !one->in_isr_or_elr && in_pending_isr.log_end < log.forgotten_end() &&
        !is_planted(ReplicaBug::tombstones_missed))) {
     answer.verdict = Verdict::needs_full_truncation;
-  } else if (!is_empty && (answer.epoch_end.epoch != asked.last_epoch || answer.epoch_end.end_offset < asked.log_end)) {
+  } else if (!is_empty && (answer.epoch_end.epoch != in_pending_isr.last_epoch || answer.epoch_end.end_offset < in_pending_isr.log_end)) {
     answer.verdict = Verdict::diverged;
   } else {
     answer.verdict = Verdict::accepted;
-    one->stream = asked.stream.number;
-    one->log_start = asked.log_start;
-    one->sent_end = asked.log_end;
+    one->stream = in_pending_isr.stream.number;
+    one->log_start = in_pending_isr.log_start;
+    one->sent_end = in_pending_isr.log_end;
     one->forgotten_end = log.forgotten_end();
   }
   return answer;
@@ -264,7 +264,7 @@ void PartitionLeader::maybe_alter_isr(const LocalState& own, Duration lag_max) {
   const bool on_disk = !on_disk_ && members.size() >= min_isr_ && all_on_disk(own);
   if (!changes && !on_disk) return;
   for (const Follower& one : followers_) {
-    known(one).asked = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
+    known(one).in_pending_isr = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
   }
   pending_isr_ = {.topic = topic_,
             .index = index_,
@@ -320,7 +320,7 @@ void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResul
 void PartitionLeader::clear_pending_isr() {
   pending_isr_.reset();
   in_flight_ = false;
-  for (KnownReplica& one : known_) one.asked = false;
+  for (KnownReplica& one : known_) one.in_pending_isr = false;
 }
 
 }  // namespace ottla

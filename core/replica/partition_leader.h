@@ -69,7 +69,7 @@ class PartitionLeader {
 
   // --- Streams (messages.h)
 
-  ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& asked,
+  ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& in_pending_isr,
                              const Log& log);
   // The follower tells what it has. Returns false if this belongs to an older stream.
   bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own);
@@ -90,7 +90,7 @@ class PartitionLeader {
   void wake_followers(const LocalState& own, Wake wake) {
     for (size_t i = 0; i < followers_.size(); ++i) {
       Follower& one = followers_[i];
-      const bool counts = known_[i + 1].in_sync || known_[i + 1].asked;
+      const bool counts = known_[i + 1].in_sync || known_[i + 1].in_pending_isr;
       const ReplicationWindow window = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
       const PendingUpdate update = pending_update(one, own);
       if (update == PendingUpdate::none || (one.queued_in == window && one.queued_with >= update)) continue;
@@ -162,7 +162,7 @@ class PartitionLeader {
   }
   // Whether the controller may have elected the follower: it has everything, or the leader has asked for it.
   [[nodiscard]] bool may_lead(const Follower& follower) const {
-    return follower.in_isr_or_elr || known_[static_cast<size_t>(&follower - followers_.data()) + 1].asked;
+    return follower.in_isr_or_elr || known_[static_cast<size_t>(&follower - followers_.data()) + 1].in_pending_isr;
   }
   [[nodiscard]] PendingUpdate pending_update(const Follower& follower, const LocalState& own) const;
   Follower* find(BrokerId follower);

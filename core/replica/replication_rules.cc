@@ -62,7 +62,7 @@ size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
 // elect an eligible one that lacks the record.
 bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed) {
   const auto counts = [](const KnownReplica& one) {
-    return one.in_sync || (one.asked && is_planted(ReplicaBug::asked_are_enough));
+    return one.in_sync || (one.in_pending_isr && is_planted(ReplicaBug::asked_are_enough));
   };
   return static_cast<size_t>(std::ranges::count_if(replicas, counts)) >= needed;
 }
@@ -72,7 +72,7 @@ Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, s
   if (!has_min_isr(replicas, needed) && !is_planted(ReplicaBug::moves_below_min)) return now;
   Offset least(INT64_MAX);
   for (const KnownReplica& one : replicas) {
-    const bool counts = one.in_sync || (one.asked && !is_planted(ReplicaBug::asked_do_not_count));
+    const bool counts = one.in_sync || (one.in_pending_isr && !is_planted(ReplicaBug::asked_do_not_count));
     if (counts) least = std::min(least, effective_end(one.ends, persisted));
   }
   return least == Offset(INT64_MAX) ? now : std::max(now, least);

@@ -52,7 +52,7 @@ ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted);
 struct KnownReplica {
   ReplicaEnds ends;      // as it said in this leader epoch, and by its latest stream
   bool in_sync = false;  // as the controller has written
-  bool asked = false;    // the leader has asked for an in-sync set that has it, and does not know the answer
+  bool in_pending_isr = false;    // the leader has asked for an in-sync set that has it, and does not know the answer
 };
 
 // What the leader still believes of what a replica said, when a new leader epoch begins.

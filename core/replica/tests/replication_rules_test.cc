@@ -23,7 +23,7 @@ TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, true), Offset(6));
   EXPECT_EQ(next_high_watermark(Offset(8), replicas, 2, false), Offset(8));
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 3, false), Offset(2));
-  replicas[2].asked = true;
+  replicas[2].in_pending_isr = true;
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, false), Offset(5));
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 3, false), Offset(2));
 }
