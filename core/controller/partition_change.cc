@@ -72,15 +72,15 @@ LiveBrokers live_brokers(const Operation& operation) {
 
 PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t needed)
     : before_(partition) {
-  copies_.reserve(partition.replicas().size());
+  replicas_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
     const auto found = std::ranges::lower_bound(live, id, {}, &LiveBroker::id);
-    copies_.push_back({.broker = id,
+    replicas_.push_back({.broker = id,
                        .in_sync = contains(partition.isr(), id),
                        .eligible = contains(partition.elr(), id),
                        .available = found != live.end() && found->id == id && has_copy(partition, *found)});
   }
-  now_ = {.copies = copies_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
+  now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
@@ -88,13 +88,13 @@ void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId most) {
   if (now_.leader != kNoBroker) return;
   BrokerId next = choose_leader(now_);
   if (next == kNoBroker && allow_unclean) {
-    const ReplicaStatus* copy = find_replica(now_, most);
-    if (copy == nullptr || !copy->available) {
-      const auto first = std::ranges::find(copies_, true, &ReplicaStatus::available);
-      copy = first == copies_.end() ? nullptr : &*first;
+    const ReplicaStatus* replica = find_replica(now_, most);
+    if (replica == nullptr || !replica->available) {
+      const auto first = std::ranges::find(replicas_, true, &ReplicaStatus::available);
+      replica = first == replicas_.end() ? nullptr : &*first;
     }
-    if (copy == nullptr) return;
-    next = copy->broker;
+    if (replica == nullptr) return;
+    next = replica->broker;
     is_clean_ = false;
   }
   if (next == kNoBroker) return;
@@ -105,9 +105,9 @@ void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId most) {
 std::optional<PartitionChange> PartitionChangeBuilder::change() const {
   std::vector<BrokerId> in_sync;
   std::vector<BrokerId> eligible;
-  for (const ReplicaStatus& copy : copies_) {
-    if (copy.in_sync) in_sync.push_back(copy.broker);
-    if (copy.eligible) eligible.push_back(copy.broker);
+  for (const ReplicaStatus& replica : replicas_) {
+    if (replica.in_sync) in_sync.push_back(replica.broker);
+    if (replica.eligible) eligible.push_back(replica.broker);
   }
   std::vector<BrokerId> last_leader;
   if (now_.leader == kNoBroker && now_.last_leader != kNoBroker) last_leader.push_back(now_.last_leader);
@@ -142,8 +142,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 
   PartitionChangeBuilder decided(partition, live, promise.needed);
   LeaderAndIsr& now = decided.now();
-  ReplicaStatus* copy = find_replica(now, broker);
-  if (copy != nullptr) copy->available = event.what == What::serves && has_copy(partition, event.broker);
+  ReplicaStatus* replica = find_replica(now, broker);
+  if (replica != nullptr) replica->available = event.what == What::serves && has_copy(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
       // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
@@ -162,7 +162,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     case What::serves:
     case What::election: break;
     case What::preferred_election: {
-      ReplicaStatus& preferred = now.copies.front();
+      ReplicaStatus& preferred = now.replicas.front();
       const bool has_all = preferred.in_sync || is_planted(ControllerBug::preferred_leads_early);
       if (now.leader == preferred.broker || !has_all || !preferred.available) return std::nullopt;
       lead(now, preferred.broker);

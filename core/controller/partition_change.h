@@ -88,7 +88,7 @@ class PartitionChangeBuilder {
 
  private:
   const PartitionImage& before_;
-  std::vector<ReplicaStatus> copies_;
+  std::vector<ReplicaStatus> replicas_;
   LeaderAndIsr now_;
   bool is_clean_ = true;
 };

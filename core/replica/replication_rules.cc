@@ -11,14 +11,14 @@ namespace {
 // With fewer than needed in sync, or without a leader, nothing is acknowledged. So whoever leaves the set then goes on
 // having all that was.
 void update_elr(LeaderAndIsr& partition) {
-  const auto in_sync = std::ranges::count_if(partition.copies, &ReplicaStatus::in_sync);
+  const auto in_sync = std::ranges::count_if(partition.replicas, &ReplicaStatus::in_sync);
   const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.needed;
-  for (ReplicaStatus& copy : partition.copies) copy.eligible &= !copy.in_sync && !acknowledges;
+  for (ReplicaStatus& replica : partition.replicas) replica.eligible &= !replica.in_sync && !acknowledges;
 }
 
-void set_in_sync(ReplicaStatus& copy, bool in_sync) {
-  copy.eligible |= copy.in_sync;
-  copy.in_sync = in_sync;
+void set_in_sync(ReplicaStatus& replica, bool in_sync) {
+  replica.eligible |= replica.in_sync;
+  replica.in_sync = in_sync;
 }
 
 Offset effective_end(const ReplicaEnds& ends, bool persisted) { return persisted ? ends.synced_end : ends.log_end; }
@@ -93,13 +93,13 @@ bool may_forget_request(AlterIsrResult answer) {
 // --- The controller
 
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker) {
-  const auto found = std::ranges::find(partition.copies, broker, &ReplicaStatus::broker);
-  return found == partition.copies.end() ? nullptr : &*found;
+  const auto found = std::ranges::find(partition.replicas, broker, &ReplicaStatus::broker);
+  return found == partition.replicas.end() ? nullptr : &*found;
 }
 
 void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members) {
-  for (ReplicaStatus& copy : partition.copies) {
-    set_in_sync(copy, std::ranges::find(members, copy.broker) != members.end());
+  for (ReplicaStatus& replica : partition.replicas) {
+    set_in_sync(replica, std::ranges::find(members, replica.broker) != members.end());
   }
   update_elr(partition);
 }
@@ -116,9 +116,9 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
     partition.leader = kNoBroker;
     partition.new_epoch = true;
   }
-  ReplicaStatus* copy = find_replica(partition, broker);
-  if (copy == nullptr || partition.copies.size() == 1) return;
-  set_in_sync(*copy, false);
+  ReplicaStatus* replica = find_replica(partition, broker);
+  if (replica == nullptr || partition.replicas.size() == 1) return;
+  set_in_sync(*replica, false);
   update_elr(partition);
 }
 
@@ -131,13 +131,13 @@ void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind la
     in_isr_or_elr = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
               is_planted(ReplicaBug::believes_every_memory);
   }
-  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible &= in_isr_or_elr;
+  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible &= in_isr_or_elr;
 }
 
 BrokerId choose_leader(const LeaderAndIsr& partition) {
   for (const auto fits : {&ReplicaStatus::in_sync, &ReplicaStatus::eligible}) {
-    for (const ReplicaStatus& copy : partition.copies) {
-      if (copy.*fits && copy.available) return copy.broker;
+    for (const ReplicaStatus& replica : partition.replicas) {
+      if (replica.*fits && replica.available) return replica.broker;
     }
   }
   return kNoBroker;
@@ -146,7 +146,7 @@ BrokerId choose_leader(const LeaderAndIsr& partition) {
 void lead(LeaderAndIsr& partition, BrokerId broker) {
   partition.leader = broker;
   partition.new_epoch = true;
-  if (ReplicaStatus* copy = find_replica(partition, broker)) set_in_sync(*copy, true);
+  if (ReplicaStatus* replica = find_replica(partition, broker)) set_in_sync(*replica, true);
   update_elr(partition);
 }
 
@@ -156,7 +156,7 @@ bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now || is_pl
 // Those that stay must be able to bear what the whole set could.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   size_t in_sync = 0;
-  for (const ReplicaStatus& copy : partition.copies) in_sync += copy.in_sync && copy.broker != broker ? 1 : 0;
+  for (const ReplicaStatus& replica : partition.replicas) in_sync += replica.in_sync && replica.broker != broker ? 1 : 0;
   return in_sync >= (is_planted(ReplicaBug::moves_to_too_few) ? 1 : partition.needed);
 }
 
@@ -164,7 +164,7 @@ bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
 // that had said.
 void remove_replica(LeaderAndIsr& partition, BrokerId broker) {
   remove_from_isr(partition, broker);
-  if (ReplicaStatus* copy = find_replica(partition, broker)) copy->eligible = false;
+  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible = false;
   if (!is_planted(ReplicaBug::moves_in_old_epoch)) partition.new_epoch = true;
 }
 

@@ -87,7 +87,7 @@ struct ReplicaStatus {
 
 // What the controller decides about. The functions below change it.
 struct LeaderAndIsr {
-  std::span<ReplicaStatus> copies;  // in the order of preference
+  std::span<ReplicaStatus> replicas;  // in the order of preference
   BrokerId leader = kNoBroker;
   BrokerId last_leader = kNoBroker;  // while there is none
   bool new_epoch = false;            // a leader epoch begins

@@ -31,10 +31,10 @@ size_t wanted_copies(const Operation& operation, const ReplicaPlacer& placer, co
   return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
 }
 
-void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t copies) {
+void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t replicas) {
   const PartitionImage& partition = *topic.find(index);
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
-  while (wanted.size() < copies) {
+  while (wanted.size() < replicas) {
     const BrokerId another = placer.place_another(wanted);
     if (another == kNoBroker) break;
     wanted.push_back(another);
@@ -82,10 +82,10 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
                  .directories = {partition.directories().begin(), partition.directories().end()}};
   PartitionChangeBuilder decided(partition, live, promise_of(operation, topic, partition).needed);
   for (const LiveBroker& broker : live) {
-    ReplicaStatus* copy = find_replica(decided.now(), broker.id);
-    if (copy == nullptr || copy->in_sync || has_copy(partition, broker)) continue;
-    copy->eligible = false;
-    now.directories[static_cast<size_t>(copy - decided.now().copies.data())] = placer.directory_on(broker.id);
+    ReplicaStatus* replica = find_replica(decided.now(), broker.id);
+    if (replica == nullptr || replica->in_sync || has_copy(partition, broker)) continue;
+    replica->eligible = false;
+    now.directories[static_cast<size_t>(replica - decided.now().replicas.data())] = placer.directory_on(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;
   PartitionChange change = decided.change().value_or(PartitionChange());
@@ -101,7 +101,7 @@ void reconcile_partitions(Operation& operation, bool balances) {
   ReplicaPlacer placer(operation);
   size_t growing = 0;
   operation.image.for_each_topic([&](const TopicImage& topic) {
-    const size_t copies = wanted_copies(operation, placer, topic);
+    const size_t replicas = wanted_copies(operation, placer, topic);
     for (size_t at = 0; at < topic.partitions.size(); ++at) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];
@@ -112,8 +112,8 @@ void reconcile_partitions(Operation& operation, bool balances) {
         // What else there is to do for it has its turn next time.
       } else if (is_reassigning(partition)) {
         maybe_complete_reassignment(operation, live, topic, index);
-      } else if (partition.replicas().size() < copies) {
-        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, copies);
+      } else if (partition.replicas().size() < replicas) {
+        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, replicas);
       } else if (balances && partition.leader != partition.replicas().front()) {
         const auto elected = change(partition, live, promise_of(operation, topic, partition),
                                     {PartitionEvent::What::preferred_election});

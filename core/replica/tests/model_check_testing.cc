@@ -179,9 +179,9 @@ class World {
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.in_sync, b)) continue;
       // Perhaps wrongly: it leads on until it hears.
-      decides({"the controller gives up %d", b}, changed([&](auto& standing) { remove_from_isr(standing, id(b)); }));
+      decides({"the controller gives up %d", b}, changed([&](auto& state) { remove_from_isr(state, id(b)); }));
       if (partition.has_leader && leader != b) {
-        decides({"the controller lets %d lead", b}, changed([&](auto& standing) { ottla::lead(standing, id(b)); }));
+        decides({"the controller lets %d lead", b}, changed([&](auto& state) { ottla::lead(state, id(b)); }));
       }
     }
     if (orders_.moves) move();
@@ -189,7 +189,7 @@ class World {
     if (!orders_.min_changes) return;
     Partition next = partition;
     next.min_isr = static_cast<uint8_t>(3 - partition.min_isr);
-    next = after(next, living(), 0, [&](auto& standing) { update_min_isr(standing, needed(next)); });
+    next = after(next, living(), 0, [&](auto& state) { update_min_isr(state, needed(next)); });
     decides({"min.insync.replicas becomes %d", next.min_isr - 1}, next);
   }
 
@@ -211,9 +211,9 @@ class World {
       if (now_.brokers[b].life != up || now_.brokers[b].image < now_.latest) return;
       if (most < 0 || is_more_complete(remains(b), remains(most))) most = b;
     }
-    const Partition led = changed([&](auto& standing) {
-      ottla::lead(standing, id(most));
-      standing.on_disk = false;
+    const Partition led = changed([&](auto& state) {
+      ottla::lead(state, id(most));
+      state.on_disk = false;
     });
     can({"the controller lets %d lead, which has the most", most}, [&](State& next) { write(next, led); });
   }
@@ -230,7 +230,7 @@ class World {
       });
       return;
     }
-    Partition next = changed([&](auto& standing) { set_isr(standing, members(now_.request.in_sync)); });
+    Partition next = changed([&](auto& state) { set_isr(state, members(now_.request.in_sync)); });
     next.on_disk = now_.request.on_disk;
     decides({"the controller does what %d asked for", leader}, next,
             [&](State& then) { then.brokers[leader].asked = now_.brokers[leader].asked; });  // it has yet to hear
@@ -241,10 +241,10 @@ class World {
     for (int b = 0; b < kBrokers; ++b) {
       const bool leaves = has(partition.assigned, b);
       bool may_leave = true;
-      Partition next = changed([&](auto& standing) {
+      Partition next = changed([&](auto& state) {
         if (!leaves) return;
-        may_leave = may_remove_replica(standing, id(b));
-        remove_replica(standing, id(b));
+        may_leave = may_remove_replica(state, id(b));
+        remove_replica(state, id(b));
       });
       if (!may_leave) continue;
       next.assigned ^= only(b);
@@ -256,7 +256,7 @@ class World {
     const Partition& partition = latest(now_);
     if (partition.persisted && size(now_.lost) >= partition.min_isr) return;
     Partition next = changed(
-        [&](auto& standing) { partition.persisted ? become_replicated(standing) : become_persisted(standing); });
+        [&](auto& state) { partition.persisted ? become_replicated(state) : become_persisted(state); });
     next.persisted = !partition.persisted;
     const auto promises = [&](State& then) {  // less, where it becomes replicated, for older records as well
       for (Readable& readable : then.readable) readable.on_disk &= next.persisted;
@@ -297,7 +297,7 @@ class World {
   void start(int b) {
     constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost, ShutdownKind::disk_lost};
     const ShutdownKind last = kEnds[now_.brokers[b].life];
-    const Partition next = changed([&](auto& standing) { on_broker_restart(standing, id(b), last); });
+    const Partition next = changed([&](auto& state) { on_broker_restart(state, id(b), last); });
     decides({"%d starts again", b}, next, [&](State& then) {
       Broker& broker = then.brokers[b];
       broker.life = up;

@@ -122,33 +122,33 @@ inline BrokerId id(int broker) { return BrokerId(broker + 1); }
 // What becomes of the partition by a change(LeaderAndIsr&). `living`: whom the controller takes to be alive. The
 // broker `first` is preferred as leader.
 inline Partition after(const Partition& before, Set living, int first, auto change) {
-  std::array<ReplicaStatus, kBrokers> copies;
+  std::array<ReplicaStatus, kBrokers> replicas;
   size_t count = 0;
   for (int i = 0; i < kBrokers; ++i) {
     const int b = (first + i) % kBrokers;
     if (!has(before.assigned, b)) continue;
-    copies[count++] = {.broker = id(b),
+    replicas[count++] = {.broker = id(b),
                        .in_sync = has(before.in_sync, b),
                        .eligible = has(before.eligible, b),
                        .available = has(living, b)};
   }
-  LeaderAndIsr standing{.copies = std::span(copies).first(count),
+  LeaderAndIsr state{.replicas = std::span(replicas).first(count),
                              .leader = before.has_leader ? id(before.leader) : kNoBroker,
                              .last_leader = before.has_leader ? kNoBroker : id(before.leader),
                              .on_disk = before.on_disk != 0,
                              .needed = needed(before)};
-  change(standing);
+  change(state);
   Partition after = before;
   after.in_sync = after.eligible = 0;
-  for (const ReplicaStatus& copy : standing.copies) {
-    const Set one = only(copy.broker.value() - 1);
-    after.in_sync |= copy.in_sync ? one : 0;
-    after.eligible |= copy.eligible ? one : 0;
+  for (const ReplicaStatus& replica : state.replicas) {
+    const Set one = only(replica.broker.value() - 1);
+    after.in_sync |= replica.in_sync ? one : 0;
+    after.eligible |= replica.eligible ? one : 0;
   }
-  after.has_leader = standing.leader != kNoBroker;
-  after.leader = static_cast<uint8_t>((after.has_leader ? standing.leader : standing.last_leader).value() - 1);
-  after.leader_epoch += standing.new_epoch;
-  after.on_disk = standing.on_disk;
+  after.has_leader = state.leader != kNoBroker;
+  after.leader = static_cast<uint8_t>((after.has_leader ? state.leader : state.last_leader).value() - 1);
+  after.leader_epoch += state.new_epoch;
+  after.on_disk = state.on_disk;
   return after;
 }
 

@@ -93,8 +93,8 @@ TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
 }
 
 TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
-  std::array copies{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true}};
-  LeaderAndIsr partition{.copies = copies, .leader = BrokerId(1)};
+  std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true}};
+  LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
   on_broker_restart(partition, BrokerId(1), ShutdownKind::power_lost);
   EXPECT_EQ(partition.leader, kNoBroker);
   EXPECT_EQ(choose_leader(partition), BrokerId(1));
