@@ -13,13 +13,13 @@ namespace {
 
 Refusal invalid(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
 
-Refusal read(const wire::CreateAclsRequest::Creation& asked, AccessRule& rule) {
-  rule.resource = {static_cast<ResourceType>(asked.resource_type),
-                   static_cast<PatternType>(asked.resource_pattern_type), std::string(asked.resource_name.view())};
-  rule.host = asked.host.view();
-  rule.operation = static_cast<AclOperation>(asked.operation);
-  rule.permission = static_cast<AclPermission>(asked.permission_type);
-  const auto principal = Principal::parse(asked.principal.view());
+Refusal read(const wire::CreateAclsRequest::Creation& requested, AccessRule& rule) {
+  rule.resource = {static_cast<ResourceType>(requested.resource_type),
+                   static_cast<PatternType>(requested.resource_pattern_type), std::string(requested.resource_name.view())};
+  rule.host = requested.host.view();
+  rule.operation = static_cast<AclOperation>(requested.operation);
+  rule.permission = static_cast<AclPermission>(requested.permission_type);
+  const auto principal = Principal::parse(requested.principal.view());
   if (!principal) return invalid("The principal must be written as User:name.");
   rule.principal = *principal;
   if (operations_on(rule.resource.type).empty()) return invalid("A rule needs a type of resource.");
@@ -49,15 +49,15 @@ wire::AccessControlEntryRecord record_of(const AccessRule& rule, std::string_vie
   return record;
 }
 
-void tell(wire::DeleteAclsResponse::MatchingAcl& told, const AccessRule& rule, const Operation& operation) {
-  told.error_message = wire::null;
-  told.resource_type = static_cast<int8_t>(rule.resource.type);
-  told.resource_name = operation.text(rule.resource.name);
-  told.pattern_type = static_cast<int8_t>(rule.resource.pattern);
-  told.principal = operation.text(rule.principal.text());
-  told.host = operation.text(rule.host);
-  told.operation = static_cast<int8_t>(rule.operation);
-  told.permission_type = static_cast<int8_t>(rule.permission);
+void describe_in(wire::DeleteAclsResponse::MatchingAcl& result, const AccessRule& rule, const Operation& operation) {
+  result.error_message = wire::null;
+  result.resource_type = static_cast<int8_t>(rule.resource.type);
+  result.resource_name = operation.text(rule.resource.name);
+  result.pattern_type = static_cast<int8_t>(rule.resource.pattern);
+  result.principal = operation.text(rule.principal.text());
+  result.host = operation.text(rule.host);
+  result.operation = static_cast<int8_t>(rule.operation);
+  result.permission_type = static_cast<int8_t>(rule.permission);
 }
 
 }  // namespace
@@ -96,15 +96,15 @@ wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAcl
                               filter.resource.matches(rule.resource);
       if (filter.matches(rule) || goes_along) matching.push_back(&rule);
     }
-    const auto told = operation.arena.array<Response::MatchingAcl>(matching.size());
-    for (size_t k = 0; k < told.size(); ++k) {
-      tell(told[k], *matching[k], operation);
+    const auto result = operation.arena.array<Response::MatchingAcl>(matching.size());
+    for (size_t k = 0; k < result.size(); ++k) {
+      describe_in(result[k], *matching[k], operation);
       if (!removed.insert(matching[k]->id).second) continue;
       wire::RemoveAccessControlEntryRecord record;
       record.id = matching[k]->id;
       operation.records.add(record);
     }
-    results[i].matching_acls = told;
+    results[i].matching_acls = result;
   }
   Response response;
   response.filter_results = results;

@@ -9,13 +9,13 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::AlterConfigsRequest::Resource;
-using Answer = wire::AlterConfigsResponse::Resource;
+using Requested = wire::AlterConfigsRequest::Resource;
+using Result = wire::AlterConfigsResponse::Resource;
 
-Refusal alter(Operation& operation, const Asked& asked) {
+Refusal alter(Operation& operation, const Requested& requested) {
   ConfigChanges changes;
   std::string nulls;
-  for (const auto& config : asked.configs) {
+  for (const auto& config : requested.configs) {
     if (!config.value) {
       nulls += (nulls.empty() ? "" : ", ") + std::string(config.name.view());
     } else if (!changes.emplace(std::string(config.name.view()), std::string(config.value->view())).second) {
@@ -23,10 +23,10 @@ Refusal alter(Operation& operation, const Asked& asked) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = check_right(operation, asked.resource_type, asked.resource_name)) return refusal;
-  if (Refusal refusal = check_resource(operation.image, asked.resource_type, asked.resource_name)) return refusal;
-  const ConfigResource resource{static_cast<ConfigResource::Type>(asked.resource_type),
-                                std::string(asked.resource_name.view())};
+  if (Refusal refusal = check_right(operation, requested.resource_type, requested.resource_name)) return refusal;
+  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name)) return refusal;
+  const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
+                                std::string(requested.resource_name.view())};
   if (const ConfigMap* there = operation.image.configs(resource)) {
     for (const auto& [name, value] : *there) {
       if (!is_kept(operation, resource, name)) changes.emplace(name, std::nullopt);
@@ -41,20 +41,20 @@ Refusal alter(Operation& operation, const Asked& asked) {
 
 wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request) {
   std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const Asked& asked : request.resources) ++times[{asked.resource_type, asked.resource_name}];
-  const std::span<Answer> answers = operation.arena.array<Answer>(request.resources.size());
-  for (size_t index = 0; index < answers.size(); ++index) {
-    const Asked& asked = request.resources[index];
-    answers[index].resource_type = asked.resource_type;
-    answers[index].resource_name = asked.resource_name;
-    const Refusal refusal = times[{asked.resource_type, asked.resource_name}] > 1
+  for (const Requested& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
+  const std::span<Result> results = operation.arena.array<Result>(request.resources.size());
+  for (size_t index = 0; index < results.size(); ++index) {
+    const Requested& requested = request.resources[index];
+    results[index].resource_type = requested.resource_type;
+    results[index].resource_name = requested.resource_name;
+    const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : alter(operation, asked);
-    refusal.write_to(answers[index], operation);
+                                : alter(operation, requested);
+    refusal.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.cut(0);
   wire::AlterConfigsResponse response;
-  response.responses = answers;
+  response.responses = results;
   return response;
 }
 

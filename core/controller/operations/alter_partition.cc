@@ -27,29 +27,29 @@ ErrorCode replace_leader(Operation& operation, const TopicImage& topic, Partitio
   return ErrorCode::none;
 }
 
-ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Partition& asked) {
-  const TopicImage* topic = operation.image.find_topic(asked.topic);
-  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(asked.index);
+ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Partition& requested) {
+  const TopicImage* topic = operation.image.find_topic(requested.topic);
+  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
-  if (partition->leader != leader || partition->leader_epoch != asked.leader_epoch) {
+  if (partition->leader != leader || partition->leader_epoch != requested.leader_epoch) {
     return ErrorCode::fenced_leader_epoch;
   }
-  if (partition->partition_epoch != asked.partition_epoch) return ErrorCode::invalid_update_version;
+  if (partition->partition_epoch != requested.partition_epoch) return ErrorCode::invalid_update_version;
 
   std::vector<BrokerId> members;
-  for (const AlterPartition::Replica& replica : asked.isr) {
+  for (const AlterPartition::Replica& replica : requested.isr) {
     if (!partition->has_replica(replica.id)) return ErrorCode::invalid_request;
     const bool is_there = contains(partition->isr(), replica.id);
     if (!is_there && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
     members.push_back(replica.id);
   }
-  if (!contains(members, leader)) return replace_leader(operation, *topic, asked.index);
+  if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);
   PartitionChangeBuilder decided(*partition, {}, promise_of(operation, *topic, *partition).needed);
   set_isr(decided.now(), members);
-  decided.now().on_disk |= asked.on_disk && operation.promise_of(*topic).persisted;
+  decided.now().on_disk |= requested.on_disk && operation.promise_of(*topic).persisted;
   auto changed = decided.change();
   if (changed && partition->recovering) changed->recovering = false;  // the others have followed the new leader
-  if (changed) add_change(topic->id, asked.index, *changed, operation.records);
+  if (changed) add_change(topic->id, requested.index, *changed, operation.records);
   return ErrorCode::none;
 }
 
@@ -61,11 +61,11 @@ void alter_partition(Operation& operation, const AlterPartition& request, Contro
     response.error = broker == nullptr ? ErrorCode::broker_id_not_registered : ErrorCode::stale_broker_epoch;
     return;
   }
-  AlterPartitionResult taken;
+  AlterPartitionResult result;
   for (const AlterPartition::Partition& one : request.partitions) {
-    taken.errors.push_back(alter(operation, request.id, one));
+    result.errors.push_back(alter(operation, request.id, one));
   }
-  response.what = std::move(taken);
+  response.what = std::move(result);
 }
 
 }  // namespace ottla::operations

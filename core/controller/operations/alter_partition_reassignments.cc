@@ -8,13 +8,13 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::AlterPartitionReassignmentsRequest::Partition;
-using PartitionAnswer = wire::AlterPartitionReassignmentsResponse::Partition;
-using TopicAnswer = wire::AlterPartitionReassignmentsResponse::Topic;
+using Requested = wire::AlterPartitionReassignmentsRequest::Partition;
+using PartitionResult = wire::AlterPartitionReassignmentsResponse::Partition;
+using TopicResult = wire::AlterPartitionReassignmentsResponse::Topic;
 
-Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic, const Asked& asked,
+Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic, const Requested& requested,
              bool may_change_factor) {
-  const PartitionIndex index(asked.partition_index);
+  const PartitionIndex index(requested.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   if (partition == nullptr) return {ErrorCode::unknown_topic_or_partition, "There is no such partition."};
   // The replicas from before the move, or those that it will have after it.
@@ -26,8 +26,8 @@ Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topi
     return replicas;
   };
   std::vector<BrokerId> wanted;
-  if (asked.replicas) {
-    for (const int32_t id : *asked.replicas) wanted.emplace_back(id);
+  if (requested.replicas) {
+    for (const int32_t id : *requested.replicas) wanted.emplace_back(id);
     if (Refusal refusal = check_assignment(operation, wanted, 0)) return refusal;
     const size_t factor = replicas_without(partition->removing()).size();
     if (!may_change_factor && wanted.size() != factor) {
@@ -49,18 +49,18 @@ Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topi
 wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
     Operation& operation, const wire::AlterPartitionReassignmentsRequest& request) {
   ReplicaPlacer placer(operation);
-  const std::span<TopicAnswer> topics = operation.arena.array<TopicAnswer>(request.topics.size());
+  const std::span<TopicResult> topics = operation.arena.array<TopicResult>(request.topics.size());
   for (size_t at = 0; at < topics.size(); ++at) {
-    const auto& asked = request.topics[at];
-    const TopicImage* topic = operation.image.find_topic(asked.name.view());
-    const auto answers = operation.arena.array<PartitionAnswer>(asked.partitions.size());
-    for (size_t index = 0; index < answers.size(); ++index) {
-      answers[index].partition_index = asked.partitions[index].partition_index;
-      move(operation, placer, topic, asked.partitions[index], request.allow_replication_factor_change)
-          .write_to(answers[index], operation);
+    const auto& requested = request.topics[at];
+    const TopicImage* topic = operation.image.find_topic(requested.name.view());
+    const auto results = operation.arena.array<PartitionResult>(requested.partitions.size());
+    for (size_t index = 0; index < results.size(); ++index) {
+      results[index].partition_index = requested.partitions[index].partition_index;
+      move(operation, placer, topic, requested.partitions[index], request.allow_replication_factor_change)
+          .write_to(results[index], operation);
     }
-    topics[at].name = asked.name;
-    topics[at].partitions = answers;
+    topics[at].name = requested.name;
+    topics[at].partitions = results;
   }
   wire::AlterPartitionReassignmentsResponse response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;

@@ -25,32 +25,32 @@ Refusal check_name(std::string_view user, int8_t mechanism) {
   return {ErrorCode::unsupported_sasl_mechanism, "SCRAM mechanisms are 1 (SCRAM-SHA-256) and 2 (SCRAM-SHA-512)."};
 }
 
-Refusal check(const Request::Upsertion& asked) {
-  if (Refusal refusal = check_name(asked.name, asked.mechanism)) return refusal;
-  if (asked.iterations < kScramIterationsMin || asked.iterations > kScramIterationsMax) {
+Refusal check(const Request::Upsertion& requested) {
+  if (Refusal refusal = check_name(requested.name, requested.mechanism)) return refusal;
+  if (requested.iterations < kScramIterationsMin || requested.iterations > kScramIterationsMax) {
     return {ErrorCode::unacceptable_credential, "iterations: expects " + std::to_string(kScramIterationsMin) + " to " +
                                                     std::to_string(kScramIterationsMax) + ", not " +
-                                                    std::to_string(asked.iterations) + "."};
+                                                    std::to_string(requested.iterations) + "."};
   }
-  const size_t size = asked.mechanism == static_cast<int8_t>(ScramMechanism::sha256) ? 32 : 64;
-  if (asked.salted_password.view().size() != size)
+  const size_t size = requested.mechanism == static_cast<int8_t>(ScramMechanism::sha256) ? 32 : 64;
+  if (requested.salted_password.view().size() != size)
     return {ErrorCode::unacceptable_credential, "The salted password must have " + std::to_string(size) + " bytes."};
-  if (asked.salt.view().empty() || asked.salt.view().size() > limits::kScramSaltMax)
+  if (requested.salt.view().empty() || requested.salt.view().size() > limits::kScramSaltMax)
     return {ErrorCode::unacceptable_credential, "The salt is empty or too long."};
   return {};
 }
 
-void add(Operation& operation, const Request::Upsertion& asked) {
+void add(Operation& operation, const Request::Upsertion& requested) {
   const ScramCredential made =
-      make_credential(static_cast<ScramMechanism>(asked.mechanism), asked.salted_password.view().text(),
-                      asked.salt.view().text(), asked.iterations);
-  operation.records.add(credential_record(asked.name.view(), static_cast<ScramMechanism>(asked.mechanism), made));
+      make_credential(static_cast<ScramMechanism>(requested.mechanism), requested.salted_password.view().text(),
+                      requested.salt.view().text(), requested.iterations);
+  operation.records.add(credential_record(requested.name.view(), static_cast<ScramMechanism>(requested.mechanism), made));
 }
 
-void remove(Operation& operation, const Request::Deletion& asked) {
+void remove(Operation& operation, const Request::Deletion& requested) {
   wire::RemoveUserScramCredentialRecord record;
-  record.name = asked.name;
-  record.mechanism = asked.mechanism;
+  record.name = requested.name;
+  record.mechanism = requested.mechanism;
   operation.records.add(record);
 }
 
@@ -72,11 +72,11 @@ Response alter_scram_credentials(Operation& operation, const Request& request) {
   std::map<std::string_view, int> changes;  // of each user
   for (const Request::Deletion& one : request.deletions) ++changes[one.name.view()];
   for (const Request::Upsertion& one : request.upsertions) ++changes[one.name.view()];
-  std::set<std::string_view> answered;
+  std::set<std::string_view> handled;
   const auto users = operation.arena.array<Response::User>(changes.size());
   size_t count = 0;
-  const auto answer = [&](wire::String user, const auto& check_it, const auto& change) {
-    if (!answered.insert(user.view()).second) return;
+  const auto result = [&](wire::String user, const auto& check_it, const auto& change) {
+    if (!handled.insert(user.view()).second) return;
     Refusal refusal;
     if (changes[user.view()] > 1) {
       refusal = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
@@ -93,10 +93,10 @@ Response alter_scram_credentials(Operation& operation, const Request& request) {
       if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
       return {ErrorCode::resource_not_found, "The user has no such credential."};
     };
-    answer(one.name, check_it, [&] { remove(operation, one); });
+    result(one.name, check_it, [&] { remove(operation, one); });
   }
   for (const Request::Upsertion& one : request.upsertions) {
-    answer(
+    result(
         one.name, [&] { return check(one); }, [&] { add(operation, one); });
   }
   Response response;

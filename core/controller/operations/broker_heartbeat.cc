@@ -34,11 +34,11 @@ bool may_unfence(const Operation& operation, const BrokerImage& broker) {
 // A broker stops in steps. Others get its leaderships, learn of that from the log, and say so in their heartbeats. Then
 // the broker may go, and is fenced at once. If it is alone, it keeps its partitions: no other broker
 // could lead them, and its next start would have to give them back.
-void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& taken) {
-  taken.may_shut_down = broker.fenced;
+void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& result) {
+  result.may_shut_down = broker.fenced;
   if (broker.fenced) return;
   change_partitions(operation, {PartitionEvent::What::stops, {broker.id}});
-  taken.may_shut_down = operation.records.empty() && operation.sessions.is_relieved(operation.image, broker.id);
+  result.may_shut_down = operation.records.empty() && operation.sessions.is_relieved(operation.image, broker.id);
   const bool is_alone = std::ranges::none_of(operation.image.brokers(), [&](const auto& other) {
     return other.first != broker.id && is_active(operation.image, other.first);
   });
@@ -47,9 +47,9 @@ void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult&
     change.in_controlled_shutdown = 1;
     operation.records.add(change);
   }
-  if (taken.may_shut_down && !is_alone) {
+  if (result.may_shut_down && !is_alone) {
     fence_broker(operation, broker.id);
-    taken.fenced = true;
+    result.fenced = true;
   }
 }
 
@@ -68,24 +68,24 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
         "Broker " + std::to_string(request.id.value()) + " has registered since at " + address_of(*broker) + ".";
     return;
   }
-  HeartbeatResult taken;
-  taken.caught_up = request.metadata_end.value() > broker->epoch;
-  taken.fenced = broker->fenced;
+  HeartbeatResult result;
+  result.caught_up = request.metadata_end.value() > broker->epoch;
+  result.fenced = broker->fenced;
   if (request.wants_shutdown) {
-    shut_down(operation, *broker, taken);
+    shut_down(operation, *broker, result);
   } else if (request.wants_fence && !broker->fenced) {
     fence_broker(operation, request.id);
-    taken.fenced = true;
-  } else if (!request.wants_fence && broker->fenced && taken.caught_up && may_unfence(operation, *broker)) {
+    result.fenced = true;
+  } else if (!request.wants_fence && broker->fenced && result.caught_up && may_unfence(operation, *broker)) {
     change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
     wire::BrokerRegistrationChangeRecord change = change_of(*broker);
     change.fenced = kUnfence;
     operation.records.add(change);
-    taken.fenced = false;
+    result.fenced = false;
   } else if (!broker->fenced && !operation.sessions.is_heard(request.id, request.epoch)) {
     change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
   }
-  response.what = taken;
+  response.what = result;
 }
 
 void fence_broker(Operation& operation, BrokerId id) {

@@ -10,41 +10,41 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::CreatePartitionsRequest::Topic;
-using Answer = wire::CreatePartitionsResponse::Topic;
+using Requested = wire::CreatePartitionsRequest::Topic;
+using Result = wire::CreatePartitionsResponse::Topic;
 
 Refusal refuse(ErrorCode code, std::string message) { return {code, std::move(message)}; }
 
-class Widening {
+class PartitionCreator {
  public:
-  explicit Widening(Operation& operation) : operation_(operation), placer_(operation) {}
+  explicit PartitionCreator(Operation& operation) : operation_(operation), placer_(operation) {}
 
-  Refusal widen(const Asked& asked) {
-    if (!operation_.may(AclOperation::alter, ResourceType::topic, asked.name))
+  Refusal add_partitions(const Requested& requested) {
+    if (!operation_.may(AclOperation::alter, ResourceType::topic, requested.name))
       return refuse(ErrorCode::topic_authorization_failed, "This needs the right to ALTER the topic.");
-    const TopicImage* topic = operation_.image.find_topic(asked.name.view());
+    const TopicImage* topic = operation_.image.find_topic(requested.name.view());
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
     const size_t there = topic->partitions.size();
-    if (asked.count < 0 || static_cast<size_t>(asked.count) < there) {
+    if (requested.count < 0 || static_cast<size_t>(requested.count) < there) {
       return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(there) + " partition(s), and " +
-                                                       std::to_string(asked.count) + " is no increase.");
+                                                       std::to_string(requested.count) + " is no increase.");
     }
-    if (static_cast<size_t>(asked.count) == there) {
+    if (static_cast<size_t>(requested.count) == there) {
       return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(there) + " partition(s) already.");
     }
-    const size_t more = static_cast<size_t>(asked.count) - there;
-    if (asked.assignments && asked.assignments->size() != more) {
+    const size_t more = static_cast<size_t>(requested.count) - there;
+    if (requested.assignments && requested.assignments->size() != more) {
       return refuse(ErrorCode::invalid_replica_assignment,
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
-                        std::to_string(asked.assignments->size()) + " assignment(s) are given.");
+                        std::to_string(requested.assignments->size()) + " assignment(s) are given.");
     }
     if (Refusal refusal = placer_.allow(more)) return refusal;
     if (there == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
       std::vector<BrokerId> replicas;
-      if (asked.assignments) {
-        for (const int32_t id : (*asked.assignments)[index].broker_ids) replicas.emplace_back(id);
+      if (requested.assignments) {
+        for (const int32_t id : (*requested.assignments)[index].broker_ids) replicas.emplace_back(id);
         if (Refusal refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
       } else if (Refusal refusal = placer_.place(static_cast<int>(replica_count), replicas)) {
         return refusal;
@@ -70,22 +70,22 @@ class Widening {
 
 wire::CreatePartitionsResponse create_partitions(Operation& operation, const wire::CreatePartitionsRequest& request) {
   std::map<std::string_view, int> names;
-  for (const Asked& asked : request.topics) ++names[asked.name];
-  Widening widening(operation);
-  const std::span<Answer> answers = operation.arena.array<Answer>(request.topics.size());
-  for (size_t index = 0; index < answers.size(); ++index) {
-    const Asked& asked = request.topics[index];
-    answers[index].name = asked.name;
+  for (const Requested& requested : request.topics) ++names[requested.name];
+  PartitionCreator creator(operation);
+  const std::span<Result> results = operation.arena.array<Result>(request.topics.size());
+  for (size_t index = 0; index < results.size(); ++index) {
+    const Requested& requested = request.topics[index];
+    results[index].name = requested.name;
     const size_t before = operation.records.size();
-    const Refusal refusal = names[asked.name] > 1
+    const Refusal refusal = names[requested.name] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the topic more than once."}
-                                : widening.widen(asked);
+                                : creator.add_partitions(requested);
     if (refusal) operation.records.cut(before);
-    refusal.write_to(answers[index], operation);
+    refusal.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.cut(0);
   wire::CreatePartitionsResponse response;
-  response.results = answers;
+  response.results = results;
   return response;
 }
 

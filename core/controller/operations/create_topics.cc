@@ -17,9 +17,9 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::CreateTopicsRequest::Topic;
-using Answer = wire::CreateTopicsResponse::Topic;
-using AnswerConfig = wire::CreateTopicsResponse::Config;
+using Requested = wire::CreateTopicsRequest::Topic;
+using Result = wire::CreateTopicsResponse::Topic;
+using ResultConfig = wire::CreateTopicsResponse::Config;
 
 bool is_ambiguous(char c) { return c == '.' || c == '_'; }
 
@@ -68,41 +68,41 @@ class Creation {
   Creation(Operation& operation, const wire::CreateTopicsRequest& request)
       : operation_(operation), request_(request), placer_(operation) {
     std::set<std::string_view> names;
-    for (const Asked& asked : request.topics) {
-      if (!names.insert(asked.name).second) twice_.insert(asked.name);
+    for (const Requested& requested : request.topics) {
+      if (!names.insert(requested.name).second) twice_.insert(requested.name);
     }
   }
 
   wire::CreateTopicsResponse run() {
-    const std::span<Answer> answers = operation_.arena.array<Answer>(request_.topics.size());
-    for (size_t index = 0; index < answers.size(); ++index) {
-      const Asked& asked = request_.topics[index];
-      Answer& answer = answers[index];
-      answer.name = asked.name;
-      answer.error_message = wire::null;
+    const std::span<Result> results = operation_.arena.array<Result>(request_.topics.size());
+    for (size_t index = 0; index < results.size(); ++index) {
+      const Requested& requested = request_.topics[index];
+      Result& result = results[index];
+      result.name = requested.name;
+      result.error_message = wire::null;
       const size_t before = operation_.records.size();
-      const Refusal refusal = create(asked, answer);
+      const Refusal refusal = create(requested, result);
       if (!refusal) continue;
       operation_.records.cut(before);
-      answer = Answer();
-      answer.name = asked.name;
-      refusal.write_to(answer, operation_);
+      result = Result();
+      result.name = requested.name;
+      refusal.write_to(result, operation_);
     }
     if (request_.validate_only) operation_.records.cut(0);
     wire::CreateTopicsResponse response;
-    response.topics = answers;
+    response.topics = results;
     return response;
   }
 
  private:
-  Refusal create(const Asked& asked, Answer& answer) {
-    if (Refusal refusal = check_name(asked.name)) return refusal;
+  Refusal create(const Requested& requested, Result& result) {
+    if (Refusal refusal = check_name(requested.name)) return refusal;
     ConfigChanges changes;
-    if (Refusal refusal = read_configs(asked, changes)) return refusal;
+    if (Refusal refusal = read_configs(requested, changes)) return refusal;
 
     TopicImage topic;
-    topic.name = asked.name.view();
-    if (Refusal refusal = place(asked, topic)) return refusal;
+    topic.name = requested.name.view();
+    if (Refusal refusal = place(requested, topic)) return refusal;
     topic.id = Uuid::random(operation_.entropy);
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
@@ -114,10 +114,10 @@ class Creation {
     }
     names_.insert(unified(topic.name));
     if (operation_.can(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
-      tell(topic, changes, answer);
+      describe_in(topic, changes, result);
     } else {
-      answer.topic_id = topic.id;
-      answer.topic_config_error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
+      result.topic_id = topic.id;
+      result.topic_config_error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
     }
     return {};
   }
@@ -149,9 +149,9 @@ class Creation {
     return {};
   }
 
-  [[nodiscard]] Refusal read_configs(const Asked& asked, ConfigChanges& changes) const {
+  [[nodiscard]] Refusal read_configs(const Requested& requested, ConfigChanges& changes) const {
     std::string nulls;
-    for (const auto& config : asked.configs) {
+    for (const auto& config : requested.configs) {
       if (!config.value) {
         nulls += (nulls.empty() ? "" : ", ") + std::string(config.name.view());
       } else {
@@ -160,27 +160,27 @@ class Creation {
     }
     if (!nulls.empty()) return {ErrorCode::invalid_config, "These settings have no value: " + nulls + "."};
     if (changes.empty()) return {};
-    return check_changes(operation_, {ConfigResource::Type::topic, std::string(asked.name.view())}, changes);
+    return check_changes(operation_, {ConfigResource::Type::topic, std::string(requested.name.view())}, changes);
   }
 
-  Refusal place(const Asked& asked, TopicImage& topic) {
-    return asked.assignments.empty() ? place_by_count(asked, topic) : place_as_assigned(asked, topic);
+  Refusal place(const Requested& requested, TopicImage& topic) {
+    return requested.assignments.empty() ? place_by_count(requested, topic) : place_as_assigned(requested, topic);
   }
 
-  Refusal place_as_assigned(const Asked& asked, TopicImage& topic) {
-    if (asked.replication_factor != -1) {
+  Refusal place_as_assigned(const Requested& requested, TopicImage& topic) {
+    if (requested.replication_factor != -1) {
       return {ErrorCode::invalid_request, "With an assignment of replicas the replication factor must be -1."};
     }
-    if (asked.num_partitions != -1) {
+    if (requested.num_partitions != -1) {
       return {ErrorCode::invalid_request, "With an assignment of replicas the number of partitions must be -1."};
     }
     const auto refuse = [](std::string message) {
       return Refusal{ErrorCode::invalid_replica_assignment, std::move(message)};
     };
-    if (Refusal refusal = placer_.allow(asked.assignments.size())) return refusal;
+    if (Refusal refusal = placer_.allow(requested.assignments.size())) return refusal;
     std::map<int32_t, PartitionImage> placed;
     size_t replica_count = 0;
-    for (const auto& assignment : asked.assignments) {
+    for (const auto& assignment : requested.assignments) {
       const std::string number = std::to_string(assignment.partition_index);
       if (placed.contains(assignment.partition_index)) return refuse("Partition " + number + " is assigned twice.");
       std::vector<BrokerId> replicas;
@@ -202,18 +202,18 @@ class Creation {
     return {};
   }
 
-  Refusal place_by_count(const Asked& asked, TopicImage& topic) {
-    if (asked.replication_factor < -1 || asked.replication_factor == 0) {
+  Refusal place_by_count(const Requested& requested, TopicImage& topic) {
+    if (requested.replication_factor < -1 || requested.replication_factor == 0) {
       return {ErrorCode::invalid_replication_factor, "The replication factor must be positive, or -1 for the default."};
     }
-    if (asked.num_partitions < -1 || asked.num_partitions == 0) {
+    if (requested.num_partitions < -1 || requested.num_partitions == 0) {
       return {ErrorCode::invalid_partitions, "The number of partitions must be positive, or -1 for the default."};
     }
     const int64_t count =
-        asked.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : asked.num_partitions;
+        requested.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : requested.num_partitions;
     const int factor =
-        asked.replication_factor == -1 ? placer_.default_factor(operation_.node) : asked.replication_factor;
-    topic.default_replication_factor = asked.replication_factor == -1;
+        requested.replication_factor == -1 ? placer_.default_factor(operation_.node) : requested.replication_factor;
+    topic.default_replication_factor = requested.replication_factor == -1;
     if (Refusal refusal = placer_.allow(static_cast<size_t>(count))) return refusal;
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
@@ -238,22 +238,22 @@ class Creation {
     }
   }
 
-  void tell(const TopicImage& topic, const ConfigChanges& changes, Answer& answer) {
-    answer.topic_id = topic.id;
-    constexpr wire::Version kTellsWhatWasCreated = 5;
-    if (operation_.version < kTellsWhatWasCreated) return;
-    answer.num_partitions = static_cast<int32_t>(topic.partitions.size());
-    answer.replication_factor = static_cast<int16_t>(topic.partitions.front().replicas().size());
+  void describe_in(const TopicImage& topic, const ConfigChanges& changes, Result& result) {
+    result.topic_id = topic.id;
+    constexpr wire::Version kReportsCreatedTopic = 5;
+    if (operation_.version < kReportsCreatedTopic) return;
+    result.num_partitions = static_cast<int32_t>(topic.partitions.size());
+    result.replication_factor = static_cast<int16_t>(topic.partitions.front().replicas().size());
     if (changes.empty()) {
       // All topics without settings of their own share this list.
       if (!defaults_) defaults_ = describe(changes);
-      answer.configs = *defaults_;
+      result.configs = *defaults_;
     } else {
-      answer.configs = describe(changes);
+      result.configs = describe(changes);
     }
   }
 
-  [[nodiscard]] wire::Array<AnswerConfig> describe(const ConfigChanges& changes) const {
+  [[nodiscard]] wire::Array<ResultConfig> describe(const ConfigChanges& changes) const {
     SettingValues values(SettingScope::topic, operation_.node.profile(), &operation_.node);
     for (const auto& [name, value] : changes) {
       const auto set = values.set(name, *value, SettingOrigin::topic);
@@ -265,10 +265,10 @@ class Creation {
       if (setting.in(SettingScope::topic) && !is_hidden) rows.push_back(&setting);
     }
     std::sort(rows.begin(), rows.end(), [](const Setting* a, const Setting* b) { return a->name < b->name; });
-    const std::span<AnswerConfig> configs = operation_.arena.array<AnswerConfig>(rows.size());
+    const std::span<ResultConfig> configs = operation_.arena.array<ResultConfig>(rows.size());
     for (size_t index = 0; index < rows.size(); ++index) {
       const SettingDescription description = values.describe(*rows[index]);
-      AnswerConfig& config = configs[index];
+      ResultConfig& config = configs[index];
       config.name = rows[index]->name;
       config.value = wire::null;
       config.is_sensitive = rows[index]->is_sensitive();
@@ -284,7 +284,7 @@ class Creation {
   ReplicaPlacer placer_;
   std::set<std::string_view> twice_;
   std::set<std::string> names_;  // the request's topics, with '_' in place of '.'
-  std::optional<wire::Array<AnswerConfig>> defaults_;
+  std::optional<wire::Array<ResultConfig>> defaults_;
 };
 
 }  // namespace

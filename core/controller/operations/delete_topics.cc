@@ -10,7 +10,7 @@ namespace ottla::operations {
 
 namespace {
 
-using Answer = wire::DeleteTopicsResponse::Topic;
+using Result = wire::DeleteTopicsResponse::Topic;
 
 struct Named {
   wire::Nullable<wire::String> name;
@@ -18,7 +18,7 @@ struct Named {
 };
 
 // A topic of the request, in one form for all versions.
-std::vector<Named> asked_for(const Operation& operation, const wire::DeleteTopicsRequest& request) {
+std::vector<Named> requested_topics(const Operation& operation, const wire::DeleteTopicsRequest& request) {
   constexpr wire::Version kByIdToo = 6;
   std::vector<Named> all;
   if (operation.version >= kByIdToo) {
@@ -41,16 +41,16 @@ class Deletion {
     }
   }
 
-  Refusal remove(const Named& named, Answer& answer) {
-    answer.name = named.name;
-    answer.topic_id = named.id;
+  Refusal remove(const Named& named, Result& result) {
+    result.name = named.name;
+    result.topic_id = named.id;
     const auto invalid = [](std::string message) { return Refusal{ErrorCode::invalid_request, std::move(message)}; };
     if (!named.name && named.id.is_zero()) return invalid("Neither a name nor an id is given.");
     if (named.name && !named.id.is_zero()) return invalid("A topic is named by its name or by its id, not by both.");
     const TopicImage* topic = nullptr;
     if (named.name) {
       if (names_[named.name->view()] > 1) return invalid("The request names the topic more than once.");
-      if (!may_know(named.name->view())) return forbidden();
+      if (!may_describe(named.name->view())) return forbidden();
       topic = operation_.image.find_topic(named.name->view());
       if (topic == nullptr) return {ErrorCode::unknown_topic_or_partition, "No topic has this name."};
       if (!may_delete(topic->name)) return forbidden();
@@ -59,11 +59,11 @@ class Deletion {
       if (ids_[named.id] > 1) return invalid("The request names the topic id more than once.");
       topic = operation_.image.find_topic(named.id);
       if (topic == nullptr) return {ErrorCode::unknown_topic_id, "No topic has this id."};
-      if (!may_know(topic->name) && !may_delete(topic->name)) return forbidden();
-      answer.name = operation_.text(topic->name);
+      if (!may_describe(topic->name) && !may_delete(topic->name)) return forbidden();
+      result.name = operation_.text(topic->name);
       if (!may_delete(topic->name)) return forbidden();
     }
-    answer.topic_id = topic->id;
+    result.topic_id = topic->id;
     wire::RemoveTopicRecord record;
     record.topic_id = topic->id;
     operation_.records.add(record);
@@ -71,7 +71,7 @@ class Deletion {
   }
 
  private:
-  [[nodiscard]] bool may_know(std::string_view topic) const {
+  [[nodiscard]] bool may_describe(std::string_view topic) const {
     return operation_.can(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::describe, ResourceType::topic, topic);
   }
@@ -91,25 +91,25 @@ class Deletion {
 }  // namespace
 
 wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request) {
-  const std::vector<Named> all = asked_for(operation, request);
-  const std::span<Answer> answers = operation.arena.array<Answer>(all.size());
+  const std::vector<Named> all = requested_topics(operation, request);
+  const std::span<Result> results = operation.arena.array<Result>(all.size());
   const bool enabled = operation.node.get(settings::kDeleteTopicEnable);
   constexpr wire::Version kKnowsDisabled = 3;
   Deletion deletion(operation, all);
   for (size_t index = 0; index < all.size(); ++index) {
-    Answer& answer = answers[index];
+    Result& result = results[index];
     if (enabled) {
-      deletion.remove(all[index], answer).write_to(answer, operation);
+      deletion.remove(all[index], result).write_to(result, operation);
       continue;
     }
-    answer.name = all[index].name;
-    answer.topic_id = all[index].id;
+    result.name = all[index].name;
+    result.topic_id = all[index].id;
     const ErrorCode code =
         operation.version < kKnowsDisabled ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
-    Refusal{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(answer, operation);
+    Refusal{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
   }
   wire::DeleteTopicsResponse response;
-  response.responses = answers;
+  response.responses = results;
   return response;
 }
 

@@ -11,8 +11,8 @@ namespace ottla::operations {
 
 namespace {
 
-using PartitionAnswer = wire::ElectLeadersResponse::PartitionResult;
-using TopicAnswer = wire::ElectLeadersResponse::ReplicaElectionResult;
+using PartitionResult = wire::ElectLeadersResponse::PartitionResult;
+using TopicResult = wire::ElectLeadersResponse::ReplicaElectionResult;
 constexpr int8_t kPreferred = 0;
 
 Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* topic, int32_t index, int8_t type) {
@@ -41,20 +41,20 @@ class Election {
  public:
   Election(Operation& operation, int8_t type) : operation_(operation), live_(live_brokers(operation)), type_(type) {}
 
-  void one(std::string_view name, int32_t index, bool tell_needless) {
+  void one(std::string_view name, int32_t index, bool report_not_needed) {
     const Refusal refusal = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
-    if (refusal.code == ErrorCode::election_not_needed && !tell_needless) return;
-    PartitionAnswer answer;
-    answer.partition_id = index;
-    refusal.write_to(answer, operation_);
-    answers_[std::string(name)].push_back(answer);
+    if (refusal.code == ErrorCode::election_not_needed && !report_not_needed) return;
+    PartitionResult result;
+    result.partition_id = index;
+    refusal.write_to(result, operation_);
+    results_[std::string(name)].push_back(result);
   }
 
-  wire::Array<TopicAnswer> answers() {
-    const std::span<TopicAnswer> topics = operation_.arena.array<TopicAnswer>(answers_.size());
+  wire::Array<TopicResult> results() {
+    const std::span<TopicResult> topics = operation_.arena.array<TopicResult>(results_.size());
     size_t at = 0;
-    for (const auto& [name, partitions] : answers_) {
-      const auto copies = operation_.arena.array<PartitionAnswer>(partitions.size());
+    for (const auto& [name, partitions] : results_) {
+      const auto copies = operation_.arena.array<PartitionResult>(partitions.size());
       std::copy(partitions.begin(), partitions.end(), copies.begin());
       topics[at].topic = operation_.text(name);
       topics[at++].partition_result = copies;
@@ -66,7 +66,7 @@ class Election {
   Operation& operation_;
   LiveBrokers live_;
   int8_t type_;
-  std::map<std::string, std::vector<PartitionAnswer>> answers_;
+  std::map<std::string, std::vector<PartitionResult>> results_;
 };
 
 }  // namespace
@@ -90,7 +90,7 @@ wire::ElectLeadersResponse elect_leaders(Operation& operation, const wire::Elect
       return true;
     });
   }
-  response.replica_election_results = election.answers();
+  response.replica_election_results = election.results();
   return response;
 }
 

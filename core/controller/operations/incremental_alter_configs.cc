@@ -10,8 +10,8 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::IncrementalAlterConfigsRequest::Resource;
-using Answer = wire::IncrementalAlterConfigsResponse::Resource;
+using Requested = wire::IncrementalAlterConfigsRequest::Resource;
+using Result = wire::IncrementalAlterConfigsResponse::Resource;
 enum : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
 std::vector<std::string> parts_of(std::string_view list) {
@@ -55,10 +55,10 @@ Refusal read_change(const Operation& operation, const ConfigResource& resource,
   }
 }
 
-Refusal alter(Operation& operation, const Asked& asked) {
+Refusal alter(Operation& operation, const Requested& requested) {
   std::string nulls;
   std::map<std::string_view, int> names;
-  for (const auto& config : asked.configs) {
+  for (const auto& config : requested.configs) {
     if (++names[config.name] > 1) {
       return {ErrorCode::invalid_request, "The setting " + std::string(config.name.view()) + " is named twice."};
     }
@@ -67,12 +67,12 @@ Refusal alter(Operation& operation, const Asked& asked) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = check_right(operation, asked.resource_type, asked.resource_name)) return refusal;
-  if (Refusal refusal = check_resource(operation.image, asked.resource_type, asked.resource_name)) return refusal;
-  const ConfigResource resource{static_cast<ConfigResource::Type>(asked.resource_type),
-                                std::string(asked.resource_name.view())};
+  if (Refusal refusal = check_right(operation, requested.resource_type, requested.resource_name)) return refusal;
+  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name)) return refusal;
+  const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
+                                std::string(requested.resource_name.view())};
   ConfigChanges changes;
-  for (const auto& config : asked.configs) {
+  for (const auto& config : requested.configs) {
     std::optional<std::string> value;
     if (Refusal refusal = read_change(operation, resource, config, value)) return refusal;
     changes.emplace(std::string(config.name.view()), std::move(value));
@@ -87,20 +87,20 @@ Refusal alter(Operation& operation, const Asked& asked) {
 wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& operation,
                                                                 const wire::IncrementalAlterConfigsRequest& request) {
   std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const Asked& asked : request.resources) ++times[{asked.resource_type, asked.resource_name}];
-  const std::span<Answer> answers = operation.arena.array<Answer>(request.resources.size());
-  for (size_t index = 0; index < answers.size(); ++index) {
-    const Asked& asked = request.resources[index];
-    answers[index].resource_type = asked.resource_type;
-    answers[index].resource_name = asked.resource_name;
-    const Refusal refusal = times[{asked.resource_type, asked.resource_name}] > 1
+  for (const Requested& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
+  const std::span<Result> results = operation.arena.array<Result>(request.resources.size());
+  for (size_t index = 0; index < results.size(); ++index) {
+    const Requested& requested = request.resources[index];
+    results[index].resource_type = requested.resource_type;
+    results[index].resource_name = requested.resource_name;
+    const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : alter(operation, asked);
-    refusal.write_to(answers[index], operation);
+                                : alter(operation, requested);
+    refusal.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.cut(0);
   wire::IncrementalAlterConfigsResponse response;
-  response.responses = answers;
+  response.responses = results;
   return response;
 }
 

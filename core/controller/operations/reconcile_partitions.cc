@@ -22,7 +22,7 @@ namespace {
 // New copies that begin at a time, so that a cluster that grows goes on with its other work.
 constexpr size_t kGrowingMax = 500;
 
-size_t wanted_copies(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
+size_t target_replication_factor(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
   const auto setting = [&](const settings::IntegerSetting& one) {
     return static_cast<size_t>(operation.node.get(one));
   };
@@ -101,7 +101,7 @@ void reconcile_partitions(Operation& operation, bool balances) {
   ReplicaPlacer placer(operation);
   size_t growing = 0;
   operation.image.for_each_topic([&](const TopicImage& topic) {
-    const size_t replicas = wanted_copies(operation, placer, topic);
+    const size_t replicas = target_replication_factor(operation, placer, topic);
     for (size_t at = 0; at < topic.partitions.size(); ++at) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];

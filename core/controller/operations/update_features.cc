@@ -10,59 +10,59 @@ namespace ottla::operations {
 
 namespace {
 
-using Asked = wire::UpdateFeaturesRequest::FeatureUpdate;
+using Requested = wire::UpdateFeaturesRequest::FeatureUpdate;
 enum : int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
 
-Refusal refuse(const Asked& asked, const std::string& why) {
-  return {ErrorCode::invalid_update_version, "Feature " + std::string(asked.feature.view()) +
-                                                 " cannot be set to level " + std::to_string(asked.max_version_level) +
+Refusal refuse(const Requested& requested, const std::string& why) {
+  return {ErrorCode::invalid_update_version, "Feature " + std::string(requested.feature.view()) +
+                                                 " cannot be set to level " + std::to_string(requested.max_version_level) +
                                                  ": " + why};
 }
 
 // Checks that the controller and all brokers support the level. Level 0 removes a feature.
-Refusal check_support(const MetadataImage& image, const Asked& asked) {
+Refusal check_support(const MetadataImage& image, const Requested& requested) {
   const auto range_text = [](int16_t first, int16_t last) {
     return "levels " + std::to_string(first) + " to " + std::to_string(last) + ".";
   };
   const auto known = std::find_if(std::begin(kSupportedFeatures), std::end(kSupportedFeatures),
-                                  [&](const SupportedFeature& each) { return each.name == asked.feature.view(); });
-  if (known == std::end(kSupportedFeatures)) return refuse(asked, "the controller does not know it.");
-  const bool removal = asked.max_version_level == 0 && asked.feature.view() != kMetadataVersion;
-  const int16_t level = asked.max_version_level;
+                                  [&](const SupportedFeature& each) { return each.name == requested.feature.view(); });
+  if (known == std::end(kSupportedFeatures)) return refuse(requested, "the controller does not know it.");
+  const bool removal = requested.max_version_level == 0 && requested.feature.view() != kMetadataVersion;
+  const int16_t level = requested.max_version_level;
   if (removal) return {};
   if (level < known->first || level > known->last) {
-    return refuse(asked, "the controller supports " + range_text(known->first, known->last));
+    return refuse(requested, "the controller supports " + range_text(known->first, known->last));
   }
   for (const auto& [id, broker] : image.brokers()) {
     const std::string name = "broker " + std::to_string(id.value());
     const auto range = std::find_if(broker->features.begin(), broker->features.end(),
-                                    [&](const FeatureRange& each) { return each.name == asked.feature.view(); });
-    if (range == broker->features.end()) return refuse(asked, name + " does not know it.");
+                                    [&](const FeatureRange& each) { return each.name == requested.feature.view(); });
+    if (range == broker->features.end()) return refuse(requested, name + " does not know it.");
     if (level < range->first || level > range->last) {
-      return refuse(asked, name + " supports " + range_text(range->first, range->last));
+      return refuse(requested, name + " supports " + range_text(range->first, range->last));
     }
   }
   return {};
 }
 
-Refusal update(Operation& operation, const Asked& asked) {
+Refusal update(Operation& operation, const Requested& requested) {
   constexpr wire::Version has_types = 1;
-  int8_t type = asked.upgrade_type;
-  if (operation.version < has_types) type = asked.allow_downgrade ? kSafeDowngrade : kUpgrade;
-  if (type < kUpgrade || type > kUnsafeDowngrade) return refuse(asked, "the upgrade type is unknown.");
-  if (asked.max_version_level < 0) return refuse(asked, "levels cannot be negative.");
-  if (Refusal refusal = check_support(operation.image, asked)) return refusal;
-  const int16_t there = operation.image.feature(asked.feature.view());
-  if (asked.max_version_level < there && type == kUpgrade) {
-    return refuse(asked, "that is lower than the present level, and the request is an upgrade.");
+  int8_t type = requested.upgrade_type;
+  if (operation.version < has_types) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
+  if (type < kUpgrade || type > kUnsafeDowngrade) return refuse(requested, "the upgrade type is unknown.");
+  if (requested.max_version_level < 0) return refuse(requested, "levels cannot be negative.");
+  if (Refusal refusal = check_support(operation.image, requested)) return refusal;
+  const int16_t there = operation.image.feature(requested.feature.view());
+  if (requested.max_version_level < there && type == kUpgrade) {
+    return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
   }
-  if (asked.max_version_level > there && type != kUpgrade) {
-    return refuse(asked, "that is higher than the present level, and the request is a downgrade.");
+  if (requested.max_version_level > there && type != kUpgrade) {
+    return refuse(requested, "that is higher than the present level, and the request is a downgrade.");
   }
-  if (asked.max_version_level == there) return {};
+  if (requested.max_version_level == there) return {};
   wire::FeatureLevelRecord record;
-  record.name = asked.feature;
-  record.feature_level = asked.max_version_level;
+  record.name = requested.feature;
+  record.feature_level = requested.max_version_level;
   operation.records.add(record);
   return {};
 }
@@ -70,12 +70,12 @@ Refusal update(Operation& operation, const Asked& asked) {
 Refusal update_all(Operation& operation, const wire::UpdateFeaturesRequest& request) {
   if (request.feature_updates.empty()) return {ErrorCode::invalid_request, "The request names no feature."};
   std::set<std::string_view> names;
-  for (const Asked& asked : request.feature_updates) {
-    if (asked.feature.empty()) return {ErrorCode::invalid_request, "A feature needs a name."};
-    if (!names.insert(asked.feature).second) {
-      return {ErrorCode::invalid_request, "The request names " + std::string(asked.feature.view()) + " twice."};
+  for (const Requested& requested : request.feature_updates) {
+    if (requested.feature.empty()) return {ErrorCode::invalid_request, "A feature needs a name."};
+    if (!names.insert(requested.feature).second) {
+      return {ErrorCode::invalid_request, "The request names " + std::string(requested.feature.view()) + " twice."};
     }
-    if (Refusal refusal = update(operation, asked)) return refusal;
+    if (Refusal refusal = update(operation, requested)) return refusal;
   }
   return {};
 }
