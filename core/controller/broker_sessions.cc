@@ -8,7 +8,7 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kPutOff = Duration::from_ms(500);
+constexpr Duration kPostponeBy = Duration::from_ms(500);
 
 }  // namespace
 
@@ -20,7 +20,7 @@ void BrokerSessions::begin(const MetadataImage& image, const FormerLeader& forme
     if (broker->fenced) continue;
     Session& session = sessions_[id];
     session.end = id == former.node ? next_end_ : clock_ + timeout_;
-    if (broker->shutting_down) session.relieved_at = image.end();
+    if (broker->shutting_down) session.handover_end = image.end();
   }
 }
 
@@ -30,13 +30,13 @@ void BrokerSessions::end() {
 }
 
 void BrokerSessions::tick(Instant now) {
-  clock_ = clock_ + std::min(now - ticked_, gap_max_);
+  clock_ = clock_ + std::min(now - ticked_, tick_max_);
   ticked_ = now;
 }
 
 Instant BrokerSessions::next_deadline() const {
   if (sessions_.empty()) return Instant::never();
-  return ticked_ + std::clamp(next_end_ - clock_, Duration(), gap_max_);
+  return ticked_ + std::clamp(next_end_ - clock_, Duration(), tick_max_);
 }
 
 void BrokerSessions::heard(BrokerId broker, int64_t epoch, Offset metadata_end) {
@@ -57,22 +57,22 @@ void BrokerSessions::answered(BrokerId broker) {
   next_end_ = std::min(next_end_, found->second.end);
 }
 
-void BrokerSessions::process_ended(BrokerId broker) {
+void BrokerSessions::on_process_exit(BrokerId broker) {
   const auto found = sessions_.find(broker);
   if (found == sessions_.end()) return;
   found->second.questions = 0;
   found->second.end = next_end_ = clock_;
 }
 
-void BrokerSessions::hands_over(BrokerId broker, Offset end) { sessions_[broker].relieved_at = end; }
+void BrokerSessions::on_handover(BrokerId broker, Offset end) { sessions_[broker].handover_end = end; }
 
-bool BrokerSessions::is_heard(BrokerId broker, int64_t epoch) const {
+bool BrokerSessions::has_session(BrokerId broker, int64_t epoch) const {
   const auto found = sessions_.find(broker);
   return found != sessions_.end() && found->second.epoch == epoch &&
          (found->second.end > clock_ || found->second.questions > 0);
 }
 
-bool BrokerSessions::is_awaited(BrokerId broker) const {
+bool BrokerSessions::awaits_first_heartbeat(BrokerId broker) const {
   const auto found = sessions_.find(broker);
   return found != sessions_.end() && found->second.epoch == -1 && found->second.end > clock_;
 }
@@ -85,9 +85,9 @@ bool BrokerSessions::have_read(const MetadataImage& image, Offset end, BrokerId 
   });
 }
 
-bool BrokerSessions::is_relieved(const MetadataImage& image, BrokerId broker) const {
+bool BrokerSessions::has_handed_over(const MetadataImage& image, BrokerId broker) const {
   const auto found = sessions_.find(broker);
-  return found == sessions_.end() || have_read(image, found->second.relieved_at, broker);
+  return found == sessions_.end() || have_read(image, found->second.handover_end, broker);
 }
 
 std::optional<BrokerId> BrokerSessions::silent() {
@@ -104,6 +104,6 @@ std::optional<BrokerId> BrokerSessions::silent() {
   return std::nullopt;
 }
 
-void BrokerSessions::put_off(BrokerId broker) { sessions_[broker].end = clock_ + kPutOff; }
+void BrokerSessions::postpone(BrokerId broker) { sessions_[broker].end = clock_ + kPostponeBy; }
 
 }  // namespace ottla

@@ -23,7 +23,7 @@ namespace ottla {
 
 class BrokerSessions {
  public:
-  BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), gap_max_(timeout / 3), ticked_(now) {}
+  BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), tick_max_(timeout / 3), ticked_(now) {}
 
   // This node leads now. The brokers that serve clients have one timeout to speak up, the former leader what is
   // left of its own.
@@ -40,35 +40,35 @@ class BrokerSessions {
   [[nodiscard]] UncleanRecovery& remains() { return remains_; }
   [[nodiscard]] const UncleanRecovery& remains() const { return remains_; }
   // The broker's process is gone, so there is no need to wait until it has been silent for long.
-  void process_ended(BrokerId broker);
+  void on_process_exit(BrokerId broker);
   // Its leaderships went to others by records that end at `end`.
-  void hands_over(BrokerId broker, Offset end);
+  void on_handover(BrokerId broker, Offset end);
 
   // Whether this controller has heard the broker in that epoch, and not too long ago.
-  [[nodiscard]] bool is_heard(BrokerId broker, int64_t epoch) const;
+  [[nodiscard]] bool has_session(BrokerId broker, int64_t epoch) const;
   // Whether the broker has not spoken to this controller yet, and still has time to.
-  [[nodiscard]] bool is_awaited(BrokerId broker) const;
+  [[nodiscard]] bool awaits_first_heartbeat(BrokerId broker) const;
   // Whether all that serve clients have read the log up to `end`. Nobody asks `but`.
   [[nodiscard]] bool have_read(const MetadataImage& image, Offset end, BrokerId but) const;
   // Whether all others that serve clients know of the leaderships that they got from this broker.
-  [[nodiscard]] bool is_relieved(const MetadataImage& image, BrokerId broker) const;
+  [[nodiscard]] bool has_handed_over(const MetadataImage& image, BrokerId broker) const;
 
-  // A broker whose silence was too long, as of the last tick. Then forget() it, or put_off() the decision.
+  // A broker whose silence was too long, as of the last tick. Then forget() it, or postpone() the decision.
   [[nodiscard]] std::optional<BrokerId> silent();
   void forget(BrokerId broker) { sessions_.erase(broker); }
-  void put_off(BrokerId broker);
+  void postpone(BrokerId broker);
 
  private:
   struct Session {
     Instant end;             // by clock_
     int64_t epoch = -1;      // -1: it has not spoken to this controller
     Offset metadata_end{0};  // of its image
-    Offset relieved_at{0};   // the others must have read the log up to here before it may stop
+    Offset handover_end{0};   // the others must have read the log up to here before it may stop
     int questions = 0;       // that wait for an answer
   };
 
   Duration timeout_;
-  Duration gap_max_;
+  Duration tick_max_;
   Instant ticked_;
   Instant clock_;
   Instant next_end_ = Instant::never();  // no session ends earlier

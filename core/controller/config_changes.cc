@@ -53,7 +53,7 @@ Refusal check_group(const SettingValues& values, const ConfigChanges& changes) {
 }
 
 // Finds settings that contradict each other.
-Refusal check_together(const ConfigResource& resource, const SettingValues& values, const ConfigChanges& changes) {
+Refusal check_consistency(const ConfigResource& resource, const SettingValues& values, const ConfigChanges& changes) {
   if (resource.type == ConfigResource::Type::group) return check_group(values, changes);
   if (resource.type != ConfigResource::Type::topic) return {};
   const int64_t least = values.get(settings::kMinCompactionLagMs);
@@ -71,7 +71,7 @@ Refusal check_shared(const Operation& operation, const ConfigResource& resource,
       return {ErrorCode::invalid_config,
               name + " has one value for the whole cluster. Set it for all brokers, or for a topic."};
     }
-    if (!value && is_kept(operation, resource, name)) {
+    if (!value && must_stay_set(operation, resource, name)) {
       const auto usual = find_setting(SettingScope::node, name)->default_for(operation.node.profile()).text();
       return {ErrorCode::invalid_config, name + " must have a value for the whole cluster. Set it to " +
                                              std::string(usual.value_or("")) + " to have the default."};
@@ -81,7 +81,7 @@ Refusal check_shared(const Operation& operation, const ConfigResource& resource,
 }
 
 // Works out again what depends on the promises of topics.
-void change_promises(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
+void change_policies(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
                      bool is_first) {
   if (resource.type == ConfigResource::Type::topic) {
     const TopicImage* topic = operation.image.find_topic(resource.name);
@@ -92,38 +92,38 @@ void change_promises(Operation& operation, const ConfigResource& resource, const
       configs.erase(name);
       if (value) configs.emplace(name, *value);
     }
-    const DurabilityPolicy before = operation.promise_of(*topic);
-    const DurabilityPolicy now = operation.promises.of(&configs);
-    if (now != before) change_promise(operation, *topic, before, now);
+    const DurabilityPolicy before = operation.policy_of(*topic);
+    const DurabilityPolicy now = operation.policies.of(&configs);
+    if (now != before) change_policy(operation, *topic, before, now);
     return;
   }
   if (resource.type != ConfigResource::Type::broker || !resource.name.empty()) return;
-  const DurabilityPolicies before = operation.promises;
+  const DurabilityPolicies before = operation.policies;
   for (const auto& [name, value] : changes) {
-    if (value && is_shared_setting(name)) operation.promises.set(name, *value);
+    if (value && is_shared_setting(name)) operation.policies.set(name, *value);
   }
-  if (before.of(nullptr) == operation.promises.of(nullptr)) return;
+  if (before.of(nullptr) == operation.policies.of(nullptr)) return;
   operation.image.for_each_topic([&](const TopicImage& topic) {
     const ConfigMap* configs = operation.image.configs(ConfigResource::Type::topic, topic.name);
-    DurabilityPolicy now = operation.promises.of(configs);
+    DurabilityPolicy now = operation.policies.of(configs);
     if (!is_first) {  // an earlier change of the same request may have taken the topic's own values away
-      const DurabilityPolicy usual = operation.promises.of(nullptr);
+      const DurabilityPolicy usual = operation.policies.of(nullptr);
       now.min_isr = std::min(now.min_isr, usual.min_isr);
       now.persisted &= usual.persisted;
     }
-    if (!is_first || now != before.of(configs)) change_promise(operation, topic, before.of(configs), now);
+    if (!is_first || now != before.of(configs)) change_policy(operation, topic, before.of(configs), now);
     return true;
   });
 }
 
 }  // namespace
 
-bool is_kept(const Operation& operation, const ConfigResource& resource, std::string_view name) {
+bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name) {
   return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_shared_setting(name) &&
          operation.image.brokers().size() > 1;
 }
 
-void share_settings(Operation& operation) {
+void write_shared_settings(Operation& operation) {
   for (const ConfigResource& resource : operation.image.config_resources(ConfigResource::Type::broker)) {
     if (resource.name.empty()) continue;
     ConfigChanges removed;
@@ -152,7 +152,7 @@ SettingScope scope_of(ConfigResource::Type type) {
   OTTLA_UNREACHABLE("a resource type of another kind");
 }
 
-Refusal check_right(Operation& operation, int8_t type, std::string_view name) {
+Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name) {
   constexpr AclOperation kChange = AclOperation::alter_configs;
   const std::string why = "This needs the right to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {
@@ -221,7 +221,7 @@ Refusal check_changes(const Operation& operation, const ConfigResource& resource
     const auto set = values.set(name, *value, origin);
     if (!set.ok()) return {code, set.error().text};
   }
-  return check_together(resource, values, changes);
+  return check_consistency(resource, values, changes);
 }
 
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
@@ -241,7 +241,7 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
     if (value) record.value = std::string_view(*value);
     operation.records.add(record);
   }
-  change_promises(operation, resource, changes, is_first);
+  change_policies(operation, resource, changes, is_first);
 }
 
 std::string list_value(const Operation& operation, const ConfigResource& resource, std::string_view name) {

@@ -14,7 +14,7 @@ namespace ottla {
 using ConfigChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
 
 // Whether the client may change settings of the resource.
-Refusal check_right(Operation& operation, int8_t type, std::string_view name);
+Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name);
 // Checks that the resource exists and can have settings.
 Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view name);
 
@@ -26,9 +26,9 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 
 // Several brokers need one value of each shared setting (core/replica/durability_policy.h). Sets those that the image
 // lacks, to the values of this node, and removes those of single brokers.
-void share_settings(Operation& operation);
+void write_shared_settings(Operation& operation);
 // Whether the setting is shared, and has to stay when a request returns others to their defaults.
-bool is_kept(const Operation& operation, const ConfigResource& resource, std::string_view name);
+bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // The current value of a list, to which entries are added or from which they are removed. May be a default.
 std::string list_value(const Operation& operation, const ConfigResource& resource, std::string_view name);

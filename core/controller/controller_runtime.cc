@@ -13,7 +13,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
-constexpr Duration kSpreadMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
+constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
 constexpr size_t kReadSize = limits::kMiB;             // of one read of the log
 
 ControllerResponse refusal(ErrorCode code, std::string_view why) {
@@ -33,7 +33,7 @@ Duration timeout_of(const ControllerRequest& request) {
 }
 
 // CreateAcls, DeleteAcls or AlterUserScramCredentials. One that is repeated writes nothing, and waits as the first did.
-bool changes_rights(const ControllerRequest& request) {
+bool changes_security(const ControllerRequest& request) {
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   return forwarded != nullptr && (forwarded->api_key == 30 || forwarded->api_key == 31 || forwarded->api_key == 51);
 }
@@ -56,23 +56,23 @@ ControllerRuntime::~ControllerRuntime() { log_.observe(nullptr); }
 void ControllerRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if ((leading_ && !decides_) || is_behind_) advance();
-  if (decides_ && !failed_) {
-    fence_silent_brokers();  // as of the last tick
+  if ((leading_ && !is_active_) || is_behind_) advance();
+  if (is_active_ && !failed_) {
+    fence_expired_brokers();  // as of the last tick
     if (now >= next_reconcile()) reconcile();
   }
   sessions_.tick(now);
   waiting_.expire(now_, [&](const Waiting& late) {
     answer(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
   });
-  spreading_.expire(now_, [&](const Waiting& late) {
+  propagating_.expire(now_, [&](const Waiting& late) {
     answer(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
   });
 }
 
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
-  if (waiting_.size() + spreading_.size() >= limits::kControllerRequestsMax) {
+  if (waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
     answers_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
@@ -91,7 +91,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
                    decision.wrote,
                    broker,
                    question,
-                   changes_rights(request) ? rights_end_ : Offset(0)});
+                   changes_security(request) ? security_change_end_ : Offset(0)});
   }
   return id;
 }
@@ -108,7 +108,7 @@ BrokerId ControllerRuntime::hear(const ControllerRequest& request, const Decisio
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.heard(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
   sessions_.remains().heard(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
-  if (heartbeat.wants_shutdown && decision.wrote) sessions_.hands_over(heartbeat.id, decision.until);
+  if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_handover(heartbeat.id, decision.until);
   return heartbeat.id;
 }
 
@@ -123,17 +123,17 @@ const AccessRules* ControllerRuntime::rules() {
 }
 
 void ControllerRuntime::broker_exited(BrokerId broker, const Incarnation& incarnation) {
-  ended_[broker] = incarnation;
+  exited_[broker] = incarnation;
   end_session(broker, incarnation);
 }
 
 void ControllerRuntime::end_session(BrokerId broker, const Incarnation& incarnation) {
   const BrokerImage* registered = latest()->find_broker(broker);
-  if (registered != nullptr && registered->incarnation == incarnation) sessions_.process_ended(broker);
+  if (registered != nullptr && registered->incarnation == incarnation) sessions_.on_process_exit(broker);
 }
 
 // One after another, so that a partition does not go to a broker that is fenced next.
-void ControllerRuntime::fence_silent_brokers() {
+void ControllerRuntime::fence_expired_brokers() {
   while (const auto silent = sessions_.silent()) {
     const BrokerImage* broker = latest()->find_broker(*silent);
     // This node's own broker lives as long as the controller does. When it stops it says nothing more, but may still
@@ -145,7 +145,7 @@ void ControllerRuntime::fence_silent_brokers() {
     const Outcome outcome = fence(context(), *silent);
     if (!outcome.records.empty()) {
       if (!append(outcome.records).ok()) {
-        sessions_.put_off(*silent);
+        sessions_.postpone(*silent);
         continue;
       }
       options_.sink->warn("fenced a broker that has ended or fallen silent", {{"broker", silent->value()}});
@@ -155,8 +155,8 @@ void ControllerRuntime::fence_silent_brokers() {
 }
 
 Instant ControllerRuntime::next_reconcile() const {
-  const bool has_work = latest()->end() != reconciled_end_ || sessions_.remains().has_open();
-  return decides_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
+  const bool has_work = latest()->end() != reconciled_end_ || sessions_.remains().has_undecided();
+  return is_active_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
 }
 
 void ControllerRuntime::reconcile() {
@@ -171,19 +171,19 @@ void ControllerRuntime::reconcile() {
     return;
   }
   if (balances) reconciled_end_ = latest()->end();
-  tell_what_waits();
+  log_leaderless_partitions();
 }
 
 // Called when there is nothing to do for partitions. So those without a leader whose time is over wait for a person.
-void ControllerRuntime::tell_what_waits() {
+void ControllerRuntime::log_leaderless_partitions() {
   UncleanRecovery& remains = sessions_.remains();
   remains.look_at(*latest());
   for (auto& [key, left] : remains.all()) {
     const TopicImage& topic = *latest()->find_topic(key.first);
     const UncleanRecovery::Copy* most = left.most(*latest());
-    if (left.is_settled || most == nullptr) continue;
-    if (!left.is_over(*latest(), *topic.find(key.second), sessions_.clock())) continue;
-    left.is_settled = true;
+    if (left.awaits_operator || most == nullptr) continue;
+    if (!left.is_wait_over(*latest(), *topic.find(key.second), sessions_.clock())) continue;
+    left.awaits_operator = true;
     options_.sink->error(
         "a partition has no leader, because too many disks were lost. If they cannot be brought back, elect a leader "
         "uncleanly, to go on with what is left",
@@ -194,7 +194,7 @@ void ControllerRuntime::tell_what_waits() {
 }
 
 ControllerRuntime::Decision ControllerRuntime::decide(const ControllerRequest& request) {
-  if (!decides_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
+  if (!is_active_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
   OperationContext its_context = context();
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr) its_context.rules = rules();
@@ -231,14 +231,14 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   }
   OTTLA_ASSERT(appended->first_offset == first && appended->last_offset + 1 == delta->end(),
                appended->first_offset.value(), first.value());
-  tell_unclean_elections(*delta);
+  log_unclean_elections(*delta);
   if (delta->acls_changed()) rules_.reset();
-  if (delta->acls_changed() || delta->credentials_changed()) rights_end_ = delta->end();
+  if (delta->acls_changed() || delta->credentials_changed()) security_change_end_ = delta->end();
   appended_.push_back(std::move(delta));
   return appended->last_offset + 1;
 }
 
-void ControllerRuntime::tell_unclean_elections(const MetadataDelta& delta) {
+void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
   for (const TopicChange& topic : delta.topics()) {
     if (topic.after == nullptr) continue;
     for (const PartitionIndex index : topic.partitions) {
@@ -284,23 +284,23 @@ const MetadataDelta* ControllerRuntime::take_committed() {
 }
 
 std::span<const ControllerReply> ControllerRuntime::take_answers() {
-  given_.clear();
-  std::swap(given_, answers_);
+  returned_.clear();
+  std::swap(returned_, answers_);
   if (complete_) {
-    const auto may = [&](const Waiting& one) { return is_certain(one); };
+    const auto may = [&](const Waiting& one) { return is_leadership_confirmed(one); };
     waiting_.release(published_->end(), may, [&](Waiting&& done) {
       sessions_.answered(done.broker);
-      if (done.rights_end == Offset(0)) return given_.push_back(std::move(done.answer));
+      if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.answer));
       const Offset end = done.answer.response.applied_end;
-      spreading_.push(end, now_ + kSpreadMax, std::move(done));
+      propagating_.push(end, now_ + kPropagationMax, std::move(done));
     });
     const auto is_everywhere = [&](const Waiting& one) {
-      return decides_ && sessions_.have_read(*published_, one.rights_end, kNoBroker);
+      return is_active_ && sessions_.have_read(*published_, one.security_change_end, kNoBroker);
     };
-    spreading_.release(published_->end(), is_everywhere,
-                       [&](Waiting&& done) { given_.push_back(std::move(done.answer)); });
+    propagating_.release(published_->end(), is_everywhere,
+                       [&](Waiting&& done) { returned_.push_back(std::move(done.answer)); });
   }
-  return given_;
+  return returned_;
 }
 
 void ControllerRuntime::committed(Offset end) {
@@ -322,7 +322,7 @@ void ControllerRuntime::advance() {
   if (appended_.empty() && read_->end() < committed_end_) read_log();
   if (failed_ || committed_end_ == Offset(0) || read_->end() < committed_end_) return;
   if (!complete_) begin_publishing();
-  if (leading_ && !decides_ && committed_end_ >= lead_start_) begin_leading();
+  if (leading_ && !is_active_ && committed_end_ >= lead_start_) begin_leading();
 }
 
 void ControllerRuntime::read_log() {
@@ -388,11 +388,11 @@ void ControllerRuntime::begin_leading() {
     }
     options_.admin.reset();  // or a later leadership would bring the password back
   }
-  decides_ = true;
-  rights_end_ = latest()->end();
+  is_active_ = true;
+  security_change_end_ = latest()->end();
   sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
   // The last controller may have ended, and its broker with it.
-  for (const auto& [broker, incarnation] : ended_) end_session(broker, incarnation);
+  for (const auto& [broker, incarnation] : exited_) end_session(broker, incarnation);
 }
 
 void ControllerRuntime::leadership_lost(LeaderEpoch) { stop_leading(); }
@@ -410,14 +410,14 @@ void ControllerRuntime::notice_lost_leadership() {
 
 void ControllerRuntime::stop_leading() {
   leading_ = std::nullopt;
-  decides_ = false;
+  is_active_ = false;
   rules_.reset();
   sessions_.end();
   appended_.clear();
   const auto lose = [&](const Waiting& lost) { refuse(lost); };
-  spreading_.refuse_all(lose);
+  propagating_.refuse_all(lose);
   waiting_.refuse_above(read_->end(), lose);
-  waiting_.refuse([&](const Waiting& one) { return !is_certain(one); }, lose);
+  waiting_.refuse([&](const Waiting& one) { return !is_leadership_confirmed(one); }, lose);
 }
 
 void ControllerRuntime::snapshot_needed(Offset start) {

@@ -67,7 +67,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return std::min({waiting_.next_deadline(), spreading_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
+    return std::min({waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
   }
 
   // Decides at once and answers later. The answer is not_controller when this node does not lead.
@@ -76,7 +76,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // this node begins to decide.
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
   // The broker is there after all, or again.
-  void broker_reconnected(BrokerId broker) { ended_.erase(broker); }
+  void broker_reconnected(BrokerId broker) { exited_.erase(broker); }
 
   // The next committed change, as a finished delta; null when there is none at the moment. The first delta makes the
   // whole image. It comes when the node has read all that was committed before its start, and the registration of its
@@ -90,7 +90,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::span<const ControllerReply> take_answers();
 
   // Whether this node decides requests: it leads, and its image has all that was committed before.
-  [[nodiscard]] bool leads() const { return decides_; }
+  [[nodiscard]] bool leads() const { return is_active_; }
   // Set when the log cannot be read or contradicts itself. The node must stop then.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
@@ -107,7 +107,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     bool wrote = false;
     BrokerId broker = kNoBroker;  // that asks for itself
     uint64_t question = 0;        // to the other nodes, which the answer waits for
-    Offset rights_end{0};         // all brokers must have read the log up to here; 0: nobody waits for them
+    Offset security_change_end{0};         // all brokers must have read the log up to here; 0: nobody waits for them
   };
 
   void committed(Offset end) override;
@@ -127,13 +127,13 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void notice_lost_leadership();
   void save_snapshot();
   Result<Offset, ControllerResponse> append(const RecordList& records);
-  void tell_unclean_elections(const MetadataDelta& delta);
-  void tell_what_waits();
+  void log_unclean_elections(const MetadataDelta& delta);
+  void log_leaderless_partitions();
   [[nodiscard]] OperationContext context() const;
   // Of the latest image; null if the settings ask for none.
   const AccessRules* rules();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
-  [[nodiscard]] bool is_certain(const Waiting& waiting) const {
+  [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
     return waiting.question == 0 || waiting.question <= options_.check->confirmed_question();
   }
   Decision decide(const ControllerRequest& request);
@@ -141,7 +141,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void answer(const Waiting& waiting, ErrorCode code, std::string_view why);
   void refuse(const Waiting& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
-  void fence_silent_brokers();
+  void fence_expired_brokers();
   // Looks after the partitions, until a look has found nothing more to do.
   void reconcile();
   [[nodiscard]] Instant next_reconcile() const;
@@ -162,21 +162,21 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Offset committed_end_{0};               // 0: the log has not told yet what is committed
   std::optional<LeaderEpoch> leading_;
   Offset lead_start_{0};
-  Offset rights_end_{0};    // no rule and no password has changed since
-  bool decides_ = false;    // see leads()
+  Offset security_change_end_{0};    // no rule and no password has changed since
+  bool is_active_ = false;    // see leads()
   bool complete_ = false;   // the first image was published, so changes are published too
   bool is_behind_ = false;  // the log could not be read when there was more
 
-  std::map<BrokerId, Incarnation> ended_;  // that nobody has replaced
+  std::map<BrokerId, Incarnation> exited_;  // that nobody has replaced
   BrokerSessions sessions_;
   Instant reconcile_at_;
   Instant balance_at_;
   Offset reconciled_end_{0};  // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
   CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
-  CommitQueue<Waiting> spreading_;  // committed changes of rights, which wait until all brokers have them
+  CommitQueue<Waiting> propagating_;  // committed changes of rights, which wait until all brokers have them
   std::vector<ControllerReply> answers_;
-  std::vector<ControllerReply> given_;
+  std::vector<ControllerReply> returned_;
 
   BatchBuilder builder_;
   DecompressionScratch scratch_;

@@ -82,7 +82,7 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
           .arena = arena,
           .version = 0,
           .next_offset = context.next_offset,
-          .promises = DurabilityPolicies(context.image, context.node),
+          .policies = DurabilityPolicies(context.image, context.node),
           .rules = nullptr,
           .client = nullptr,
           .quorum = context.quorum,
@@ -145,7 +145,7 @@ Outcome bootstrap(const OperationContext& context) {
 Outcome catch_up(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  if (context.image.brokers().size() > 1) share_settings(operation);
+  if (context.image.brokers().size() > 1) write_shared_settings(operation);
   if (context.admin != nullptr) operations::make_secure(operation, *context.admin);
   return {std::move(operation.records), {}};
 }

@@ -34,7 +34,7 @@ struct Operation {
   wire::Arena& arena;      // holds the answer until it is encoded
   wire::Version version;   // of the forwarded request
   Offset next_offset;      // where the first record will be
-  DurabilityPolicies promises;  // by the image
+  DurabilityPolicies policies;  // by the image
 
   // The client that asks. `rules` is null if nobody judges it.
   const AccessRules* rules = nullptr;
@@ -57,8 +57,8 @@ struct Operation {
     if (rules == nullptr) return {.allowed = true};
     return rules->judge({client->principal, client->client_host}, operation, type, name);
   }
-  [[nodiscard]] DurabilityPolicy promise_of(const TopicImage& topic) const {
-    return promises.of(image.configs(ConfigResource::Type::topic, topic.name));
+  [[nodiscard]] DurabilityPolicy policy_of(const TopicImage& topic) const {
+    return policies.of(image.configs(ConfigResource::Type::topic, topic.name));
   }
   // A copy of `words` for the answer.
   [[nodiscard]] wire::String text(std::string_view words) const { return arena.copy(words); }

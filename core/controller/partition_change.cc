@@ -13,7 +13,7 @@ namespace {
 using What = PartitionEvent::What;
 
 // While the only copy moves, or others are added to it, nobody else counts before it has joined.
-bool has_one_copy(const PartitionImage& partition) {
+bool has_single_replica(const PartitionImage& partition) {
   if (partition.replicas().size() == 1) return true;
   const std::span<const BrokerId> in_sync = partition.isr();
   const bool is_alone = in_sync.size() == 1 && !contains(partition.adding(), in_sync.front()) &&
@@ -30,18 +30,18 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
   };
   if (!is_here || event.what == What::stops) return std::nullopt;
   if (event.what == What::serves) {
-    return partition.leader == kNoBroker && has_copy(partition, event.broker) ? std::optional(led_by(broker))
+    return partition.leader == kNoBroker && has_replica_directory(partition, event.broker) ? std::optional(led_by(broker))
                                                                               : std::nullopt;
   }
   if (partition.leader != broker) return std::nullopt;
-  return led_by(event.what == What::restarted && has_copy(partition, event.broker) ? broker : kNoBroker);
+  return led_by(event.what == What::restarted && has_replica_directory(partition, event.broker) ? broker : kNoBroker);
 }
 
 // A broker may have lost the disk with this copy only. It does not know that. Where the metadata do not say which disk
 // has the copy, no power cut is believed to have left it whole.
-ShutdownKind life_end(const PartitionImage& partition, const PartitionEvent& event) {
+ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
   const bool is_sure = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
-  return is_sure && has_copy(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
+  return is_sure && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 
 std::optional<std::vector<BrokerId>> changed(std::span<const BrokerId> before, std::vector<BrokerId> now) {
@@ -56,7 +56,7 @@ bool contains(std::span<const BrokerId> brokers, BrokerId broker) {
   return std::ranges::find(brokers, broker) != brokers.end();
 }
 
-bool has_copy(const PartitionImage& partition, const LiveBroker& broker) {
+bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker) {
   if (!partition.names_directory(broker.id) || is_planted(ControllerBug::new_disk_leads)) return true;
   return std::ranges::binary_search(broker.directories, *partition.directory_of(broker.id));
 }
@@ -64,8 +64,8 @@ bool has_copy(const PartitionImage& partition, const LiveBroker& broker) {
 LiveBrokers live_brokers(const Operation& operation) {
   LiveBrokers live;
   for (const auto& [id, broker] : operation.image.brokers()) {
-    const bool is_heard = operation.sessions.is_heard(id, broker->epoch);
-    if (is_heard && is_active(operation.image, id)) live.push_back({id, broker->directories});
+    const bool has_session = operation.sessions.has_session(id, broker->epoch);
+    if (has_session && is_active(operation.image, id)) live.push_back({id, broker->directories});
   }
   return live;
 }
@@ -78,7 +78,7 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
     replicas_.push_back({.broker = id,
                        .in_sync = contains(partition.isr(), id),
                        .eligible = contains(partition.elr(), id),
-                       .available = found != live.end() && found->id == id && has_copy(partition, *found)});
+                       .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
   }
   now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
@@ -121,42 +121,42 @@ std::optional<PartitionChange> PartitionChangeBuilder::change() const {
   return change == PartitionChange() ? std::nullopt : std::optional(std::move(change));
 }
 
-ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
-  if (has_one_copy(partition)) return {};
-  const DurabilityPolicy promise = operation.promise_of(topic);
+ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
+  if (has_single_replica(partition)) return {};
+  const DurabilityPolicy policy = operation.policy_of(topic);
   // A new controller gives no records up while a broker that has them all may only be slow to speak.
-  const auto is_awaited = [&](BrokerId id) { return operation.sessions.is_awaited(id); };
-  return {.needed = effective_min_isr(promise.min_isr, partition.replicas().size(), partition.adding().size()),
-          .allow_unclean = promise.unclean_election && std::ranges::none_of(partition.isr(), is_awaited) &&
-                      std::ranges::none_of(partition.elr(), is_awaited)};
+  const auto awaits_first_heartbeat = [&](BrokerId id) { return operation.sessions.awaits_first_heartbeat(id); };
+  return {.needed = effective_min_isr(policy.min_isr, partition.replicas().size(), partition.adding().size()),
+          .allow_unclean = policy.unclean_election && std::ranges::none_of(partition.isr(), awaits_first_heartbeat) &&
+                      std::ranges::none_of(partition.elr(), awaits_first_heartbeat)};
 }
 
-std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live, ElectionPolicy promise,
+std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live, ElectionPolicy policy,
                                       PartitionEvent event) {
   const BrokerId broker = event.broker.id;
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
-  if (has_one_copy(partition) && !is_election) return change_single(partition, event);
+  if (has_single_replica(partition) && !is_election) return change_single(partition, event);
   const bool has_part = partition.leader == broker || contains(partition.isr(), broker) ||
                         contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !has_part) return std::nullopt;
 
-  PartitionChangeBuilder decided(partition, live, promise.needed);
+  PartitionChangeBuilder decided(partition, live, policy.needed);
   LeaderAndIsr& now = decided.now();
   ReplicaStatus* replica = find_replica(now, broker);
-  if (replica != nullptr) replica->available = event.what == What::serves && has_copy(partition, event.broker);
+  if (replica != nullptr) replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
       // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
       // one.
       const ReplicaStatus* leader = find_replica(now, now.leader);
       if (leader != nullptr && !leader->available) remove_from_isr(now, leader->broker);
-      on_broker_restart(now, broker, life_end(partition, event));
+      on_broker_restart(now, broker, effective_shutdown(partition, event));
       break;
     }
     case What::gone: remove_from_isr(now, broker); break;
     case What::stops: {
       remove_from_isr(now, broker);
-      decided.elect(promise.allow_unclean, promise.most);
+      decided.elect(policy.allow_unclean, policy.most);
       return now.leader == kNoBroker ? std::nullopt : decided.change();
     }
     case What::serves:
@@ -169,16 +169,16 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       break;
     }
   }
-  decided.elect(promise.allow_unclean, promise.most);
+  decided.elect(policy.allow_unclean, policy.most);
   return decided.change();
 }
 
 // Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the
 // others are eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader
 // for good.
-void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise) {
-  partition.on_disk = promise.persisted && partition.replicas().size() > 1;
-  if (partition.isr().size() >= effective_min_isr(promise.min_isr, partition.replicas().size(), 0)) return;
+void apply_policy_to_new_partition(PartitionImage& partition, const DurabilityPolicy& policy) {
+  partition.on_disk = policy.persisted && partition.replicas().size() > 1;
+  if (partition.isr().size() >= effective_min_isr(policy.min_isr, partition.replicas().size(), 0)) return;
   ReplicaSets sets = *partition.sets;
   for (const BrokerId id : partition.replicas()) {
     if (!contains(partition.isr(), id)) sets.brokers.push_back(id);
@@ -218,14 +218,14 @@ void change_partitions(Operation& operation, PartitionEvent event) {
   operation.image.for_each_topic([&](const TopicImage& topic) {
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const PartitionImage& partition = topic.partitions[index];
-      const auto changed = change(partition, live, promise_of(operation, topic, partition), event);
+      const auto changed = change(partition, live, policy_of(operation, topic, partition), event);
       if (changed) add_change(topic.id, PartitionIndex(static_cast<int32_t>(index)), *changed, operation.records);
     }
     return true;
   });
 }
 
-void change_promise(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,
+void change_policy(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,
                     const DurabilityPolicy& now) {
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];

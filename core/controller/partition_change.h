@@ -27,7 +27,7 @@ struct LiveBroker {
 using LiveBrokers = std::vector<LiveBroker>;
 LiveBrokers live_brokers(const Operation& operation);
 // Whether the broker has the directory that the metadata name for its copy.
-[[nodiscard]] bool has_copy(const PartitionImage& partition, const LiveBroker& broker);
+[[nodiscard]] bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker);
 
 // Whether the broker is among them, whatever their order.
 [[nodiscard]] bool contains(std::span<const BrokerId> brokers, BrokerId broker);
@@ -99,20 +99,20 @@ struct ElectionPolicy {
   bool allow_unclean = false;      // unclean.leader.election.enable
   BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (unclean_recovery.h)
 };
-ElectionPolicy promise_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
+ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
 
 // None: the partition stays as it is.
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live,
-                                      ElectionPolicy promise, PartitionEvent event);
+                                      ElectionPolicy policy, PartitionEvent event);
 
 // Says what the copies of a new partition have. Nothing was acknowledged yet, so no disk and no copy lacks anything.
-void promise_from_birth(PartitionImage& partition, const DurabilityPolicy& promise);
+void apply_policy_to_new_partition(PartitionImage& partition, const DurabilityPolicy& policy);
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records);
 // Adds a record for each partition that the event changes.
 void change_partitions(Operation& operation, PartitionEvent event);
 // The topic promises something else from now on, so who is eligible is worked out again, and disks are not believed.
 // These records belong into the same batch as the settings that change.
-void change_promise(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before, const DurabilityPolicy& now);
+void change_policy(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before, const DurabilityPolicy& now);
 
 }  // namespace ottla

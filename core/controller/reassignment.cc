@@ -13,7 +13,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   for (const BrokerId id : wanted) {
     if (!partition.has_replica(id) || contains(partition.adding(), id)) now.adding.push_back(id);
   }
-  PartitionChangeBuilder decided(partition, {}, promise_of(operation, topic, partition).needed);
+  PartitionChangeBuilder decided(partition, {}, policy_of(operation, topic, partition).needed);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
     // One that was still to come would count as if it had always been there, and hold producers back. But it stays if
@@ -46,7 +46,7 @@ void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, 
     after.directories.push_back(partition.directory_of(id).value_or(kMigratingDirectory));
   }
   PartitionChangeBuilder decided(partition, live,
-                           effective_min_isr(operation.promise_of(topic).min_isr, after.replicas.size(), 0));
+                           effective_min_isr(operation.policy_of(topic).min_isr, after.replicas.size(), 0));
   for (const BrokerId id : partition.removing()) {
     if (!may_remove_replica(decided.now(), id)) return;
     remove_replica(decided.now(), id);

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-bool UncleanRecovery::Partition::is_over(const MetadataImage& image, const PartitionImage& partition,
+bool UncleanRecovery::Partition::is_wait_over(const MetadataImage& image, const PartitionImage& partition,
                                          Instant now) const {
   if (now >= since + kWait) return true;
   return std::ranges::all_of(partition.replicas(), [&](BrokerId id) {
@@ -60,8 +60,8 @@ void UncleanRecovery::look_at(const MetadataImage& image) {
   });
 }
 
-bool UncleanRecovery::has_open() const {
-  return std::ranges::any_of(partitions_, [](const auto& each) { return !each.second.is_settled; });
+bool UncleanRecovery::has_undecided() const {
+  return std::ranges::any_of(partitions_, [](const auto& each) { return !each.second.awaits_operator; });
 }
 
 }  // namespace ottla

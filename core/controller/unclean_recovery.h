@@ -31,10 +31,10 @@ class UncleanRecovery {
     LeaderEpoch leader_epoch;
     Instant since;  // the first copy was told of
     std::map<BrokerId, Copy> copies{};
-    bool is_settled = false;  // there is nothing more to do without a person
+    bool awaits_operator = false;  // there is nothing more to do without a person
 
     // Whether it is time to choose.
-    [[nodiscard]] bool is_over(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
+    [[nodiscard]] bool is_wait_over(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
     // The copy with the longest log of the newest epoch, whose broker may lead. Null: there is none.
     [[nodiscard]] const Copy* most(const MetadataImage& image) const;
   };
@@ -48,7 +48,7 @@ class UncleanRecovery {
   [[nodiscard]] const Partition* find(const TopicId& topic, PartitionIndex index, LeaderEpoch leader_epoch) const;
   // Forgets partitions that have changed since.
   void look_at(const MetadataImage& image);
-  [[nodiscard]] bool has_open() const;
+  [[nodiscard]] bool has_undecided() const;
   [[nodiscard]] std::map<Key, Partition>& all() { return partitions_; }
   void clear() { partitions_.clear(); }
 

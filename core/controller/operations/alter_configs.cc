@@ -23,13 +23,13 @@ Refusal alter(Operation& operation, const Requested& requested) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = check_right(operation, requested.resource_type, requested.resource_name)) return refusal;
+  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name)) return refusal;
   if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name)) return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   if (const ConfigMap* there = operation.image.configs(resource)) {
     for (const auto& [name, value] : *there) {
-      if (!is_kept(operation, resource, name)) changes.emplace(name, std::nullopt);
+      if (!must_stay_set(operation, resource, name)) changes.emplace(name, std::nullopt);
     }
   }
   if (Refusal refusal = check_changes(operation, resource, changes)) return refusal;

@@ -18,7 +18,7 @@ bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
 ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  PartitionChangeBuilder decided(partition, live_brokers(operation), promise_of(operation, topic, partition).needed);
+  PartitionChangeBuilder decided(partition, live_brokers(operation), policy_of(operation, topic, partition).needed);
   find_replica(decided.now(), partition.leader)->available = false;
   on_broker_restart(decided.now(), partition.leader, ShutdownKind::disk_lost);
   decided.elect(false);
@@ -44,9 +44,9 @@ ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Par
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);
-  PartitionChangeBuilder decided(*partition, {}, promise_of(operation, *topic, *partition).needed);
+  PartitionChangeBuilder decided(*partition, {}, policy_of(operation, *topic, *partition).needed);
   set_isr(decided.now(), members);
-  decided.now().on_disk |= requested.on_disk && operation.promise_of(*topic).persisted;
+  decided.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
   auto changed = decided.change();
   if (changed && partition->recovering) changed->recovering = false;  // the others have followed the new leader
   if (changed) add_change(topic->id, requested.index, *changed, operation.records);

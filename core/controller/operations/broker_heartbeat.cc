@@ -38,7 +38,7 @@ void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult&
   result.may_shut_down = broker.fenced;
   if (broker.fenced) return;
   change_partitions(operation, {PartitionEvent::What::stops, {broker.id}});
-  result.may_shut_down = operation.records.empty() && operation.sessions.is_relieved(operation.image, broker.id);
+  result.may_shut_down = operation.records.empty() && operation.sessions.has_handed_over(operation.image, broker.id);
   const bool is_alone = std::ranges::none_of(operation.image.brokers(), [&](const auto& other) {
     return other.first != broker.id && is_active(operation.image, other.first);
   });
@@ -82,7 +82,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
     change.fenced = kUnfence;
     operation.records.add(change);
     result.fenced = false;
-  } else if (!broker->fenced && !operation.sessions.is_heard(request.id, request.epoch)) {
+  } else if (!broker->fenced && !operation.sessions.has_session(request.id, request.epoch)) {
     change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
   }
   response.what = result;

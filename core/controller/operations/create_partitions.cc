@@ -55,7 +55,7 @@ class PartitionCreator {
                                                                  std::to_string(there + index) +
                                                                  " is assigned to is fenced or shutting down.");
       }
-      promise_from_birth(*partition, operation_.promise_of(*topic));
+      apply_policy_to_new_partition(*partition, operation_.policy_of(*topic));
       add_partition(topic->id, PartitionIndex(static_cast<int32_t>(there + index)), *partition, operation_.records);
     }
     return {};

@@ -106,8 +106,8 @@ class Creation {
     topic.id = Uuid::random(operation_.entropy);
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
-    const DurabilityPolicy promise = operation_.promises.of(&configs);
-    for (PartitionImage& partition : topic.partitions) promise_from_birth(partition, promise);
+    const DurabilityPolicy policy = operation_.policies.of(&configs);
+    for (PartitionImage& partition : topic.partitions) apply_policy_to_new_partition(partition, policy);
     record(topic, changes);
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};

@@ -23,10 +23,10 @@ Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* t
     return {ErrorCode::election_not_needed, {}};
   }
   const auto what = type == kPreferred ? PartitionEvent::What::preferred_election : PartitionEvent::What::election;
-  ElectionPolicy promise = promise_of(operation, *topic, *partition);
-  promise.allow_unclean |= type != kPreferred;
-  promise.most = operation.sessions.remains().most(operation.image, topic->id, PartitionIndex(index));
-  const auto elected = change(*partition, live, promise, {what});
+  ElectionPolicy policy = policy_of(operation, *topic, *partition);
+  policy.allow_unclean |= type != kPreferred;
+  policy.most = operation.sessions.remains().most(operation.image, topic->id, PartitionIndex(index));
+  const auto elected = change(*partition, live, policy, {what});
   if (elected) {
     add_change(topic->id, PartitionIndex(index), *elected, operation.records);
   } else if (type == kPreferred) {

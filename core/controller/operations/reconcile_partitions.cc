@@ -49,9 +49,9 @@ void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, 
 // Returns false if no records may be lost in this topic.
 bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const ElectionPolicy promise = promise_of(operation, topic, partition);
-  if (!promise.allow_unclean) return false;
-  const auto elected = change(partition, live, promise, {PartitionEvent::What::election});
+  const ElectionPolicy policy = policy_of(operation, topic, partition);
+  if (!policy.allow_unclean) return false;
+  const auto elected = change(partition, live, policy, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
   return true;
 }
@@ -62,11 +62,11 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
   const UncleanRecovery& remains = operation.sessions.remains();
   const auto* left = remains.find(topic.id, index, partition.leader_epoch);
   if (partition.on_disk || left == nullptr) return;
-  if (!left->is_over(operation.image, partition, operation.sessions.clock())) return;
-  ElectionPolicy promise = promise_of(operation, topic, partition);
-  promise.most = remains.most(operation.image, topic.id, index);
-  promise.allow_unclean = promise.most != kNoBroker;
-  const auto elected = change(partition, live, promise, {PartitionEvent::What::election});
+  if (!left->is_wait_over(operation.image, partition, operation.sessions.clock())) return;
+  ElectionPolicy policy = policy_of(operation, topic, partition);
+  policy.most = remains.most(operation.image, topic.id, index);
+  policy.allow_unclean = policy.most != kNoBroker;
+  const auto elected = change(partition, live, policy, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
 }
 
@@ -80,10 +80,10 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
                  .adding = list(partition.adding()),
                  .removing = list(partition.removing()),
                  .directories = {partition.directories().begin(), partition.directories().end()}};
-  PartitionChangeBuilder decided(partition, live, promise_of(operation, topic, partition).needed);
+  PartitionChangeBuilder decided(partition, live, policy_of(operation, topic, partition).needed);
   for (const LiveBroker& broker : live) {
     ReplicaStatus* replica = find_replica(decided.now(), broker.id);
-    if (replica == nullptr || replica->in_sync || has_copy(partition, broker)) continue;
+    if (replica == nullptr || replica->in_sync || has_replica_directory(partition, broker)) continue;
     replica->eligible = false;
     now.directories[static_cast<size_t>(replica - decided.now().replicas.data())] = placer.directory_on(broker.id);
   }
@@ -115,7 +115,7 @@ void reconcile_partitions(Operation& operation, bool balances) {
       } else if (partition.replicas().size() < replicas) {
         if (growing++ < kGrowingMax) grow(operation, placer, topic, index, replicas);
       } else if (balances && partition.leader != partition.replicas().front()) {
-        const auto elected = change(partition, live, promise_of(operation, topic, partition),
+        const auto elected = change(partition, live, policy_of(operation, topic, partition),
                                     {PartitionEvent::What::preferred_election});
         if (elected) add_change(topic.id, index, *elected, operation.records);
       }

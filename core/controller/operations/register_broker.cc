@@ -76,7 +76,7 @@ Refusal check(const Operation& operation, const RegisterBroker& request, BrokerI
 // A stopping broker may be back before its last word is too old.
 Refusal check_id(const Operation& operation, const BrokerImage* before, const BrokerImage& broker) {
   if (before == nullptr || before->incarnation == broker.incarnation || before->shutting_down) return {};
-  if (!operation.sessions.is_heard(before->id, before->epoch)) return {};
+  if (!operation.sessions.has_session(before->id, before->epoch)) return {};
   return {ErrorCode::duplicate_broker_registration,
           "Two nodes have the id " + std::to_string(broker.id.value()) + ": the one at " + address_of(*before) +
               " is registered and running, so the one at " + address_of(broker) + " cannot be."};
@@ -112,11 +112,11 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
     broker.epoch = operation.next_offset.value() + static_cast<int64_t>(operation.records.size());
   }
   // A node that registers again after it was removed gets a number that its certificate does not have.
-  const bool is_newcomer =
+  const bool is_new_member =
       before == nullptr && !operation.image.brokers().empty() && operation.image.feature(kSecure) != 0;
-  broker.admitted = request.is_invited || is_newcomer ? broker.epoch : before == nullptr ? 0 : before->admitted;
+  broker.admitted = request.is_invited || is_new_member ? broker.epoch : before == nullptr ? 0 : before->admitted;
   add_broker(broker, operation.records);
-  if (before == nullptr && !operation.image.brokers().empty()) share_settings(operation);
+  if (before == nullptr && !operation.image.brokers().empty()) write_shared_settings(operation);
   response.what = BrokerRegistered{broker.id, broker.epoch};
 }
 

@@ -258,10 +258,10 @@ class World {
     Partition next = changed(
         [&](auto& state) { partition.persisted ? become_replicated(state) : become_persisted(state); });
     next.persisted = !partition.persisted;
-    const auto promises = [&](State& then) {  // less, where it becomes replicated, for older records as well
+    const auto policies = [&](State& then) {  // less, where it becomes replicated, for older records as well
       for (Readable& readable : then.readable) readable.on_disk &= next.persisted;
     };
-    decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, promises);
+    decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, policies);
   }
 
   void ends_life(Text text, int b, Life end, int log_left) {
@@ -479,7 +479,7 @@ explore_testing::Found try_orders(const Orders& orders, uint64_t states_max) {
   const auto steps = [&](const State& s, auto tell) { World(s, orders, false, tell).everything(); };
   uint64_t looked_at = 0;  // the states on its way to health are looked at with it
   const auto is_broken = [&](const State& s) -> const char* {
-    if (const char* promise = broken(s)) return promise;
+    if (const char* policy = broken(s)) return policy;
     if (++looked_at % 32 != 0 || recovers(s, orders)) return nullptr;
     return "the partition does not recover";
   };

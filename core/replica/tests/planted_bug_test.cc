@@ -37,7 +37,7 @@ TEST(PlantedBug, breaks_a_promise) {
     return;
   }
   const auto found = try_orders(tried->orders, kStatesMax);
-  EXPECT_EQ(found.promise.empty(), kPlantedBug.empty()) << found.promise;
+  EXPECT_EQ(found.policy.empty(), kPlantedBug.empty()) << found.policy;
   std::puts(describe(tried->name, found).c_str());
 }
 
