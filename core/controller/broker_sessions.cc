@@ -26,7 +26,7 @@ void BrokerSessions::begin(const MetadataImage& image, const FormerLeader& forme
 
 void BrokerSessions::end() {
   sessions_.clear();
-  remains_.clear();
+  recovery_.clear();
 }
 
 void BrokerSessions::tick(Instant now) {
@@ -39,20 +39,20 @@ Instant BrokerSessions::next_deadline() const {
   return ticked_ + std::clamp(next_end_ - clock_, Duration(), tick_max_);
 }
 
-void BrokerSessions::heard(BrokerId broker, int64_t epoch, Offset metadata_end) {
+void BrokerSessions::on_request(BrokerId broker, int64_t epoch, Offset metadata_end) {
   Session& session = sessions_[broker];
   if (session.epoch != epoch) session.metadata_end = Offset(0);
   session.epoch = epoch;
   session.metadata_end = std::max(session.metadata_end, metadata_end);
   session.end = clock_ + timeout_;
   next_end_ = std::min(next_end_, session.end);
-  ++session.questions;
+  ++session.pending_requests;
 }
 
-void BrokerSessions::answered(BrokerId broker) {
+void BrokerSessions::on_response(BrokerId broker) {
   const auto found = sessions_.find(broker);
-  if (found == sessions_.end() || found->second.questions == 0) return;  // it asked in an earlier leadership
-  --found->second.questions;
+  if (found == sessions_.end() || found->second.pending_requests == 0) return;  // it asked in an earlier leadership
+  --found->second.pending_requests;
   found->second.end = clock_ + timeout_;
   next_end_ = std::min(next_end_, found->second.end);
 }
@@ -60,7 +60,7 @@ void BrokerSessions::answered(BrokerId broker) {
 void BrokerSessions::on_process_exit(BrokerId broker) {
   const auto found = sessions_.find(broker);
   if (found == sessions_.end()) return;
-  found->second.questions = 0;
+  found->second.pending_requests = 0;
   found->second.end = next_end_ = clock_;
 }
 
@@ -69,7 +69,7 @@ void BrokerSessions::on_handover(BrokerId broker, Offset end) { sessions_[broker
 bool BrokerSessions::has_session(BrokerId broker, int64_t epoch) const {
   const auto found = sessions_.find(broker);
   return found != sessions_.end() && found->second.epoch == epoch &&
-         (found->second.end > clock_ || found->second.questions > 0);
+         (found->second.end > clock_ || found->second.pending_requests > 0);
 }
 
 bool BrokerSessions::awaits_first_heartbeat(BrokerId broker) const {
@@ -90,11 +90,11 @@ bool BrokerSessions::has_handed_over(const MetadataImage& image, BrokerId broker
   return found == sessions_.end() || have_read(image, found->second.handover_end, broker);
 }
 
-std::optional<BrokerId> BrokerSessions::silent() {
+std::optional<BrokerId> BrokerSessions::expired() {
   if (clock_ < next_end_) return std::nullopt;
   next_end_ = Instant::never();
   for (const auto& [id, session] : sessions_) {
-    if (session.questions > 0) continue;
+    if (session.pending_requests > 0) continue;
     if (session.end <= clock_) {
       next_end_ = clock_;
       return id;

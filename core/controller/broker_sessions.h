@@ -34,11 +34,11 @@ class BrokerSessions {
   [[nodiscard]] Instant clock() const { return clock_; }
 
   // The broker asks something, registered in `epoch`, with an image that ends at `metadata_end`.
-  void heard(BrokerId broker, int64_t epoch, Offset metadata_end);
-  void answered(BrokerId broker);
+  void on_request(BrokerId broker, int64_t epoch, Offset metadata_end);
+  void on_response(BrokerId broker);
   // What it has of partitions that nobody may lead any more.
-  [[nodiscard]] UncleanRecovery& remains() { return remains_; }
-  [[nodiscard]] const UncleanRecovery& remains() const { return remains_; }
+  [[nodiscard]] UncleanRecovery& recovery() { return recovery_; }
+  [[nodiscard]] const UncleanRecovery& recovery() const { return recovery_; }
   // The broker's process is gone, so there is no need to wait until it has been silent for long.
   void on_process_exit(BrokerId broker);
   // Its leaderships went to others by records that end at `end`.
@@ -54,7 +54,7 @@ class BrokerSessions {
   [[nodiscard]] bool has_handed_over(const MetadataImage& image, BrokerId broker) const;
 
   // A broker whose silence was too long, as of the last tick. Then forget() it, or postpone() the decision.
-  [[nodiscard]] std::optional<BrokerId> silent();
+  [[nodiscard]] std::optional<BrokerId> expired();
   void forget(BrokerId broker) { sessions_.erase(broker); }
   void postpone(BrokerId broker);
 
@@ -64,7 +64,7 @@ class BrokerSessions {
     int64_t epoch = -1;      // -1: it has not spoken to this controller
     Offset metadata_end{0};  // of its image
     Offset handover_end{0};   // the others must have read the log up to here before it may stop
-    int questions = 0;       // that wait for an answer
+    int pending_requests = 0;       // that wait for an answer
   };
 
   Duration timeout_;
@@ -73,7 +73,7 @@ class BrokerSessions {
   Instant clock_;
   Instant next_end_ = Instant::never();  // no session ends earlier
   std::map<BrokerId, Session> sessions_;
-  UncleanRecovery remains_;
+  UncleanRecovery recovery_;
 };
 
 }  // namespace ottla

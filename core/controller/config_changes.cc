@@ -57,10 +57,10 @@ Refusal check_consistency(const ConfigResource& resource, const SettingValues& v
   if (resource.type == ConfigResource::Type::group) return check_group(values, changes);
   if (resource.type != ConfigResource::Type::topic) return {};
   const int64_t least = values.get(settings::kMinCompactionLagMs);
-  const int64_t most = values.get(settings::kMaxCompactionLagMs);
-  if (least <= most) return {};
+  const int64_t best = values.get(settings::kMaxCompactionLagMs);
+  if (least <= best) return {};
   return {ErrorCode::invalid_config, "min.compaction.lag.ms (" + std::to_string(least) +
-                                         ") is more than max.compaction.lag.ms (" + std::to_string(most) + ")."};
+                                         ") is more than max.compaction.lag.ms (" + std::to_string(best) + ")."};
 }
 
 Refusal check_shared(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {

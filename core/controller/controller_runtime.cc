@@ -73,41 +73,41 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
   if (waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
-    answers_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
+    replies_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
   Decision decision = decide(request);
   if (decision.until == Offset(0) || (!complete_ && decision.response.error == ErrorCode::unsupported_version)) {
     // Nothing was decided, or a broker lacks a feature. This node's broker would never hear that if it had to wait for
     // the first image, which has its registration.
-    answers_.push_back({id, std::move(decision.response)});
+    replies_.push_back({id, std::move(decision.response)});
   } else {
-    const BrokerId broker = hear(request, decision);
+    const BrokerId broker = note_contact(request, decision);
     decision.response.applied_end = decision.until;
-    const bool asks = !decision.wrote && options_.check != nullptr;
-    const uint64_t question = asks ? options_.check->ask_whether_leading() : 0;
+    const bool needs_check = !decision.wrote && options_.check != nullptr;
+    const uint64_t leadership_check = needs_check ? options_.check->ask_whether_leading() : 0;
     waiting_.push(decision.until, now_ + timeout_of(request),
                   {{id, std::move(decision.response)},
                    decision.wrote,
                    broker,
-                   question,
+                   leadership_check,
                    changes_security(request) ? security_change_end_ : Offset(0)});
   }
   return id;
 }
 
 // Notes that a broker has spoken for itself, and returns which one.
-BrokerId ControllerRuntime::hear(const ControllerRequest& request, const Decision& decision) {
+BrokerId ControllerRuntime::note_contact(const ControllerRequest& request, const Decision& decision) {
   if (const auto* registered = std::get_if<BrokerRegistered>(&decision.response.what)) {
     const BrokerId id = std::get<RegisterBroker>(request.what).id;
-    sessions_.heard(id, registered->epoch, Offset(0));
+    sessions_.on_request(id, registered->epoch, Offset(0));
     return id;
   }
   const auto* taken = std::get_if<HeartbeatResult>(&decision.response.what);
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
-  sessions_.heard(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
-  sessions_.remains().heard(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
+  sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
+  sessions_.recovery().on_request(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
   if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_handover(heartbeat.id, decision.until);
   return heartbeat.id;
 }
@@ -134,62 +134,62 @@ void ControllerRuntime::end_session(BrokerId broker, const Incarnation& incarnat
 
 // One after another, so that a partition does not go to a broker that is fenced next.
 void ControllerRuntime::fence_expired_brokers() {
-  while (const auto silent = sessions_.silent()) {
-    const BrokerImage* broker = latest()->find_broker(*silent);
+  while (const auto expired = sessions_.expired()) {
+    const BrokerImage* broker = latest()->find_broker(*expired);
     // This node's own broker lives as long as the controller does. When it stops it says nothing more, but may still
     // have clients to answer.
     if (broker != nullptr && broker->incarnation == options_.incarnation) {
-      sessions_.forget(*silent);
+      sessions_.forget(*expired);
       continue;
     }
-    const Outcome outcome = fence(context(), *silent);
+    const Outcome outcome = fence(context(), *expired);
     if (!outcome.records.empty()) {
       if (!append(outcome.records).ok()) {
-        sessions_.postpone(*silent);
+        sessions_.postpone(*expired);
         continue;
       }
-      options_.sink->warn("fenced a broker that has ended or fallen silent", {{"broker", silent->value()}});
+      options_.sink->warn("fenced a broker that has ended or fallen silent", {{"broker", expired->value()}});
     }
-    sessions_.forget(*silent);
+    sessions_.forget(*expired);
   }
 }
 
 Instant ControllerRuntime::next_reconcile() const {
-  const bool has_work = latest()->end() != reconciled_end_ || sessions_.remains().has_undecided();
+  const bool has_work = latest()->end() != reconciled_end_ || sessions_.recovery().has_undecided();
   return is_active_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
 }
 
 void ControllerRuntime::reconcile() {
   reconcile_at_ = now_ + kReconcileInterval;
-  const bool balances = now_ >= balance_at_;
-  if (balances) {
+  const bool rebalance = now_ >= balance_at_;
+  if (rebalance) {
     balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
   }
-  const Outcome outcome = reconcile_partitions(context(), balances && options_.node->get(settings::kAutoLeaderRebalanceEnable));
+  const Outcome outcome = reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
   if (!outcome.records.empty()) {
     (void)append(outcome.records);  // if the log takes nothing now, the next look finds the same
     return;
   }
-  if (balances) reconciled_end_ = latest()->end();
+  if (rebalance) reconciled_end_ = latest()->end();
   log_leaderless_partitions();
 }
 
 // Called when there is nothing to do for partitions. So those without a leader whose time is over wait for a person.
 void ControllerRuntime::log_leaderless_partitions() {
-  UncleanRecovery& remains = sessions_.remains();
-  remains.look_at(*latest());
-  for (auto& [key, left] : remains.all()) {
+  UncleanRecovery& recovery = sessions_.recovery();
+  recovery.prune(*latest());
+  for (auto& [key, left] : recovery.all()) {
     const TopicImage& topic = *latest()->find_topic(key.first);
-    const UncleanRecovery::Copy* most = left.most(*latest());
-    if (left.awaits_operator || most == nullptr) continue;
+    const UncleanRecovery::Candidate* best = left.best(*latest());
+    if (left.awaits_operator || best == nullptr) continue;
     if (!left.is_wait_over(*latest(), *topic.find(key.second), sessions_.clock())) continue;
     left.awaits_operator = true;
     options_.sink->error(
         "a partition has no leader, because too many disks were lost. If they cannot be brought back, elect a leader "
         "uncleanly, to go on with what is left",
         {{"partition", TopicPartition{topic.name, key.second}.text()},
-         {"most_is_on", most->broker.value()},
-         {"log_end", most->has.log_end.value()}});
+         {"most_is_on", best->broker.value()},
+         {"log_end", best->has.log_end.value()}});
   }
 }
 
@@ -247,9 +247,9 @@ void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
       if (!now.recovering || (before != nullptr && before->leader_epoch == now.leader_epoch)) continue;
       const std::string name = TopicPartition{topic.after->name, index}.text();
       const auto* left =
-          before == nullptr ? nullptr : sessions_.remains().find(topic.after->id, index, before->leader_epoch);
+          before == nullptr ? nullptr : sessions_.recovery().find(topic.after->id, index, before->leader_epoch);
       const auto copy =
-          left == nullptr ? std::map<BrokerId, UncleanRecovery::Copy>::const_iterator() : left->copies.find(now.leader);
+          left == nullptr ? std::map<BrokerId, UncleanRecovery::Candidate>::const_iterator() : left->copies.find(now.leader);
       if (left == nullptr || copy == left->copies.end()) {
         options_.sink->warn("elected a leader that may lack acknowledged records, because too many copies were lost",
                             {{"partition", name}, {"leader", now.leader.value()}});
@@ -285,11 +285,11 @@ const MetadataDelta* ControllerRuntime::take_committed() {
 
 std::span<const ControllerReply> ControllerRuntime::take_answers() {
   returned_.clear();
-  std::swap(returned_, answers_);
+  std::swap(returned_, replies_);
   if (complete_) {
     const auto may = [&](const Waiting& one) { return is_leadership_confirmed(one); };
     waiting_.release(published_->end(), may, [&](Waiting&& done) {
-      sessions_.answered(done.broker);
+      sessions_.on_response(done.broker);
       if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.answer));
       const Offset end = done.answer.response.applied_end;
       propagating_.push(end, now_ + kPropagationMax, std::move(done));
@@ -379,7 +379,7 @@ void ControllerRuntime::begin_leading() {
   }
   OperationContext its_context = context();
   its_context.admin = options_.admin ? &*options_.admin : nullptr;
-  const RecordList missing = (level == 0 ? bootstrap(its_context) : catch_up(its_context)).records;
+  const RecordList missing = (level == 0 ? bootstrap(its_context) : upgrade(its_context)).records;
   if (!missing.empty()) {
     const auto appended = append(missing);
     if (!appended.ok()) {
@@ -452,8 +452,8 @@ void ControllerRuntime::failed(LogError error) {
 }
 
 void ControllerRuntime::answer(const Waiting& waiting, ErrorCode code, std::string_view why) {
-  sessions_.answered(waiting.broker);
-  answers_.push_back({waiting.answer.id, refusal(code, why)});
+  sessions_.on_response(waiting.broker);
+  replies_.push_back({waiting.answer.id, refusal(code, why)});
 }
 
 // Answers a request that was decided, but whose commit this node will not see.

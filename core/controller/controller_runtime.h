@@ -106,7 +106,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     ControllerReply answer;
     bool wrote = false;
     BrokerId broker = kNoBroker;  // that asks for itself
-    uint64_t question = 0;        // to the other nodes, which the answer waits for
+    uint64_t leadership_check = 0;        // to the other nodes, which the answer waits for
     Offset security_change_end{0};         // all brokers must have read the log up to here; 0: nobody waits for them
   };
 
@@ -134,10 +134,10 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   const AccessRules* rules();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
   [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
-    return waiting.question == 0 || waiting.question <= options_.check->confirmed_question();
+    return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_question();
   }
   Decision decide(const ControllerRequest& request);
-  BrokerId hear(const ControllerRequest& request, const Decision& decision);
+  BrokerId note_contact(const ControllerRequest& request, const Decision& decision);
   void answer(const Waiting& waiting, ErrorCode code, std::string_view why);
   void refuse(const Waiting& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
@@ -175,7 +175,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   uint64_t last_request_ = 0;
   CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
   CommitQueue<Waiting> propagating_;  // committed changes of rights, which wait until all brokers have them
-  std::vector<ControllerReply> answers_;
+  std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 
   BatchBuilder builder_;

@@ -127,10 +127,10 @@ Outcome fence(const OperationContext& context, BrokerId broker) {
   return {std::move(operation.records), {}};
 }
 
-Outcome reconcile_partitions(const OperationContext& context, bool balances) {
+Outcome reconcile_partitions(const OperationContext& context, bool rebalance) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  operations::reconcile_partitions(operation, balances);
+  operations::reconcile_partitions(operation, rebalance);
   return {std::move(operation.records), {}};
 }
 
@@ -142,7 +142,7 @@ Outcome bootstrap(const OperationContext& context) {
   return {std::move(operation.records), {}};
 }
 
-Outcome catch_up(const OperationContext& context) {
+Outcome upgrade(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
   if (context.image.brokers().size() > 1) write_shared_settings(operation);

@@ -100,11 +100,11 @@ struct OperationContext {
 Outcome perform(const OperationContext& context, const ControllerRequest& request);
 // Fences a broker that has fallen silent. Makes no records if that is done already.
 Outcome fence(const OperationContext& context, BrokerId broker);
-// Looks after partitions: ends moves, makes copies on new brokers and, if it `balances`, gives leaderships back.
-Outcome reconcile_partitions(const OperationContext& context, bool balances);
+// Looks after partitions: ends moves, makes copies on new brokers and, if it `rebalance`, gives leaderships back.
+Outcome reconcile_partitions(const OperationContext& context, bool rebalance);
 // Makes the first records of an empty metadata log.
 Outcome bootstrap(const OperationContext& context);
 // Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.
-Outcome catch_up(const OperationContext& context);
+Outcome upgrade(const OperationContext& context);
 
 }  // namespace ottla

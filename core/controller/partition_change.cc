@@ -84,11 +84,11 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
-void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId most) {
+void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId best) {
   if (now_.leader != kNoBroker) return;
   BrokerId next = choose_leader(now_);
   if (next == kNoBroker && allow_unclean) {
-    const ReplicaStatus* replica = find_replica(now_, most);
+    const ReplicaStatus* replica = find_replica(now_, best);
     if (replica == nullptr || !replica->available) {
       const auto first = std::ranges::find(replicas_, true, &ReplicaStatus::available);
       replica = first == replicas_.end() ? nullptr : &*first;
@@ -156,7 +156,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     case What::gone: remove_from_isr(now, broker); break;
     case What::stops: {
       remove_from_isr(now, broker);
-      decided.elect(policy.allow_unclean, policy.most);
+      decided.elect(policy.allow_unclean, policy.best);
       return now.leader == kNoBroker ? std::nullopt : decided.change();
     }
     case What::serves:
@@ -169,7 +169,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       break;
     }
   }
-  decided.elect(policy.allow_unclean, policy.most);
+  decided.elect(policy.allow_unclean, policy.best);
   return decided.change();
 }
 

@@ -80,9 +80,9 @@ class PartitionChangeBuilder {
   PartitionChangeBuilder& operator=(const PartitionChangeBuilder&) = delete;
 
   LeaderAndIsr& now() { return now_; }
-  // Whoever may lead does, if there is no leader. `allow_unclean`: any copy that is there may, rather than nobody; `most` if
+  // Whoever may lead does, if there is no leader. `allow_unclean`: any copy that is there may, rather than nobody; `best` if
   // that is there.
-  void elect(bool allow_unclean, BrokerId most = kNoBroker);
+  void elect(bool allow_unclean, BrokerId best = kNoBroker);
   // None: nothing has changed.
   [[nodiscard]] std::optional<PartitionChange> change() const;
 
@@ -97,7 +97,7 @@ class PartitionChangeBuilder {
 struct ElectionPolicy {
   size_t needed = 1;          // replicas in sync; leaders count in the same way
   bool allow_unclean = false;      // unclean.leader.election.enable
-  BrokerId most = kNoBroker;  // who has the most of what is left, if that is known (unclean_recovery.h)
+  BrokerId best = kNoBroker;  // who has the most of what is left, if that is known (unclean_recovery.h)
 };
 ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition);
 

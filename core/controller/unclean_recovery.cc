@@ -20,29 +20,29 @@ bool UncleanRecovery::Partition::is_wait_over(const MetadataImage& image, const 
   });
 }
 
-const UncleanRecovery::Copy* UncleanRecovery::Partition::most(const MetadataImage& image) const {
-  const Copy* most = nullptr;
+const UncleanRecovery::Candidate* UncleanRecovery::Partition::best(const MetadataImage& image) const {
+  const Candidate* best = nullptr;
   for (const auto& [id, copy] : copies) {
     const BrokerImage* broker = image.find_broker(id);
     if (broker == nullptr || broker->epoch != copy.broker_epoch || !is_active(image, id)) continue;
-    if (most == nullptr || is_more_complete(copy.has, most->has)) most = &copy;
+    if (best == nullptr || is_more_complete(copy.has, best->has)) best = &copy;
   }
-  return most;
+  return best;
 }
 
-BrokerId UncleanRecovery::most(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const {
+BrokerId UncleanRecovery::best(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const {
   const auto found = partitions_.find({topic, index});
-  const Copy* most = found == partitions_.end() ? nullptr : found->second.most(image);
-  return most == nullptr ? kNoBroker : most->broker;
+  const Candidate* best = found == partitions_.end() ? nullptr : found->second.best(image);
+  return best == nullptr ? kNoBroker : best->broker;
 }
 
-void UncleanRecovery::heard(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> remains, Instant now) {
-  for (const ReplicaLogInfo& one : remains) {
+void UncleanRecovery::on_request(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> recovery, Instant now) {
+  for (const ReplicaLogInfo& one : recovery) {
     const auto [at, is_new] = partitions_.try_emplace({one.topic, one.index});
     Partition& partition = at->second;
     if (!is_new && one.leader_epoch < partition.leader_epoch) continue;
     if (is_new || one.leader_epoch > partition.leader_epoch) partition = {one.leader_epoch, now};
-    partition.copies.insert_or_assign(broker, Copy{broker, broker_epoch, one});
+    partition.copies.insert_or_assign(broker, Candidate{broker, broker_epoch, one});
   }
 }
 
@@ -52,7 +52,7 @@ const UncleanRecovery::Partition* UncleanRecovery::find(const TopicId& topic, Pa
   return found == partitions_.end() || found->second.leader_epoch != leader_epoch ? nullptr : &found->second;
 }
 
-void UncleanRecovery::look_at(const MetadataImage& image) {
+void UncleanRecovery::prune(const MetadataImage& image) {
   std::erase_if(partitions_, [&](const auto& each) {
     const TopicImage* topic = image.find_topic(each.first.first);
     const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(each.first.second);

@@ -22,7 +22,7 @@ class UncleanRecovery {
  public:
   static constexpr Duration kWait = Duration::from_s(30);
 
-  struct Copy {
+  struct Candidate {
     BrokerId broker = kNoBroker;
     int64_t broker_epoch = -1;  // the registration in which it was told
     ReplicaLogInfo has;
@@ -30,24 +30,24 @@ class UncleanRecovery {
   struct Partition {
     LeaderEpoch leader_epoch;
     Instant since;  // the first copy was told of
-    std::map<BrokerId, Copy> copies{};
+    std::map<BrokerId, Candidate> copies{};
     bool awaits_operator = false;  // there is nothing more to do without a person
 
     // Whether it is time to choose.
     [[nodiscard]] bool is_wait_over(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
     // The copy with the longest log of the newest epoch, whose broker may lead. Null: there is none.
-    [[nodiscard]] const Copy* most(const MetadataImage& image) const;
+    [[nodiscard]] const Candidate* best(const MetadataImage& image) const;
   };
   using Key = std::pair<TopicId, PartitionIndex>;
 
   // The broker of the copy that has the most, by what is known now. kNoBroker: nothing is.
-  [[nodiscard]] BrokerId most(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const;
+  [[nodiscard]] BrokerId best(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const;
 
-  void heard(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> remains, Instant now);
+  void on_request(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> recovery, Instant now);
   // Null: nobody has told of the partition in this leader epoch.
   [[nodiscard]] const Partition* find(const TopicId& topic, PartitionIndex index, LeaderEpoch leader_epoch) const;
   // Forgets partitions that have changed since.
-  void look_at(const MetadataImage& image);
+  void prune(const MetadataImage& image);
   [[nodiscard]] bool has_undecided() const;
   [[nodiscard]] std::map<Key, Partition>& all() { return partitions_; }
   void clear() { partitions_.clear(); }

@@ -25,7 +25,7 @@ Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* t
   const auto what = type == kPreferred ? PartitionEvent::What::preferred_election : PartitionEvent::What::election;
   ElectionPolicy policy = policy_of(operation, *topic, *partition);
   policy.allow_unclean |= type != kPreferred;
-  policy.most = operation.sessions.remains().most(operation.image, topic->id, PartitionIndex(index));
+  policy.best = operation.sessions.recovery().best(operation.image, topic->id, PartitionIndex(index));
   const auto elected = change(*partition, live, policy, {what});
   if (elected) {
     add_change(topic->id, PartitionIndex(index), *elected, operation.records);

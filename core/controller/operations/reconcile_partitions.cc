@@ -59,13 +59,13 @@ bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topi
 // Where everything was on disks, these are lost, and a person may get one back. So that person decides.
 void recover(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const UncleanRecovery& remains = operation.sessions.remains();
-  const auto* left = remains.find(topic.id, index, partition.leader_epoch);
+  const UncleanRecovery& recovery = operation.sessions.recovery();
+  const auto* left = recovery.find(topic.id, index, partition.leader_epoch);
   if (partition.on_disk || left == nullptr) return;
   if (!left->is_wait_over(operation.image, partition, operation.sessions.clock())) return;
   ElectionPolicy policy = policy_of(operation, topic, partition);
-  policy.most = remains.most(operation.image, topic.id, index);
-  policy.allow_unclean = policy.most != kNoBroker;
+  policy.best = recovery.best(operation.image, topic.id, index);
+  policy.allow_unclean = policy.best != kNoBroker;
   const auto elected = change(partition, live, policy, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
 }
@@ -96,7 +96,7 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 
 }  // namespace
 
-void reconcile_partitions(Operation& operation, bool balances) {
+void reconcile_partitions(Operation& operation, bool rebalance) {
   const LiveBrokers live = live_brokers(operation);
   ReplicaPlacer placer(operation);
   size_t growing = 0;
@@ -114,7 +114,7 @@ void reconcile_partitions(Operation& operation, bool balances) {
         maybe_complete_reassignment(operation, live, topic, index);
       } else if (partition.replicas().size() < replicas) {
         if (growing++ < kGrowingMax) grow(operation, placer, topic, index, replicas);
-      } else if (balances && partition.leader != partition.replicas().front()) {
+      } else if (rebalance && partition.leader != partition.replicas().front()) {
         const auto elected = change(partition, live, policy_of(operation, topic, partition),
                                     {PartitionEvent::What::preferred_election});
         if (elected) add_change(topic.id, index, *elected, operation.records);
