@@ -141,7 +141,7 @@ MetadataResult<> MetadataDelta::apply_open(const wire::OpenRecord& record, Bytes
   take(wire::ZkMigrationStateRecord());
   take(wire::BeginTransactionRecord());
   if (found) return result;
-  return carry(record, bytes);
+  return keep_opaque(record, bytes);
 }
 
 MetadataResult<ImagePtr> MetadataDelta::finish() {

@@ -117,7 +117,7 @@ class MetadataDelta {
   std::shared_ptr<const ReplicaSets> share(ReplicaSets sets);
   MetadataResult<BrokerImage*> broker_to_change(int32_t id, int64_t epoch);
   ConfigMap& configs_to_change(const ConfigResource& resource);
-  MetadataResult<> carry(const wire::OpenRecord& record, BytesView bytes);
+  MetadataResult<> keep_opaque(const wire::OpenRecord& record, BytesView bytes);
 
   MetadataResult<> finish_topics();
   void find_changes();
@@ -134,7 +134,7 @@ class MetadataDelta {
   std::map<BrokerId, std::shared_ptr<BrokerImage>> own_brokers_;  // only changed brokers; null: removed
   std::shared_ptr<FeatureMap> features_;                          // null: unchanged
   ConfigsEditor configs_;
-  std::map<std::string, MetadataImage::CarriedPtr> carried_;  // null: removed
+  std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed
   std::shared_ptr<std::vector<Bytes>> transaction_;
   std::shared_ptr<MetadataImage::SetsList> recent_sets_;  // the next image's list, while it can still change
   bool features_changed_ = false;

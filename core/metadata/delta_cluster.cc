@@ -136,20 +136,20 @@ void MetadataDelta::finish_configs() {
     }
     next_->configs_ = std::move(configs).finish();
   }
-  if (!carried_.empty()) {
+  if (!opaque_.empty()) {
     acls_changed_ =
-        std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
+        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
     credentials_changed_ =
-        std::ranges::any_of(carried_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
-    decltype(MetadataImage::carried_)::Editor carried(before_->carried_);
-    for (const auto& [key, record] : carried_) {
+        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
+    decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);
+    for (const auto& [key, record] : opaque_) {
       if (record == nullptr) {
-        carried.erase(key);
+        opaque.erase(key);
       } else {
-        carried.put(record);
+        opaque.put(record);
       }
     }
-    next_->carried_ = std::move(carried).finish();
+    next_->opaque_ = std::move(opaque).finish();
   }
 }
 
@@ -172,7 +172,7 @@ MetadataResult<> MetadataDelta::on(const wire::ProducerIdsRecord& record) {
 }
 
 // The key of a carried record. A later record with the same key replaces it.
-MetadataResult<> MetadataDelta::carry(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   const auto decoded = [&](auto& into) -> MetadataResult<> {
     const auto read = wire::decode(record.body, record.version, arena_, into);
@@ -189,10 +189,10 @@ MetadataResult<> MetadataDelta::carry(const wire::OpenRecord& record, BytesView 
     result = decoded(into);
     if (result.ok()) key_of(into);
   };
-  const auto access_rule_key = [](const Uuid& id) { return std::string(kAclKeys) + id.text(); };
-  take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = access_rule_key(entry.id); });
+  const auto acl_key = [](const Uuid& id) { return std::string(kAclKeys) + id.text(); };
+  take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = acl_key(entry.id); });
   take(wire::RemoveAccessControlEntryRecord(), [&](const auto& entry) {
-    key = access_rule_key(entry.id);
+    key = acl_key(entry.id);
     removes = true;
   });
   const auto scram_key = [](const auto& entry) { return credential_key(entry.mechanism, entry.name.view()); };
@@ -226,9 +226,9 @@ MetadataResult<> MetadataDelta::carry(const wire::OpenRecord& record, BytesView 
   if (!found) return refuse("a record that belongs into no metadata log of ours");
   if (!result.ok()) return result;
   if (removes) {
-    carried_[key] = nullptr;
+    opaque_[key] = nullptr;
   } else {
-    carried_[key] = std::make_shared<const MetadataImage::Carried>(MetadataImage::Carried{key, Bytes::copy_of(bytes)});
+    opaque_[key] = std::make_shared<const MetadataImage::OpaqueRecord>(MetadataImage::OpaqueRecord{key, Bytes::copy_of(bytes)});
   }
   return {};
 }

@@ -62,7 +62,7 @@ void add_topic(std::string& out, const TopicImage& topic) {
   }
 }
 
-void add_carried(std::string& out, BytesView bytes) {
+void add_opaque(std::string& out, BytesView bytes) {
   const auto open = wire::open_record(wire::RecordFamily::metadata, bytes);
   OTTLA_ASSERT(open.ok());  // it could be read when it was added
   wire::Arena arena;
@@ -93,7 +93,7 @@ std::string MetadataImage::dump() const {
     }
   });
   out += "producer ids from " + std::to_string(next_producer_id_.value()) + "\n";
-  for_each_opaque_record([&](BytesView record) { add_carried(out, record); });
+  for_each_opaque_record([&](BytesView record) { add_opaque(out, record); });
   if (in_transaction()) out += "transaction of " + std::to_string(transaction_->size()) + " records\n";
   return out;
 }

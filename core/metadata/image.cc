@@ -81,7 +81,7 @@ std::string credential_key(int8_t mechanism, std::string_view user) {
 }
 
 BytesView MetadataImage::opaque_record(std::string_view key) const {
-  const CarriedPtr* found = carried_.find(key);
+  const OpaqueRecordPtr* found = opaque_.find(key);
   return found == nullptr ? BytesView() : (*found)->record.view();
 }
 

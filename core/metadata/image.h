@@ -133,7 +133,7 @@ using FeatureMap = std::map<std::string, int16_t, std::less<>>;
 // The feature that decides the versions of metadata records.
 inline constexpr std::string_view kMetadataVersion = "metadata.version";
 
-// The keys of carried records (see MetadataImage::Carried) that others look for.
+// The keys of carried records (see MetadataImage::OpaqueRecord) that others look for.
 inline constexpr std::string_view kCredentialKeys = "scram ";
 inline constexpr std::string_view kAclKeys = "acl ";
 std::string credential_key(int8_t mechanism, std::string_view user);
@@ -195,10 +195,10 @@ class MetadataImage {
   // BytesView.
   template <class Visit>
   void for_each_opaque_record(Visit&& visit, std::string_view keys = {}) const {
-    carried_.for_each(
-        [&](const CarriedPtr& carried) {
-          if (!carried->key.starts_with(keys)) return false;
-          visit(carried->record.view());
+    opaque_.for_each(
+        [&](const OpaqueRecordPtr& opaque) {
+          if (!opaque->key.starts_with(keys)) return false;
+          visit(opaque->record.view());
           return true;
         },
         &keys);
@@ -232,14 +232,14 @@ class MetadataImage {
   // Records that the image keeps as they are: access control entries, SCRAM credentials, delegation tokens, client
   // quotas, controllers' registrations. It only knows when one replaces or removes another. Snapshots repeat them
   // unchanged.
-  struct Carried {
+  struct OpaqueRecord {
     std::string key;  // the kind of record, then what it is about
     Bytes record;
   };
-  using CarriedPtr = std::shared_ptr<const Carried>;
-  struct ByCarriedKey {
+  using OpaqueRecordPtr = std::shared_ptr<const OpaqueRecord>;
+  struct ByOpaqueKey {
     using Key = std::string_view;
-    static Key key(const CarriedPtr& carried) { return carried->key; }
+    static Key key(const OpaqueRecordPtr& opaque) { return opaque->key; }
   };
   using SetsList = std::vector<std::shared_ptr<const ReplicaSets>>;
 
@@ -252,7 +252,7 @@ class MetadataImage {
   std::shared_ptr<const FeatureMap> features_ = std::make_shared<const FeatureMap>();
   SharedMap<ResourceConfigsPtr, ByResource> configs_;
   ProducerId next_producer_id_{0};
-  SharedMap<CarriedPtr, ByCarriedKey> carried_;
+  SharedMap<OpaqueRecordPtr, ByOpaqueKey> opaque_;
   std::shared_ptr<const std::vector<Bytes>>
       transaction_;                              // the records of the running transaction; null when there is none
   std::shared_ptr<const SetsList> recent_sets_;  // sets that new partitions may share; not part of the state

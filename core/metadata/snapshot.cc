@@ -68,19 +68,19 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
 
 void add_partition(const TopicId& topic, PartitionIndex index, const PartitionImage& partition, RecordList& records) {
   const Numbers replicas(partition.replicas());
-  const Numbers in_sync(partition.isr());
+  const Numbers isr(partition.isr());
   const Numbers adding(partition.adding());
   const Numbers removing(partition.removing());
-  const Numbers eligible(partition.elr());
+  const Numbers elr(partition.elr());
   const Numbers last_known(partition.last_known_elr());
   wire::PartitionRecord record;
   record.partition_id = index.value();
   record.topic_id = topic;
   record.replicas = replicas.all();
-  record.isr = in_sync.all();
+  record.isr = isr.all();
   record.adding_replicas = adding.all();
   record.removing_replicas = removing.all();
-  if (!eligible.all().empty()) record.eligible_leader_replicas = eligible.all();
+  if (!elr.all().empty()) record.eligible_leader_replicas = elr.all();
   if (!last_known.all().empty()) record.last_known_elr = last_known.all();
   record.leader = partition.leader.value();
   record.leader_epoch = partition.leader_epoch.value();

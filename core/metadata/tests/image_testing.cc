@@ -108,13 +108,13 @@ void change_topic(const MetadataImage& image, Prng& prng, RecordList& records) {
   wire::PartitionChangeRecord change;
   change.topic_id = topic->id;
   change.partition_id = static_cast<int32_t>(index);
-  const auto in_sync = numbers(random_brokers(prng, 3));
-  const auto eligible = numbers(random_brokers(prng, 2));
+  const auto isr = numbers(random_brokers(prng, 3));
+  const auto elr = numbers(random_brokers(prng, 2));
   const auto adding = numbers(random_brokers(prng, 2));
-  if (prng.chance(1, 2)) change.isr = in_sync;
+  if (prng.chance(1, 2)) change.isr = isr;
   if (prng.chance(1, 2)) change.leader = static_cast<int32_t>(prng.between(-1, 4));
-  if (prng.chance(1, 4)) change.eligible_leader_replicas = eligible;
-  if (prng.chance(1, 4)) change.last_known_elr = eligible;
+  if (prng.chance(1, 4)) change.eligible_leader_replicas = elr;
+  if (prng.chance(1, 4)) change.last_known_elr = elr;
   if (prng.chance(1, 4)) change.adding_replicas = adding;
   if (prng.chance(1, 4)) change.removing_replicas = wire::empty;
   if (prng.chance(1, 8)) change.leader_recovery_state = static_cast<int8_t>(prng.below(2));
@@ -187,7 +187,7 @@ void change_settings(const MetadataImage& image, Prng& prng, RecordList& records
 }
 
 // Random records of the kinds that are only carried.
-void change_carried(Prng& prng, RecordList& records) {
+void change_opaque(Prng& prng, RecordList& records) {
   wire::Arena arena;
   const std::string name = number_text("", prng.below(6));
   switch (prng.below(5)) {
@@ -247,7 +247,7 @@ void random_change(const MetadataImage& image, Prng& prng, RecordList& records) 
     case 3: return change_topic(image, prng, records);
     case 4: return change_broker(image, prng, records);
     case 5: return change_settings(image, prng, records);
-    case 6: return change_carried(prng, records);
+    case 6: return change_opaque(prng, records);
     default: return records.add(wire::NoOpRecord());
   }
 }
