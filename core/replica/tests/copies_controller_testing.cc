@@ -1,4 +1,4 @@
-// The controller of CopiesWorld: the real decisions, and a metadata log that is only a list.
+// The controller of ReplicationWorld: the real decisions, and a metadata log that is only a list.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -12,16 +12,16 @@
 
 namespace ottla::replica_testing {
 
-OperationContext CopiesWorld::context() { return {*latest_, node_, sessions_, entropy_, latest_->end()}; }
+OperationContext ReplicationWorld::context() { return {*latest_, node_, sessions_, entropy_, latest_->end()}; }
 
-ControllerResponse CopiesWorld::ask_controller(const ControllerRequest& request) {
+ControllerResponse ReplicationWorld::call_controller(const ControllerRequest& request) {
   Outcome outcome = perform(context(), request);
   EXPECT_EQ(outcome.response.error, ErrorCode::none) << outcome.response.message;
   commit(std::move(outcome.records));
   return std::move(outcome.response);
 }
 
-void CopiesWorld::commit(RecordList records) {
+void ReplicationWorld::commit(RecordList records) {
   if (records.empty()) return;
   const ImagePtr before = latest_;
   MetadataDelta delta(latest_);
@@ -36,16 +36,16 @@ void CopiesWorld::commit(RecordList records) {
     const PartitionImage& old = partition(*before, index);
     const PartitionImage& now = partition(*latest_, index);
     elections += old.leader_epoch == now.leader_epoch ? 0 : 1;
-    in_sync_changes += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
+    isr_changes += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
     for (const BrokerId member : now.isr()) {
-      if (!contains(old.isr(), member)) look_at_copy(place(member), index, "is in sync in");
+      if (!contains(old.isr(), member)) check_replica(place(member), index, "is in sync in");
     }
   }
-  look_for_those_back();
+  forget_recovered_brokers();
 }
 
 // A broker counts as lost until it is in sync everywhere, in a new life.
-void CopiesWorld::look_for_those_back() {
+void ReplicationWorld::forget_recovered_brokers() {
   std::erase_if(lost_, [&](const auto& lost) {
     if (latest_->find_broker(id(lost.first))->epoch == lost.second.epoch) return false;
     for (int32_t index = 0; index < kPartitions; ++index) {
@@ -56,7 +56,7 @@ void CopiesWorld::look_for_those_back() {
   });
 }
 
-AlterIsrResult CopiesWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
+AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
   std::vector<AlterPartition::Replica> members;
   for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
   AlterPartition asked{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
@@ -66,36 +66,36 @@ AlterIsrResult CopiesWorld::decide(BrokerId leader, const AlterIsrRequest& reque
                               .partition_epoch = request.partition_epoch,
                               .isr = std::move(members),
                               .on_disk = request.on_disk});
-  const ControllerResponse response = ask_controller({.what = std::move(asked)});
+  const ControllerResponse response = call_controller({.what = std::move(asked)});
   const ErrorCode error = std::get<AlterPartitionResult>(response.what).errors.front();
   const bool is_refused = error == ErrorCode::ineligible_replica || error == ErrorCode::eligible_leaders_not_available;
   return is_refused ? AlterIsrResult::refused : AlterIsrResult::outdated;
 }
 
 // Questions and answers get lost, too. Then the leader hears that nobody knows.
-void CopiesWorld::answer_questions() {
-  for (size_t left = questions_.size(); left > 0; --left) {
-    Question question = std::move(questions_.front());
-    questions_.pop_front();
+void ReplicationWorld::deliver_alter_isr() {
+  for (size_t left = alter_isr_calls_.size(); left > 0; --left) {
+    AlterIsrCall question = std::move(alter_isr_calls_.front());
+    alter_isr_calls_.pop_front();
     if (question.arrives > now_) {
-      questions_.push_back(std::move(question));
+      alter_isr_calls_.push_back(std::move(question));
       continue;
     }
-    const bool is_lost = !is_calm_ && prng.chance(1, 10);
+    const bool is_lost = !faults_off_ && prng.chance(1, 10);
     if (!question.answer.has_value()) {
       question.answer = is_lost ? AlterIsrResult::none : decide(id(question.broker), question.request);
       question.arrives = now_ + delay();
-      questions_.push_back(std::move(question));
+      alter_isr_calls_.push_back(std::move(question));
       continue;
     }
     Broker& broker = brokers_[question.broker];
-    if (!broker.is_up || broker.life != question.life) continue;
+    if (!broker.is_up || broker.incarnation != question.incarnation) continue;
     broker.world->replicas().answered(question.request, is_lost ? AlterIsrResult::none : *question.answer);
   }
 }
 
 // Somebody gives the broker's copies a place on its new disk.
-void CopiesWorld::take_new_disk(size_t broker) {
+void ReplicationWorld::take_new_disk(size_t broker) {
   RecordList records;
   for (int32_t index = 0; index < kPartitions; ++index) {
     const PartitionImage& now = partition(*latest_, index);
@@ -112,7 +112,7 @@ void CopiesWorld::take_new_disk(size_t broker) {
 }
 
 // Less is promised of a replicated topic, for older records, too.
-bool CopiesWorld::change_durability() {
+bool ReplicationWorld::change_durability() {
   if (persisted_ && lost_.size() >= kMinIsr) return false;
   persisted_ = !persisted_;
   using Request = wire::IncrementalAlterConfigsRequest;
@@ -127,7 +127,7 @@ bool CopiesWorld::change_durability() {
   request.resources = std::span(&topic, 1);
   BytesBuffer body;
   OTTLA_ASSERT(wire::encode(request, 1, body).ok());
-  ask_controller({ForwardedRequest{.api_key = 44,
+  call_controller({ForwardedRequest{.api_key = 44,
                                    .api_version = 1,
                                    .body = body.freeze(),
                                    .principal = {},

@@ -1,11 +1,11 @@
-// The producers of CopiesWorld, and whether what they were promised holds.
+// The producers of ReplicationWorld, and whether what they were promised holds.
 #include <algorithm>
 
 #include "core/replica/tests/replication_testing.h"
 
 namespace ottla::replica_testing {
 
-void CopiesWorld::produce(size_t broker) {
+void ReplicationWorld::produce(size_t broker) {
   ReplicaWorld& world = *brokers_[broker].world;
   for (int32_t index = 0; index < kPartitions; ++index) {
     if (!prng.chance(1, 4)) continue;
@@ -16,7 +16,7 @@ void CopiesWorld::produce(size_t broker) {
         replica->append({.batch = batch_of({value}, {}, world.wall), .max_timestamp = world.wall, .now = world.wall});
     if (!appended.ok()) continue;
     sent_.push_back({.broker = broker,
-                     .life = brokers_[broker].life,
+                     .incarnation = brokers_[broker].incarnation,
                      .partition = index,
                      .epoch = replica->leader_epoch(),
                      .offset = appended->last_offset,
@@ -24,22 +24,22 @@ void CopiesWorld::produce(size_t broker) {
   }
 }
 
-void CopiesWorld::look_at_producers() {
+void ReplicationWorld::check_producers() {
   std::erase_if(sent_, [&](const Sent& sent) {
     const Broker& broker = brokers_[sent.broker];
-    if (!broker.is_up || broker.life != sent.life) return true;
+    if (!broker.is_up || broker.incarnation != sent.incarnation) return true;
     const Replica* replica = broker.world->find(kTopic, sent.partition);
     if (replica == nullptr || !replica->leads() || replica->leader_epoch() != sent.epoch) return true;
     if (replica->high_watermark() <= sent.offset) return false;
     ++acknowledged;
     const auto [stored, is_new] = stored_[static_cast<size_t>(sent.partition)].emplace(sent.offset.value(), sent.value);
-    if (!is_new) broke("record " + sent.value + " was acknowledged in the place of " + stored->second);
+    if (!is_new) violate("record " + sent.value + " was acknowledged in the place of " + stored->second);
     return true;
   });
 }
 
 // Whoever begins to lead must have all that was acknowledged, and so must who joins those in sync.
-void CopiesWorld::look_at_leaders(size_t broker) {
+void ReplicationWorld::check_leaders(size_t broker) {
   Broker& it = brokers_[broker];
   for (int32_t index = 0; index < kPartitions; ++index) {
     const Replica* replica = it.world->find(kTopic, index);
@@ -47,11 +47,11 @@ void CopiesWorld::look_at_leaders(size_t broker) {
     const auto [known, is_new] = it.led.try_emplace(index, replica->leader_epoch());
     if (!is_new && known->second == replica->leader_epoch()) continue;
     known->second = replica->leader_epoch();
-    look_at_copy(broker, index, "leads");
+    check_replica(broker, index, "leads");
   }
 }
 
-void CopiesWorld::look_at_copy(size_t broker, int32_t index, const std::string& part) {
+void ReplicationWorld::check_replica(size_t broker, int32_t index, const std::string& part) {
   Broker& it = brokers_[broker];
   Replica* replica = it.is_up ? it.world->find(kTopic, index) : nullptr;
   if (replica == nullptr || !replica->ready()) return;
@@ -59,15 +59,15 @@ void CopiesWorld::look_at_copy(size_t broker, int32_t index, const std::string& 
   for (const auto& [offset, value] : stored_[static_cast<size_t>(index)]) {
     const auto found = there.find(offset);
     if (found != there.end() && found->second == value) continue;
-    return broke("broker " + std::to_string(id(broker).value()) + " " + part + " partition " + std::to_string(index) +
+    return violate("broker " + std::to_string(id(broker).value()) + " " + part + " partition " + std::to_string(index) +
                  ", whose epoch is " + std::to_string(replica->leader_epoch().value()) + ", without record " + value +
                  " at " + std::to_string(offset));
   }
 }
 
-std::string CopiesWorld::recover() {
+std::string ReplicationWorld::recover() {
   produces = false;
-  is_calm_ = true;
+  faults_off_ = true;
   for (size_t broker = 0; broker < kBrokers; ++broker) {
     if (!brokers_[broker].is_up) start(broker);
   }
@@ -91,11 +91,11 @@ std::string CopiesWorld::recover() {
     return {};
   };
   std::string wrong = trouble();
-  for (int round = 0; round < 100 && !wrong.empty() && broken_.empty(); ++round) {
+  for (int round = 0; round < 100 && !wrong.empty() && violation_.empty(); ++round) {
     run(Duration::from_ms(100));
     wrong = trouble();
   }
-  return broken_.empty() ? wrong : broken_;
+  return violation_.empty() ? wrong : violation_;
 }
 
 }  // namespace ottla::replica_testing

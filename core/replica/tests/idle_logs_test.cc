@@ -23,7 +23,7 @@ void pass_walks(ReplicaWorld& world) {
 
 constexpr Duration kIdle = Duration::from_s(300);  // ottla.log.idle.ms
 
-TEST(ReplicasRest, frees_an_idle_replica_and_makes_it_again) {
+TEST(IdleLogs, frees_an_idle_replica_and_makes_it_again) {
   ReplicaWorld world(1);
   world.create_topic("t", 1);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -46,7 +46,7 @@ TEST(ReplicasRest, frees_an_idle_replica_and_makes_it_again) {
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}, {1, "b"}}));
 }
 
-TEST(ReplicasRest, spares_replicas_that_are_asked_for_or_have_a_state_machine) {
+TEST(IdleLogs, spares_replicas_that_are_asked_for_or_have_a_state_machine) {
   ReplicaWorld world(2);
   world.create_topic("t", 2);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -62,7 +62,7 @@ TEST(ReplicasRest, spares_replicas_that_are_asked_for_or_have_a_state_machine) {
   EXPECT_EQ(built_on.log_end(), Offset(1));
 }
 
-TEST(ReplicasRest, holds_no_files_for_new_partitions_that_are_not_used) {
+TEST(IdleLogs, holds_no_files_for_new_partitions_that_are_not_used) {
   ReplicaWorld world(3);
   world.create_topic("t", 200);
   world.settle();
@@ -73,7 +73,7 @@ TEST(ReplicasRest, holds_no_files_for_new_partitions_that_are_not_used) {
   EXPECT_TRUE(world.append("t", 77, {"a"}).ok());
 }
 
-TEST(ReplicasRest, is_not_disturbed_by_retention_that_has_nothing_to_delete) {
+TEST(IdleLogs, is_not_disturbed_by_retention_that_has_nothing_to_delete) {
   ReplicaWorld world(4);
   world.create_topic("t", 20);
   for (int32_t i = 0; i < 20; ++i) ASSERT_TRUE(world.append("t", i, {"a"}).ok());
@@ -89,7 +89,7 @@ TEST(ReplicasRest, is_not_disturbed_by_retention_that_has_nothing_to_delete) {
   EXPECT_EQ(world.disk().counters().operations[static_cast<size_t>(IoOperation::open)], opened) << "a file was opened";
 }
 
-TEST(ReplicasRest, is_interrupted_by_retention_and_resumed) {
+TEST(IdleLogs, is_interrupted_by_retention_and_resumed) {
   ReplicaWorld world(5);
   world.create_topic("t", 1, {{"retention.ms", "3600000"}});
   ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
@@ -126,7 +126,7 @@ TEST(ReplicaManager, create_thousands_of_partitions_step_by_step_and_those_asked
 
 // After an unclean stop the broker knows nothing of a log without its files. So a round of retention loads each log
 // once.
-TEST(ReplicasRest, resumes_after_a_crash) {
+TEST(IdleLogs, resumes_after_a_crash) {
   ReplicaWorld world(6);
   world.create_topic("t", 20);
   for (int32_t i = 0; i < 20; ++i) ASSERT_TRUE(world.append("t", i, {"a"}).ok());
@@ -145,7 +145,7 @@ TEST(ReplicasRest, resumes_after_a_crash) {
   EXPECT_EQ(world.disk().counters().operations[static_cast<size_t>(IoOperation::open)], opened);
 }
 
-TEST(ReplicasRest, waits_until_a_log_is_compacted) {
+TEST(IdleLogs, waits_until_a_log_is_compacted) {
   ReplicaWorld world(7);
   world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"segment.ms", "1000"}});
   for (int i = 0; i < 30; ++i) {

@@ -52,7 +52,7 @@ void advance(State& s, int b) {
     const Record there = broker.log[waiting.offset];
     const bool leads_in_its_epoch = leads(s, b) && there.id == id && there.epoch == partition.leader_epoch;
     if (leads_in_its_epoch && broker.high_watermark <= waiting.offset) continue;
-    if (leads_in_its_epoch && there.id != id) s.lied = 1;
+    if (leads_in_its_epoch && there.id != id) s.false_ack = 1;
     waiting = {};
   }
 }
@@ -67,7 +67,7 @@ void begin_epoch(Broker& broker) {
 void write(State& s, const Partition& partition) {
   for (int b = 0; b < kBrokers; ++b) {
     const bool joins = has(partition.in_sync & ~latest(s).in_sync & ~s.request.outdated, b);
-    if (joins && s.brokers[b].life == up) s.lost &= ~only(b);
+    if (joins && s.brokers[b].incarnation == up) s.lost &= ~only(b);
   }
   if (s.request.under_way) s.brokers[latest(s).leader].asked = 0;
   s.request = {};
@@ -75,7 +75,7 @@ void write(State& s, const Partition& partition) {
 }
 
 // Whether what was promised must hold when this node loses its memory, or its disk, as well.
-bool is_promised(const State& s, int b, Life end) {
+bool is_tolerated(const State& s, int b, Liveness end) {
   bool counts = end == disk_lost;  // a power cut takes nothing from a topic that is, and was, persisted
   for (int v = 0; v <= s.latest; ++v) counts |= !s.versions[v].persisted;
   for (const Readable& readable : s.readable) counts |= readable.record.id != 0 && !readable.on_disk;
@@ -97,25 +97,25 @@ struct Text {  // put together only when a way is told
   }
 };
 
-template <class Tell>
+template <class Emit>
 class World {
  public:
   // In a calm world nothing fails, nobody is suspected or produces: only what heals happens.
-  World(const State& now, const Orders& orders, bool calm, Tell& tell)
-      : now_(now), orders_(orders), calm_(calm), tell_(tell) {}
+  World(const State& now, const ModelOptions& options, bool fault_free, Emit& tell)
+      : now_(now), options_(options), fault_free_(fault_free), emit_(tell) {}
 
   void everything() {
-    const bool room = now_.latest + 1 < (calm_ ? kVersionsMax : orders_.versions);  // else somebody has to hear first
+    const bool room = now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else somebody has to hear first
     if (room) controller();
     for (int b = 0; b < kBrokers; ++b) {
       const Broker& broker = now_.brokers[b];
-      if (!calm_) failures(b);
-      if (broker.life != up) {
+      if (!fault_free_) failures(b);
+      if (broker.incarnation != up) {
         if (room) start(b);
         continue;
       }
-      if (broker.image < now_.latest) hears(b);
-      if (broker.synced_end < log_end(broker.log) && (orders_.persisted || orders_.durability_changes)) {
+      if (broker.image < now_.latest) applies_metadata(b);
+      if (broker.synced_end < log_end(broker.log) && (options_.persisted || options_.durability_changes)) {
         can({"%d syncs", b}, [&](State& next) {
           next.brokers[b].synced_end = static_cast<uint8_t>(log_end(broker.log));
           advance(next, b);
@@ -130,12 +130,12 @@ class World {
   void can(Text text, Change change) {
     State next = now_;
     change(next);
-    tell_(text, tidy(next, orders_));
+    emit_(text, normalize(next, options_));
   }
 
   [[nodiscard]] Set living() const {
     Set living = 0;
-    for (int b = 0; b < kBrokers; ++b) living |= now_.brokers[b].life == up ? only(b) : 0;
+    for (int b = 0; b < kBrokers; ++b) living |= now_.brokers[b].incarnation == up ? only(b) : 0;
     return living;
   }
 
@@ -160,7 +160,7 @@ class World {
         also(next);
       });
     }
-    if (elected && calm_) return;
+    if (elected && fault_free_) return;
     can(text, [&](State& next) {
       if (std::memcmp(&changed, &latest(now_), sizeof changed) != 0) write(next, changed);
       also(next);
@@ -172,10 +172,10 @@ class World {
   void controller() {
     const Partition& partition = latest(now_);
     const int leader = partition.leader;
-    if (now_.request.under_way) answer_request();
+    if (now_.request.under_way) handle_request();
     if (!partition.has_leader) decides({"the controller finds a leader"}, partition);
     if (!partition.has_leader) recover();
-    if (calm_) return;
+    if (fault_free_) return;
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.in_sync, b)) continue;
       // Perhaps wrongly: it leads on until it hears.
@@ -184,9 +184,9 @@ class World {
         decides({"the controller lets %d lead", b}, changed([&](auto& state) { ottla::lead(state, id(b)); }));
       }
     }
-    if (orders_.moves) move();
-    if (orders_.durability_changes) change_durability();
-    if (!orders_.min_changes) return;
+    if (options_.reassignments) move();
+    if (options_.durability_changes) change_durability();
+    if (!options_.min_changes) return;
     Partition next = partition;
     next.min_isr = static_cast<uint8_t>(3 - partition.min_isr);
     next = after(next, living(), 0, [&](auto& state) { update_min_isr(state, needed(next)); });
@@ -197,7 +197,7 @@ class World {
   void recover() {
     const Partition& partition = latest(now_);
     if ((partition.in_sync | partition.eligible) != 0) return;
-    const auto remains = [&](int b) {
+    const auto log_info = [&](int b) {
       const int end = log_end(now_.brokers[b].log);
       return ReplicaLogInfo{.topic = {},
                      .index = {},
@@ -208,8 +208,8 @@ class World {
     int most = -1;
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.assigned, b)) continue;
-      if (now_.brokers[b].life != up || now_.brokers[b].image < now_.latest) return;
-      if (most < 0 || is_more_complete(remains(b), remains(most))) most = b;
+      if (now_.brokers[b].incarnation != up || now_.brokers[b].image < now_.latest) return;
+      if (most < 0 || is_more_complete(log_info(b), log_info(most))) most = b;
     }
     const Partition led = changed([&](auto& state) {
       ottla::lead(state, id(most));
@@ -218,7 +218,7 @@ class World {
     can({"the controller lets %d lead, which has the most", most}, [&](State& next) { write(next, led); });
   }
 
-  void answer_request() {
+  void handle_request() {
     const int leader = latest(now_).leader;
     const Set added = now_.request.in_sync & ~latest(now_).in_sync;
     bool grants = true;
@@ -264,15 +264,15 @@ class World {
     decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, policies);
   }
 
-  void ends_life(Text text, int b, Life end, int log_left) {
+  void crashes(Text text, int b, Liveness end, int log_left) {
     can(text, [&](State& next) {
       Broker& broker = next.brokers[b];
       cut(broker, log_left);
       begin_epoch(broker);
       std::fill_n(broker.said, kBrokers, Ends{});
       broker.high_watermark = 0;  // the worst that its next life can find written down
-      broker.life = end;
-      const bool loses = end == power_lost && !(orders_.persisted && !orders_.durability_changes);
+      broker.incarnation = end;
+      const bool loses = end == power_lost && !(options_.persisted && !options_.durability_changes);
       if (end == disk_lost || loses) next.lost |= only(b);
       for (Waiting& waiting : next.waiting) {
         if (waiting.broker == b) waiting = {};
@@ -282,25 +282,25 @@ class World {
   void failures(int b) {
     const Broker& broker = now_.brokers[b];
     const int end = log_end(broker.log);
-    if (broker.life == up) ends_life({"the process of %d is killed", b}, b, killed, end);
-    if (orders_.power_cuts && broker.life <= killed && is_promised(now_, b, power_lost)) {
+    if (broker.incarnation == up) crashes({"the process of %d is killed", b}, b, killed, end);
+    if (options_.power_cuts && broker.incarnation <= killed && is_tolerated(now_, b, power_lost)) {
       for (int left = broker.synced_end; left <= end; ++left) {
-        ends_life({left < end ? "%d loses power, and what it had not synced" : "%d loses power", b}, b, power_lost,
+        crashes({left < end ? "%d loses power, and what it had not synced" : "%d loses power", b}, b, power_lost,
                   left);
       }
     }
-    if (orders_.disk_losses && broker.life <= killed && is_promised(now_, b, disk_lost)) {
-      ends_life({"%d loses its disk", b}, b, disk_lost, 0);
+    if (options_.disk_losses && broker.incarnation <= killed && is_tolerated(now_, b, disk_lost)) {
+      crashes({"%d loses its disk", b}, b, disk_lost, 0);
     }
   }
 
   void start(int b) {
     constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost, ShutdownKind::disk_lost};
-    const ShutdownKind last = kEnds[now_.brokers[b].life];
+    const ShutdownKind last = kEnds[now_.brokers[b].incarnation];
     const Partition next = changed([&](auto& state) { on_broker_restart(state, id(b), last); });
     decides({"%d starts again", b}, next, [&](State& then) {
       Broker& broker = then.brokers[b];
-      broker.life = up;
+      broker.incarnation = up;
       broker.synced_end = static_cast<uint8_t>(log_end(broker.log));  // what only the system had is synced first
       broker.image = then.latest;
       for (Broker& other : then.brokers) other.outdated |= other.followers & only(b);
@@ -308,7 +308,7 @@ class World {
     });
   }
 
-  void hears(int b) {
+  void applies_metadata(int b) {
     State next = now_;
     ++next.brokers[b].image;
     next.brokers[b].asked = 0;
@@ -316,14 +316,14 @@ class World {
     if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
     advance(next, b);
     const bool begins = leads(next, b) && !leads(now_, b);
-    tell_(Text{begins ? "%d begins to lead" : "%d hears from the controller", b}, tidy(next, orders_));
+    emit_(Text{begins ? "%d begins to lead" : "%d hears from the controller", b}, normalize(next, options_));
   }
 
   void leader(int b) {
     const Broker& leader = now_.brokers[b];
     const Partition& partition = image(now_, b);
     const int end = log_end(leader.log);
-    if (!calm_ && now_.produced < orders_.records) {
+    if (!fault_free_ && now_.produced < options_.records) {
       can({"%d appends record %d", b, now_.produced}, [&](State& next) {
         const uint8_t record = ++next.produced;
         next.brokers[b].log[end] = {partition.leader_epoch, record};
@@ -353,12 +353,12 @@ class World {
     bool synced = partition.persisted && has_min_isr(known(leader, partition), needed(partition));
     for (int f = 0; f < kBrokers; ++f) {
       if (has(partition.in_sync, f)) synced &= may_join(f, true);
-      const bool follows = has(leader.followers & partition.assigned, f) && !(calm_ && has(leader.outdated, f));
+      const bool follows = has(leader.followers & partition.assigned, f) && !(fault_free_ && has(leader.outdated, f));
       if (follows && may_join(f, partition.persisted)) may |= only(f);
     }
-    for (Set in_sync = 1; in_sync <= kEverybody; ++in_sync) {
+    for (Set in_sync = 1; in_sync <= kAllBrokers; ++in_sync) {
       const bool on_disk = partition.on_disk || (synced && size(in_sync) >= partition.min_isr);
-      if (!has(in_sync, b) || (in_sync & ~may) != 0 || (calm_ && (partition.in_sync & ~in_sync) != 0)) continue;
+      if (!has(in_sync, b) || (in_sync & ~may) != 0 || (fault_free_ && (partition.in_sync & ~in_sync) != 0)) continue;
       if (in_sync == partition.in_sync && on_disk == partition.on_disk) continue;
       can({"%d asks for the in-sync set ", b, 0, in_sync}, [&](State& next) {
         next.brokers[b].asked = in_sync;
@@ -401,7 +401,7 @@ class World {
     const int point = static_cast<int>(truncation_point(Offset(end), there, own).value());
     if (point < end) {
       can({"%d cuts its log", b}, [&](State& next) {
-        next.cut_readable = point < broker.high_watermark;
+        next.truncated_readable = point < broker.high_watermark;
         cut(next.brokers[b], point);
       });
       return;
@@ -416,14 +416,14 @@ class World {
   }
 
   const State& now_;
-  const Orders& orders_;
-  const bool calm_;
-  Tell& tell_;
+  const ModelOptions& options_;
+  const bool fault_free_;
+  Emit& emit_;
 };
 
 // --- What is promised
 
-bool recovers(State s, const Orders& orders) {
+bool recovers(State s, const ModelOptions& options) {
   bool moved = true;
   for (int step = 0; step < 100 && std::exchange(moved, false); ++step) {
     State next = s;
@@ -433,7 +433,7 @@ bool recovers(State s, const Orders& orders) {
         moved = true;
       }
     };
-    World(s, orders, true, first).everything();
+    World(s, options, true, first).everything();
     s = next;
   }
   const Partition& partition = latest(s);
@@ -443,8 +443,8 @@ bool recovers(State s, const Orders& orders) {
 }
 
 const char* broken(const State& s) {
-  if (s.lied) return "a producer hears 'stored' of a record that is gone";
-  if (s.cut_readable) return "a follower cuts what was readable";
+  if (s.false_ack) return "a producer hears 'stored' of a record that is gone";
+  if (s.truncated_readable) return "a follower cuts what was readable";
   for (int b = 0; b < kBrokers; ++b) {
     const Broker& broker = s.brokers[b];
     for (int offset = 0; offset < kRecordsMax; ++offset) {
@@ -464,30 +464,30 @@ const char* broken(const State& s) {
 
 }  // namespace
 
-explore_testing::Found try_orders(const Orders& orders, uint64_t states_max) {
+explore_testing::Found check_model(const ModelOptions& options, uint64_t states_max) {
   State first;
   std::memset(&first, 0, sizeof first);
   first.versions[0] = {.leader = 0,
                        .has_leader = 1,
                        .leader_epoch = 1,
-                       .persisted = orders.persisted,
-                       .in_sync = kEverybody,
+                       .persisted = options.persisted,
+                       .in_sync = kAllBrokers,
                        .eligible = 0,
                        .min_isr = 2,
-                       .assigned = kEverybody,
-                       .on_disk = orders.persisted};
-  const auto steps = [&](const State& s, auto tell) { World(s, orders, false, tell).everything(); };
+                       .assigned = kAllBrokers,
+                       .on_disk = options.persisted};
+  const auto steps = [&](const State& s, auto tell) { World(s, options, false, tell).everything(); };
   uint64_t looked_at = 0;  // the states on its way to health are looked at with it
   const auto is_broken = [&](const State& s) -> const char* {
     if (const char* policy = broken(s)) return policy;
-    if (++looked_at % 32 != 0 || recovers(s, orders)) return nullptr;
+    if (++looked_at % 32 != 0 || recovers(s, options)) return nullptr;
     return "the partition does not recover";
   };
-  return explore_testing::explore(first, steps, is_broken, states_max, same);
+  return explore_testing::explore(first, steps, is_broken, states_max, canonical);
 }
 
-const std::vector<Tried>& orders_that_show_bugs() {
-  static const std::vector<Tried> kAll = {
+const std::vector<NamedModel>& orders_that_show_bugs() {
+  static const std::vector<NamedModel> kAll = {
       {"believes_earlier_epochs", {.records = 2}},
       {"asked_do_not_count", {}},
       {"ignores_restarts", {}},
@@ -501,8 +501,8 @@ const std::vector<Tried>& orders_that_show_bugs() {
       {"ignores_synced_logs", {.persisted = true, .disk_losses = true}},
       {"believes_disks_at_once", {.durability_changes = true}},
       {"eligible_outlive_min", {.power_cuts = false, .min_changes = true}},
-      {"moves_to_too_few", {.moves = true}},
-      {"moves_in_old_epoch", {.moves = true}},
+      {"moves_to_too_few", {.reassignments = true}},
+      {"moves_in_old_epoch", {.reassignments = true}},
   };
   return kAll;
 }

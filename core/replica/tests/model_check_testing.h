@@ -27,26 +27,26 @@
 namespace ottla::replica_testing {
 
 // What is tried, and how far.
-struct Orders {
+struct ModelOptions {
   int records = 1;
   int versions = 2;          // of the partition, that are in use at a time: how late a broker may hear
   bool persisted = false;    // the topic's durability
   bool power_cuts = true;    // a machine forgets what it had not synced
   bool disk_losses = false;  // a node comes back with an empty directory
-  bool moves = false;        // the assignment changes
+  bool reassignments = false;        // the assignment changes
   bool durability_changes = false;
   bool min_changes = false;  // min.insync.replicas becomes 1, and 2 again
 };
 
-struct Tried {
+struct NamedModel {
   const char* name;
-  Orders orders;
+  ModelOptions options;
 };
 
 // Stops at the first broken promise.
-explore_testing::Found try_orders(const Orders& orders, uint64_t states_max = 30'000'000);
+explore_testing::Found check_model(const ModelOptions& options, uint64_t states_max = 30'000'000);
 
 // The orders that show each planted bug of the rules; without the bug, every promise holds in them.
-const std::vector<Tried>& orders_that_show_bugs();
+const std::vector<NamedModel>& orders_that_show_bugs();
 
 }  // namespace ottla::replica_testing

@@ -9,13 +9,13 @@
 
 namespace ottla::replica_testing::toy {
 
-State tidy(State s, const Orders& orders) {
+State normalize(State s, const ModelOptions& options) {
   int oldest = s.latest;
   for (int b = 0; b < kBrokers; ++b) {
     Broker& broker = s.brokers[b];
-    if (broker.life != up) broker.image = s.latest;
+    if (broker.incarnation != up) broker.image = s.latest;
     // A follower looks at nothing but the leader, and at its own place in the assignment.
-    while (broker.image < s.latest && !leads(s, b) && !orders.moves &&
+    while (broker.image < s.latest && !leads(s, b) && !options.reassignments &&
            s.versions[broker.image + 1].leader_epoch == image(s, b).leader_epoch) {
       ++broker.image;
     }
@@ -25,7 +25,7 @@ State tidy(State s, const Orders& orders) {
     Partition& partition = s.versions[v];
     const Broker& leader = s.brokers[partition.leader];
     partition.eligible = 0;
-    if (!partition.has_leader || leader.image > v || leader.life != up) partition.in_sync = 0;
+    if (!partition.has_leader || leader.image > v || leader.incarnation != up) partition.in_sync = 0;
   }
   std::rotate(s.versions, s.versions + oldest, s.versions + kVersionsMax);
   s.latest -= oldest;
@@ -85,13 +85,13 @@ State renamed(const State& s, const Names& to) {
 }  // namespace
 
 // The brokers are sorted by what is cheap to compare, and where that is equal the least state is taken.
-State same(const State& s) {
+State canonical(const State& s) {
   static constexpr Names kNames[] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
   uint64_t keys[kBrokers] = {};
   for (int b = 0; b < kBrokers; ++b) {
     const Broker& one = s.brokers[b];
     std::memcpy(&keys[b], one.log, sizeof one.log);
-    keys[b] = keys[b] << 8 | one.synced_end << 6 | one.high_watermark << 4 | one.life << 2 | one.follows;
+    keys[b] = keys[b] << 8 | one.synced_end << 6 | one.high_watermark << 4 | one.incarnation << 2 | one.follows;
     keys[b] = keys[b] << 8 | one.image << 4 | (latest(s).leader == b) << 1 | has(latest(s).in_sync, b);
   }
   State least = s;

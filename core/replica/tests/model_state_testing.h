@@ -20,7 +20,7 @@ inline constexpr int kRecordsMax = 3;
 inline constexpr int kVersionsMax = 5;
 
 using Set = uint8_t;  // of brokers, a bit for each
-inline constexpr Set kEverybody = (1 << kBrokers) - 1;
+inline constexpr Set kAllBrokers = (1 << kBrokers) - 1;
 constexpr Set only(int broker) { return static_cast<Set>(1 << broker); }
 constexpr bool has(Set set, int broker) { return (set & only(broker)) != 0; }
 constexpr int size(Set set) { return std::popcount(set); }
@@ -44,12 +44,12 @@ struct Partition {
   uint8_t assigned : 3, on_disk : 5;
 };
 
-enum Life : uint8_t { up, killed, power_lost, disk_lost };
+enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
 
 struct Broker {
   ToyLog log;
   Ends said[kBrokers];                                                // to this leader, in its epoch; by itself too
-  uint8_t synced_end : 2, high_watermark : 2, life : 2, follows : 2;  // follows: its log agrees with its leader's
+  uint8_t synced_end : 2, high_watermark : 2, incarnation : 2, follows : 2;  // follows: its log agrees with its leader's
   uint8_t image : 4, asked : 4;         // the version that it goes by, and the in-sync set that it has asked for
   uint8_t followers : 4, outdated : 4;  // who has a stream from it, and who of them has started again since, unnoticed
 };
@@ -75,13 +75,13 @@ struct State {
   Readable readable[kRecordsMax];
   Waiting waiting[kRecordsMax];
   uint8_t latest : 4, produced : 4;
-  uint8_t lost : 4, lied : 2, cut_readable : 2;  // lost: whose power or disk went, until it is in sync again
+  uint8_t lost : 4, false_ack : 2, truncated_readable : 2;  // lost: whose power or disk went, until it is in sync again
 };
 
 inline const Partition& latest(const State& s) { return s.versions[s.latest]; }
 inline const Partition& image(const State& s, int b) { return s.versions[s.brokers[b].image]; }
 inline bool leads(const State& s, int b) {
-  return s.brokers[b].life == up && image(s, b).has_leader && image(s, b).leader == b;
+  return s.brokers[b].incarnation == up && image(s, b).has_leader && image(s, b).leader == b;
 }
 
 // --- The toys in the rules' words
@@ -154,8 +154,8 @@ inline Partition after(const Partition& before, Set living, int first, auto chan
 
 inline std::span<const BrokerId> members(Set set) {
   static const auto kSets = [] {
-    std::array<std::array<BrokerId, kBrokers>, kEverybody + 1> sets;
-    for (int one = 0; one <= kEverybody; ++one) {
+    std::array<std::array<BrokerId, kBrokers>, kAllBrokers + 1> sets;
+    for (int one = 0; one <= kAllBrokers; ++one) {
       size_t count = 0;
       for (int b = 0; b < kBrokers; ++b) {
         if (has(static_cast<Set>(one), b)) sets[one][count++] = id(b);
@@ -169,9 +169,9 @@ inline std::span<const BrokerId> members(Set set) {
 // --- What makes two states one
 
 // Versions and epochs are counted from the oldest that matters. What nobody will look at again is cleared.
-State tidy(State s, const Orders& orders);
+State normalize(State s, const ModelOptions& options);
 // Which broker is which does not matter.
-State same(const State& s);
+State canonical(const State& s);
 
 }  // namespace ottla::replica_testing::toy
 

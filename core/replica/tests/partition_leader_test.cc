@@ -68,7 +68,7 @@ class PartitionLeaderTest : public testing::Test {
     std::vector<int32_t> ids;
     if (const auto request = as_leader_.take_request(now_)) {
       for (const AlterIsrRequest::Member& one : request->members) ids.push_back(one.id.value());
-      says_on_disk_ = request->on_disk;
+      reported_on_disk_ = request->on_disk;
     }
     return ids;
   }
@@ -78,7 +78,7 @@ class PartitionLeaderTest : public testing::Test {
   Instant now_ = Instant() + Duration::from_s(100);
   Offset high_watermark_;
   bool persisted_ = false;
-  bool says_on_disk_ = false;  // by its last request
+  bool reported_on_disk_ = false;  // by its last request
   PartitionLeader as_leader_{BrokerId(1), TopicId(), PartitionIndex(0)};
 };
 
@@ -176,7 +176,7 @@ TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(asks(), Ids());
   on_message(3, 1, 4, 4);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
-  EXPECT_TRUE(says_on_disk_);
+  EXPECT_TRUE(reported_on_disk_);
 
   as_leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(asks(), Ids()) << "not at once";

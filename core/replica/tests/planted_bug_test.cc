@@ -18,25 +18,25 @@ constexpr uint64_t kStatesMax = 3'000'000;
 constexpr uint64_t kLivesMax = 200;
 
 std::string find_in_lives() {
-  CopiesCounts counts;
+  ReplicationCounts counts;
   for (uint64_t seed = 1; seed <= kLivesMax; ++seed) {
-    const std::string broken = live_with_copies(seed, counts);
+    const std::string broken = run_replication(seed, counts);
     if (!broken.empty()) return std::to_string(seed) + " of " + std::to_string(kLivesMax) + " lives: " + broken;
   }
   return {};
 }
 
 TEST(PlantedBug, breaks_a_promise) {
-  const std::vector<Tried>& all = orders_that_show_bugs();
+  const std::vector<NamedModel>& all = orders_that_show_bugs();
   const std::string_view name = kPlantedBug.empty() ? "believes_earlier_epochs" : kPlantedBug;
-  const auto tried = std::ranges::find(all, name, &Tried::name);
+  const auto tried = std::ranges::find(all, name, &NamedModel::name);
   if (tried == all.end()) {
     const std::string broken = find_in_lives();
     EXPECT_NE(broken, "") << name << " was not noticed";
     std::puts(broken.c_str());
     return;
   }
-  const auto found = try_orders(tried->orders, kStatesMax);
+  const auto found = check_model(tried->options, kStatesMax);
   EXPECT_EQ(found.policy.empty(), kPlantedBug.empty()) << found.policy;
   std::puts(describe(tried->name, found).c_str());
 }

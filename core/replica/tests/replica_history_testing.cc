@@ -14,12 +14,12 @@ struct Expected {
   bool persisted = false;
   std::map<int64_t, std::set<std::string>> appended;  // an offset may have had several: crashes take tails away
   Values present;                                     // the newest value of each offset
-  Offset promised_end;                                // readers have seen everything below
+  Offset committed_end;                                // readers have seen everything below
   Offset deleted_to;
   // The last batch of its producer, which may send it again.
   std::optional<std::pair<std::vector<std::string>, log_testing::Producing>> last;
   int32_t next_sequence = 0;
-  bool unlooked_crash = false;
+  bool unchecked_crash = false;
   int64_t producer = 1;  // a new one begins when the log may have lost sequences
 };
 
@@ -29,18 +29,18 @@ class History {
       : world_(seed, options_for(seed)), prng_(seed * 77 + 1), counts_(counts) {}
 
   std::string run(int acts) {
-    for (int act = 0; act < acts && wrong_.empty(); ++act) {
-      one_act();
+    for (int act = 0; act < acts && violation_.empty(); ++act) {
+      one_step();
       note();
-      if (!lights_on()) end_life(true);
+      if (!is_powered()) end_process(true);
     }
     world_.disk().faults().clear();
     world_.disk().set_capacity(int64_t{1} << 40);
     for (const auto& disk : world_.disks) disk->cut_power_after(UINT64_MAX);
-    if (wrong_.empty()) end_life(sync_may_fail_);
-    if (wrong_.empty()) end_life(true);
-    if (wrong_.empty()) return {};
-    return trail_ + ": " + wrong_ + "\n" + world_.lines.text();
+    if (violation_.empty()) end_process(sync_may_fail_);
+    if (violation_.empty()) end_process(true);
+    if (violation_.empty()) return {};
+    return trace_ + ": " + violation_ + "\n" + world_.lines.text();
   }
 
  private:
@@ -51,7 +51,7 @@ class History {
     return options;
   }
 
-  [[nodiscard]] bool lights_on() const {
+  [[nodiscard]] bool is_powered() const {
     for (const auto& disk : world_.disks) {
       if (!disk->has_power()) return false;
     }
@@ -67,7 +67,7 @@ class History {
     return at->first;
   }
 
-  void one_act() {
+  void one_step() {
     const uint64_t die = prng_.below(100);
     const auto place = some_partition();
     if (die < 6 || !place.has_value()) {
@@ -79,37 +79,37 @@ class History {
     } else if (die < 56) {
       delete_records(*place);
     } else if (die < 59) {
-      trail_ += " epoch";
+      trace_ += " epoch";
       world_.next_epoch(place->first, place->second);
     } else if (die < 80) {
-      for (uint64_t left = prng_.below(15); left > 0 && lights_on(); --left) {
+      for (uint64_t left = prng_.below(15); left > 0 && is_powered(); --left) {
         world_.step();
         note();
       }
     } else if (die < 84) {
-      trail_ += " pass";
+      trace_ += " pass";
       world_.pass(Duration::from_s(static_cast<int64_t>(prng_.below(120))));
     } else if (die < 87) {
-      end_life(true);
+      end_process(true);
     } else if (die < 90) {
-      end_life(sync_may_fail_);
+      end_process(sync_may_fail_);
     } else if (die < 92 && !sync_may_fail_) {
-      trail_ += " restart";
+      trace_ += " restart";
       world_.settle();
       note();
-      if (!lights_on()) return;
+      if (!is_powered()) return;
       world_.restart();
       world_.disk().faults().clear();
       world_.disk().set_capacity(int64_t{1} << 40);
-      if (lights_on()) started(false);
+      if (is_powered()) started(false);
     } else if (die < 95) {
-      trail_ += " cut";
+      trace_ += " cut";
       world_.disk().cut_power_after(prng_.below(40));
     } else if (die < 97) {
-      trail_ += " full";
+      trace_ += " full";
       world_.disk().set_capacity(prng_.chance(1, 2) ? 0 : int64_t{1} << 40);
     } else {
-      trail_ += " fault";
+      trace_ += " fault";
       constexpr IoOperation kFailing[] = {IoOperation::write, IoOperation::sync, IoOperation::create,
                                           IoOperation::sync_directory};
       const IoOperation failing = kFailing[prng_.below(std::size(kFailing))];
@@ -122,7 +122,7 @@ class History {
     const std::string name = "t" + std::to_string(prng_.below(4));
     if (world_.image->find_topic(name) != nullptr) return;
     const bool persisted = prng_.chance(2, 3);
-    trail_ += " +" + name;
+    trace_ += " +" + name;
     const auto partitions = static_cast<int32_t>(1 + prng_.below(2));
     world_.create_topic(name, partitions, {{"ottla.durability", persisted ? "persisted" : "replicated"}});
     for (int32_t partition = 0; partition < partitions; ++partition) {
@@ -132,7 +132,7 @@ class History {
   }
 
   void remove(const std::string& name) {
-    trail_ += " -" + name;
+    trace_ += " -" + name;
     world_.delete_topic(name);
     std::erase_if(model_, [&](const auto& one) { return one.first.first == name; });
   }
@@ -167,7 +167,7 @@ class History {
     if (again && producing.id == kNoProducer) return;
     const auto appended = replica->append(
         {.batch = batch_of(values, producing, world_.wall), .max_timestamp = world_.wall, .now = world_.wall});
-    trail_ += appended.ok() ? (again ? " again" : " append") : " (append)";
+    trace_ += appended.ok() ? (again ? " again" : " append") : " (append)";
     if (!appended.ok()) {
       // The batch was refused, and may still be there after a power cut. The client goes on as a new producer.
       for (size_t i = 0; i < values.size(); ++i) {
@@ -185,7 +185,7 @@ class History {
     if (appended->duplicate) {
       for (const std::string& value : values) {
         const auto at = expected.present.find(offset++);
-        if (at != expected.present.end() && at->second != value) wrong_ = "a duplicate answers another batch's offset";
+        if (at != expected.present.end() && at->second != value) violation_ = "a duplicate answers another batch's offset";
       }
       return;
     }
@@ -204,7 +204,7 @@ class History {
         replica->log_start() +
         static_cast<int64_t>(prng_.below(static_cast<uint64_t>(replica->high_watermark() - replica->log_start()) + 1));
     if (!replica->delete_records(to).ok()) return;
-    trail_ += " delete";
+    trace_ += " delete";
     expected.deleted_to = std::max(expected.deleted_to, to);
   }
 
@@ -216,12 +216,12 @@ class History {
       const Log* log = world_.replicas().find_log(*topic, PartitionIndex(place.second));
       Replica* replica = log == nullptr ? nullptr : world_.replicas().find(log->number());
       if (replica == nullptr) continue;
-      if (replica->high_watermark() > expected.promised_end) expected.promised_end = replica->high_watermark();
+      if (replica->high_watermark() > expected.committed_end) expected.committed_end = replica->high_watermark();
     }
   }
 
-  void end_life(bool power_goes) {
-    trail_ += power_goes ? " crash" : " kill";
+  void end_process(bool power_goes) {
+    trace_ += power_goes ? " crash" : " kill";
     world_.disk().faults().clear();
     world_.disk().set_capacity(int64_t{1} << 40);
     for (const auto& disk : world_.disks) {
@@ -241,22 +241,22 @@ class History {
   // Compares what the start found with what was promised.
   void started(bool after_crash) {
     if (!world_.running()) {
-      wrong_ = "does not start: " + world_.refused();
+      violation_ = "does not start: " + world_.refused();
       return;
     }
     for (auto& [place, expected] : model_) {
-      if (!wrong_.empty()) return;
+      if (!violation_.empty()) return;
       if (!prng_.chance(2, 3)) {
         // This partition is checked after a later start.
-        expected.unlooked_crash |= after_crash;
+        expected.unchecked_crash |= after_crash;
         continue;
       }
-      const bool crashed = std::exchange(expected.unlooked_crash, false) || after_crash;
+      const bool crashed = std::exchange(expected.unchecked_crash, false) || after_crash;
       check(place, expected, crashed);
-      if (lights_on()) continue;
+      if (is_powered()) continue;
       // The power failed during the check, which therefore says nothing. The next start is checked instead.
-      expected.unlooked_crash = true;
-      wrong_.clear();
+      expected.unchecked_crash = true;
+      violation_.clear();
       return;
     }
   }
@@ -270,39 +270,39 @@ class History {
     }
     if (replica == nullptr) {
       const Replica* there = world_.find(place.first, place.second);
-      wrong_ = at + "is not ready: " + (there == nullptr ? "not there" : there->trouble());
+      violation_ = at + "is not ready: " + (there == nullptr ? "not there" : there->trouble());
       return;
     }
     ++counts_.checked;
     const Values values = world_.values(*replica, replica->log_end());
-    if (world_.read_error.has_value()) wrong_ = at + "cannot be read";
+    if (world_.read_error.has_value()) violation_ = at + "cannot be read";
     std::set<std::string_view> seen;
     int64_t next = replica->log_start().value();
     for (const auto& [offset, value] : values) {
-      if (offset != next++) wrong_ = at + "has a gap before " + std::to_string(offset);
-      if (!expected.appended[offset].contains(value)) wrong_ = at + "has at " + std::to_string(offset) + " " + value;
-      if (!seen.insert(value).second) wrong_ = at + "has twice " + value;
+      if (offset != next++) violation_ = at + "has a gap before " + std::to_string(offset);
+      if (!expected.appended[offset].contains(value)) violation_ = at + "has at " + std::to_string(offset) + " " + value;
+      if (!seen.insert(value).second) violation_ = at + "has twice " + value;
     }
-    if (next != replica->log_end().value()) wrong_ = at + "ends before its end";
-    if (replica->log_start() > expected.deleted_to) wrong_ = at + "starts above what was deleted";
+    if (next != replica->log_end().value()) violation_ = at + "ends before its end";
+    if (replica->log_start() > expected.deleted_to) violation_ = at + "starts above what was deleted";
     const bool all = expected.persisted || !after_crash;
-    if (all && replica->log_end() < expected.promised_end) {
-      wrong_ = at + "ends at " + std::to_string(replica->log_end().value()) + ", promised was " +
-               std::to_string(expected.promised_end.value());
+    if (all && replica->log_end() < expected.committed_end) {
+      violation_ = at + "ends at " + std::to_string(replica->log_end().value()) + ", promised was " +
+               std::to_string(expected.committed_end.value());
     }
     for (const auto& [offset, value] : expected.present) {
       if (offset < replica->log_start().value()) continue;
       const auto found = values.find(offset);
       if (found == values.end()) {
-        if (all && Offset(offset) < expected.promised_end) wrong_ = at + "lost " + value;
-      } else if (found->second != value && Offset(offset) < expected.promised_end && all) {
-        wrong_ = at + "changed " + value;
+        if (all && Offset(offset) < expected.committed_end) violation_ = at + "lost " + value;
+      } else if (found->second != value && Offset(offset) < expected.committed_end && all) {
+        violation_ = at + "changed " + value;
       }
     }
-    if (all) counts_.promised += static_cast<uint64_t>(expected.promised_end.value());
+    if (all) counts_.committed += static_cast<uint64_t>(expected.committed_end.value());
     // The next check compares with what was found now.
     expected.present = values;
-    expected.promised_end = std::min(expected.promised_end, replica->log_end());
+    expected.committed_end = std::min(expected.committed_end, replica->log_end());
     expected.deleted_to = std::max(expected.deleted_to, replica->log_start());
     // The producer does not know whether its last batch was kept. A new one begins where the log may have lost the
     // sequence.
@@ -333,13 +333,13 @@ class History {
   uint64_t next_value_ = 0;
   bool sync_may_fail_ =
       false;  // what a failed sync and then a kill leave cannot be predicted (see core/raft's history)
-  std::string trail_;
-  std::string wrong_;
+  std::string trace_;
+  std::string violation_;
 };
 
 }  // namespace
 
-std::string live_at_random(uint64_t seed, int acts, HistoryCounts& counts) {
+std::string run_random_history(uint64_t seed, int acts, HistoryCounts& counts) {
   const std::string wrong = History(seed, counts).run(acts);
   return wrong.empty() ? wrong : "seed " + std::to_string(seed) + ":" + wrong;
 }

@@ -37,14 +37,14 @@ TEST(ReplicaManager, keep_acknowledged_records_through_stops_and_crashes) {
   ReplicaWorld world(2);
   world.create_topic("t", 3);
   Values expected;
-  for (int life = 0; life < 6; ++life) {
-    ASSERT_TRUE(world.append("t", 1, {"life " + std::to_string(life)}).ok());
-    expected[life] = "life " + std::to_string(life);
+  for (int incarnation = 0; incarnation < 6; ++incarnation) {
+    ASSERT_TRUE(world.append("t", 1, {"life " + std::to_string(incarnation)}).ok());
+    expected[incarnation] = "life " + std::to_string(incarnation);
     world.settle();
-    if (life % 3 == 0) world.restart();
-    if (life % 3 == 1) world.crash();
-    if (life % 3 == 2) world.kill();
-    EXPECT_EQ(world.values("t", 1), expected) << life;
+    if (incarnation % 3 == 0) world.restart();
+    if (incarnation % 3 == 1) world.crash();
+    if (incarnation % 3 == 2) world.kill();
+    EXPECT_EQ(world.values("t", 1), expected) << incarnation;
   }
 }
 
@@ -108,7 +108,7 @@ TEST(ReplicaManager, set_aside_a_log_of_another_topic_of_the_same_name) {
     world.create_topic("t", 1);
     ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
     world.restart();
-    world.end_life();
+    world.end_process();
     if (checkpoint_lost) {
       for (const char* file : {"ottla.checkpoint", "recovery-point-offset-checkpoint"}) {
         ASSERT_TRUE(world.disk().unlink(file).ok());
@@ -292,7 +292,7 @@ TEST(ReplicaManager, run_the_directories_and_leave_partitions_alone_before_the_f
   world.create_topic("t", 1, {{"retention.ms", "1000"}});
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.restart();
-  world.end_life();
+  world.end_process();
 
   sim::SeededEntropy entropy(1);
   DataDirectoryOptions options;

@@ -42,16 +42,16 @@ ReplicaWorld::ReplicaWorld(uint64_t seed, const Options& options)
   start();
 }
 
-ReplicaWorld::~ReplicaWorld() { end_life(); }
+ReplicaWorld::~ReplicaWorld() { end_process(); }
 
-void ReplicaWorld::end_life() {
+void ReplicaWorld::end_process() {
   jobs.drop_all();
   replicas_.reset();
   open_ = OpenDirectories();
 }
 
 bool ReplicaWorld::start() {
-  end_life();
+  end_process();
   DataDirectoryOptions directories;
   for (const auto& one : disks) directories.disks.push_back(one.get());
   directories.node = options_.id;
@@ -77,7 +77,7 @@ bool ReplicaWorld::start() {
 void ReplicaWorld::kill() { start(); }
 
 void ReplicaWorld::crash() {
-  end_life();
+  end_process();
   for (const auto& one : disks) one->crash();
   start();
 }

@@ -61,7 +61,7 @@ class ReplicaWorld {
   ReplicaManager& replicas() { return *replicas_; }
   LogDirectory& directory(size_t index = 0) { return *open_.directories[index].logs; }
   [[nodiscard]] const OpenDirectories& open() const { return open_; }
-  void end_life();
+  void end_process();
   [[nodiscard]] const std::string& refused() const { return refused_; }  // why the last start failed
 
   // --- Turns

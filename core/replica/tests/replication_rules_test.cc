@@ -54,7 +54,7 @@ LeaderEpochs known_from(const std::vector<int32_t>& records) {
 // Two logs were equal at first. Then came epochs that only one of them, or neither, heard of. The follower must end up
 // with exactly the records that both have.
 TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
-  size_t asked_again = 0;
+  size_t retried = 0;
   for (uint64_t seed = 1; seed <= 2'000; ++seed) {
     Prng prng(seed);
     std::vector<int32_t> leader;
@@ -64,11 +64,11 @@ TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
       epoch += static_cast<int32_t>(prng.between(1, 2));
       const bool together = leader == follower;
       auto& writes = prng.chance(1, 2) ? leader : follower;
-      auto& hears = &writes == &leader ? follower : leader;
+      auto& applies_metadata = &writes == &leader ? follower : leader;
       const size_t count = prng.below(3) + 1;
       const size_t heard = together ? prng.below(count + 1) : 0;
       writes.insert(writes.end(), count, epoch);
-      hears.insert(hears.end(), heard, epoch);
+      applies_metadata.insert(applies_metadata.end(), heard, epoch);
     }
     const auto common = std::ranges::mismatch(leader, follower).in1 - leader.begin();
 
@@ -87,9 +87,9 @@ TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
       own.truncate_end(end);
     }
     EXPECT_EQ(end, Offset(common)) << "seed " << seed;
-    asked_again += questions > 2 ? 1 : 0;
+    retried += questions > 2 ? 1 : 0;
   }
-  EXPECT_GT(asked_again, 0U);
+  EXPECT_GT(retried, 0U);
 }
 
 TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
@@ -102,16 +102,16 @@ TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
 
 // Every state within the bounds of each line was seen.
 TEST(ReplicaRules, keep_their_promises_in_every_order) {
-  const replica_testing::Tried kTried[] = {
+  const replica_testing::NamedModel kModels[] = {
       {"a replicated topic", {}},
       {"a replicated topic, lost disks", {.disk_losses = true}},
       {"a persisted topic, lost disks", {.persisted = true, .disk_losses = true}},
-      {"copies come and go", {.moves = true}},
+      {"copies come and go", {.reassignments = true}},
       {"min.insync.replicas changes", {.power_cuts = false, .min_changes = true}},
       {"the durability changes", {.durability_changes = true}},
   };
-  for (const auto& [name, orders] : kTried) {
-    const auto found = replica_testing::try_orders(orders);
+  for (const auto& [name, options] : kModels) {
+    const auto found = replica_testing::check_model(options);
     const std::string told = describe(name, found);
     std::fputs(told.c_str(), stdout);
     EXPECT_TRUE(found.holds()) << told;

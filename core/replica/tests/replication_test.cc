@@ -8,27 +8,27 @@
 namespace ottla::replica_testing {
 namespace {
 
-TEST(Copies, keep_every_acknowledged_record) {
-  CopiesCounts counts;
+TEST(Replication, keep_every_acknowledged_record) {
+  ReplicationCounts counts;
   constexpr uint64_t kSeeds = 100;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
-    EXPECT_EQ(live_with_copies(seed, counts), "") << "seed " << seed;
+    EXPECT_EQ(run_replication(seed, counts), "") << "seed " << seed;
   }
   std::printf(
       "%zu records acknowledged, %zu elections, %zu changes of in-sync sets, %zu power cuts, %zu disks lost, "
       "%zu changes of durability\n",
-      counts.acknowledged, counts.elections, counts.in_sync_changes, counts.power_cuts, counts.disks_lost,
+      counts.acknowledged, counts.elections, counts.isr_changes, counts.power_cuts, counts.disks_lost,
       counts.durability_changes);
   EXPECT_GT(counts.acknowledged, 100 * kSeeds);
   EXPECT_GT(counts.elections, kSeeds);
-  EXPECT_GT(counts.in_sync_changes, kSeeds);
+  EXPECT_GT(counts.isr_changes, kSeeds);
   EXPECT_GT(counts.power_cuts, kSeeds);
   EXPECT_GT(counts.disks_lost, kSeeds / 2);
   EXPECT_GT(counts.durability_changes, kSeeds);
 }
 
-TEST(Copies, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
-  CopiesWorld world(1, {});
+TEST(Replication, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
+  ReplicationWorld world(1, {});
   world.run(Duration::from_s(1));
   ASSERT_EQ(world.first_partition().leader, BrokerId(1));
   world.damage_log(0);

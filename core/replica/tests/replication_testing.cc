@@ -19,7 +19,7 @@ ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
 
 }  // namespace
 
-CopiesWorld::CopiesWorld(uint64_t seed, const Options& options)
+ReplicationWorld::ReplicationWorld(uint64_t seed, const Options& options)
     : prng(seed), persisted_(options.persisted), entropy_(seed), sessions_(Duration::from_s(9), now_) {
   OTTLA_ASSERT(node_.set("min.insync.replicas", "2", SettingOrigin::start).ok());
   for (size_t broker = 0; broker < kBrokers; ++broker) {
@@ -61,38 +61,38 @@ CopiesWorld::CopiesWorld(uint64_t seed, const Options& options)
   commit(std::move(records));
 }
 
-CopiesWorld::~CopiesWorld() = default;
+ReplicationWorld::~ReplicationWorld() = default;
 
-void CopiesWorld::broke(const std::string& what) {
-  if (broken_.empty()) broken_ = "after " + std::to_string((now_ - Instant()).ms()) + " ms: " + what;
+void ReplicationWorld::violate(const std::string& what) {
+  if (violation_.empty()) violation_ = "after " + std::to_string((now_ - Instant()).ms()) + " ms: " + what;
 }
 
-const PartitionImage& CopiesWorld::partition(const MetadataImage& image, int32_t index) const {
+const PartitionImage& ReplicationWorld::partition(const MetadataImage& image, int32_t index) const {
   return *image.find_topic(kTopic)->find(PartitionIndex(index));
 }
 
 // --- Accidents
 
 // Opens the directory once, which gives an empty one its id.
-void CopiesWorld::format(size_t broker) {
+void ReplicationWorld::format(size_t broker) {
   Broker& it = brokers_[broker];
   it.world->image = MetadataImage::empty();
   it.world->start();
   it.directory = it.world->open().directories.front().id;
-  it.world->end_life();
+  it.world->end_process();
 }
 
-void CopiesWorld::start(size_t broker) {
+void ReplicationWorld::start(size_t broker) {
   Broker& it = brokers_[broker];
   OTTLA_ASSERT(!it.is_up);
   RegisterBroker registration;
   registration.id = id(broker);
-  registration.incarnation = Uuid{{1, static_cast<uint8_t>(broker), ++it.life}};
+  registration.incarnation = Uuid{{1, static_cast<uint8_t>(broker), ++it.incarnation}};
   registration.listeners = {{"PLAINTEXT", "127.0.0.1", static_cast<uint16_t>(9092 + broker), 0}};
   registration.directories = {it.directory};
   registration.last_shutdown = it.last_shutdown;
   sessions_.forget(id(broker));
-  it.epoch = std::get<BrokerRegistered>(ask_controller({.what = registration}).what).epoch;
+  it.epoch = std::get<BrokerRegistered>(call_controller({.what = registration}).what).epoch;
   sessions_.heard(id(broker), it.epoch, Offset(0));
   if (std::exchange(it.has_new_disk, false)) take_new_disk(broker);
   it.world->image = latest_;
@@ -104,22 +104,22 @@ void CopiesWorld::start(size_t broker) {
   to_fence_.erase(broker);
 }
 
-void CopiesWorld::end(size_t broker) {
+void ReplicationWorld::end(size_t broker) {
   Broker& it = brokers_[broker];
   it.is_up = false;
-  it.world->end_life();
+  it.world->end_process();
   for (size_t other = 0; other < kBrokers; ++other) {
     if (other != broker) drop_link(broker, other);
   }
   to_fence_[broker] = now_ + Duration::from_ms(prng.between(1, 100));
 }
 
-void CopiesWorld::kill(size_t broker) {
+void ReplicationWorld::kill(size_t broker) {
   brokers_[broker].last_shutdown = ShutdownKind::killed;
   end(broker);
 }
 
-bool CopiesWorld::all_on_disk() const {
+bool ReplicationWorld::all_on_disk() const {
   for (int32_t index = 0; index < kPartitions; ++index) {
     if (!partition(*latest_, index).on_disk) return false;
   }
@@ -127,14 +127,14 @@ bool CopiesWorld::all_on_disk() const {
 }
 
 // Whether another broker may lose its memory, or its disk.
-bool CopiesWorld::bears(size_t broker, bool disk) const {
+bool ReplicationWorld::tolerates_loss(size_t broker, bool disk) const {
   if (all_on_disk() && !disk) return true;
   const auto counts = [&](const auto& lost) { return lost.first != broker && (lost.second.disk || !all_on_disk()); };
   return static_cast<size_t>(std::ranges::count_if(lost_, counts)) + 1 < kMinIsr;
 }
 
-bool CopiesWorld::cut_power(size_t broker) {
-  if (!bears(broker, false)) return false;
+bool ReplicationWorld::cut_power(size_t broker) {
+  if (!tolerates_loss(broker, false)) return false;
   brokers_[broker].last_shutdown = ShutdownKind::power_lost;
   lost_[broker].epoch = brokers_[broker].epoch;
   end(broker);
@@ -142,8 +142,8 @@ bool CopiesWorld::cut_power(size_t broker) {
   return true;
 }
 
-bool CopiesWorld::lose_disk(size_t broker) {
-  if (!bears(broker, true)) return false;
+bool ReplicationWorld::lose_disk(size_t broker) {
+  if (!tolerates_loss(broker, true)) return false;
   brokers_[broker].last_shutdown = ShutdownKind::power_lost;  // it does not know better
   lost_[broker] = {.epoch = brokers_[broker].epoch, .disk = true};
   end(broker);
@@ -153,27 +153,27 @@ bool CopiesWorld::lose_disk(size_t broker) {
   return true;
 }
 
-void CopiesWorld::drop_link(size_t one, size_t other) {
+void ReplicationWorld::drop_link(size_t one, size_t other) {
   for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
     links_[{from, to}].clear();
     if (brokers_[to].is_up) brokers_[to].world->replicas().peer_closed(id(from));
   }
 }
 
-void CopiesWorld::suspect(size_t broker) {
+void ReplicationWorld::fence_falsely(size_t broker) {
   commit(std::move(fence(context(), id(broker)).records));
   // It hears of that, and says that it lives.
 }
 
-void CopiesWorld::damage_log(size_t broker) { brokers_[broker].world->find(kTopic, 0)->log().quarantine("damage"); }
+void ReplicationWorld::damage_log(size_t broker) { brokers_[broker].world->find(kTopic, 0)->log().quarantine("damage"); }
 
 // --- Time
 
-void CopiesWorld::run(Duration time) {
-  for (const Instant end = now_ + time; now_ < end && broken_.empty();) step();
+void ReplicationWorld::run(Duration time) {
+  for (const Instant end = now_ + time; now_ < end && violation_.empty();) step();
 }
 
-void CopiesWorld::step() {
+void ReplicationWorld::step() {
   now_ = now_ + Duration::from_ms(1);
   for (auto at = to_fence_.begin(); at != to_fence_.end();) {
     const auto [broker, due] = *at++;
@@ -181,70 +181,70 @@ void CopiesWorld::step() {
     to_fence_.erase(broker);
     commit(std::move(fence(context(), id(broker)).records));
   }
-  answer_questions();
+  deliver_alter_isr();
   for (size_t broker = 0; broker < kBrokers; ++broker) {
     if (brokers_[broker].is_up) live(broker);
   }
-  look_at_producers();
+  check_producers();
 }
 
 // One millisecond of a broker: news from the controller, what has arrived, a few steps of its jobs, and a turn.
-void CopiesWorld::live(size_t broker) {
+void ReplicationWorld::live(size_t broker) {
   Broker& it = brokers_[broker];
   ReplicaWorld& world = *it.world;
   world.pass(now_ - world.now);
-  if (it.read < log_.size() && (is_calm_ || prng.chance(1, 3))) world.change(log_[it.read++]);
+  if (it.read < log_.size() && (faults_off_ || prng.chance(1, 3))) world.change(log_[it.read++]);
   const BrokerImage& known = *world.image->find_broker(id(broker));
   if (known.fenced && latest_->find_broker(id(broker))->fenced) {
-    ask_controller({.what = BrokerHeartbeat{.id = id(broker), .epoch = it.epoch, .metadata_end = world.image->end()}});
+    call_controller({.what = BrokerHeartbeat{.id = id(broker), .epoch = it.epoch, .metadata_end = world.image->end()}});
   }
   for (size_t from = 0; from < kBrokers; ++from) {
-    auto& letters = links_[{from, broker}];
-    while (!letters.empty() && letters.front().arrives <= now_) {
-      const Letter letter = std::move(letters.front());
-      letters.pop_front();
-      world.replicas().receive(id(from), letter.message);
+    auto& queue = links_[{from, broker}];
+    while (!queue.empty() && queue.front().arrives <= now_) {
+      const InFlight next = std::move(queue.front());
+      queue.pop_front();
+      world.replicas().receive(id(from), next.message);
     }
   }
   if (produces && world.image->find_topic(kTopic) != nullptr) produce(broker);
-  for (uint64_t steps = is_calm_ ? 100 : prng.below(6); steps > 0 && world.step(); --steps) {
+  for (uint64_t steps = faults_off_ ? 100 : prng.below(6); steps > 0 && world.step(); --steps) {
   }
   world.replicas().sync();
   world.take_notices();
-  speak(broker);
-  if (world.image->find_topic(kTopic) != nullptr) look_at_leaders(broker);
+  send_messages(broker);
+  if (world.image->find_topic(kTopic) != nullptr) check_leaders(broker);
 }
 
-void CopiesWorld::speak(size_t broker) {
+void ReplicationWorld::send_messages(size_t broker) {
   ReplicaManager& replicas = brokers_[broker].world->replicas();
   std::vector<ReplicationEnvelope> said;
-  replicas.speak(said);
+  replicas.send_messages(said);
   for (ReplicationEnvelope& one : said) {
     const size_t to = place(one.to);
     if (!brokers_[to].is_up) {
       replicas.peer_closed(one.to);
       continue;
     }
-    auto& letters = links_[{broker, to}];
+    auto& queue = links_[{broker, to}];
     Instant arrives = now_ + delay();
-    if (!letters.empty()) arrives = std::max(arrives, letters.back().arrives);
-    letters.push_back({arrives, std::move(one.message)});
+    if (!queue.empty()) arrives = std::max(arrives, queue.back().arrives);
+    queue.push_back({arrives, std::move(one.message)});
   }
   for (AlterIsrRequest& request : replicas.take_alter_isr_requests()) {
-    questions_.push_back({.arrives = now_ + delay(),
+    alter_isr_calls_.push_back({.arrives = now_ + delay(),
                           .broker = broker,
-                          .life = brokers_[broker].life,
+                          .incarnation = brokers_[broker].incarnation,
                           .request = std::move(request),
                           .answer = {}});
   }
 }
 
-std::string live_with_copies(uint64_t seed, CopiesCounts& counts) {
-  CopiesWorld world(seed, {.persisted = seed % 2 == 0});
+std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
+  ReplicationWorld world(seed, {.persisted = seed % 2 == 0});
   const bool changes = seed % 4 > 1;
-  for (int accident = 0; accident < 40 && world.broken().empty(); ++accident) {
+  for (int fault = 0; fault < 40 && world.broken().empty(); ++fault) {
     world.run(Duration::from_ms(world.prng.between(1, 300)));
-    const size_t broker = world.prng.below(CopiesWorld::kBrokers);
+    const size_t broker = world.prng.below(ReplicationWorld::kBrokers);
     if (!world.is_up(broker)) {
       world.start(broker);
       continue;
@@ -252,8 +252,8 @@ std::string live_with_copies(uint64_t seed, CopiesCounts& counts) {
     switch (world.prng.below(changes ? 7 : 5)) {
       case 0: world.kill(broker); break;
       case 1: counts.power_cuts += world.cut_power(broker) ? 1 : 0; break;
-      case 2: world.drop_link(broker, (broker + 1) % CopiesWorld::kBrokers); break;
-      case 3: world.suspect(broker); break;
+      case 2: world.drop_link(broker, (broker + 1) % ReplicationWorld::kBrokers); break;
+      case 3: world.fence_falsely(broker); break;
       case 4: counts.disks_lost += world.lose_disk(broker) ? 1 : 0; break;
       default: counts.durability_changes += world.change_durability() ? 1 : 0; break;
     }
@@ -261,7 +261,7 @@ std::string live_with_copies(uint64_t seed, CopiesCounts& counts) {
   const std::string wrong = world.recover();
   counts.acknowledged += world.acknowledged;
   counts.elections += world.elections;
-  counts.in_sync_changes += world.in_sync_changes;
+  counts.isr_changes += world.isr_changes;
   return wrong;
 }
 

@@ -3,7 +3,7 @@
 // broker reads at its own pace, and producers are calls. A millisecond passes at a time, and the seed decides all the
 // rest.
 //
-//   CopiesWorld world(seed, {.persisted = false});
+//   ReplicationWorld world(seed, {.persisted = false});
 //   world.run(Duration::from_s(1));
 //   world.kill(0);
 //   world.run(Duration::from_s(1));
@@ -28,7 +28,7 @@
 
 namespace ottla::replica_testing {
 
-class CopiesWorld {
+class ReplicationWorld {
  public:
   static constexpr size_t kBrokers = 3;
   static constexpr size_t kMinIsr = 2;
@@ -36,8 +36,8 @@ class CopiesWorld {
   struct Options {
     bool persisted = false;
   };
-  CopiesWorld(uint64_t seed, const Options& options);
-  ~CopiesWorld();
+  ReplicationWorld(uint64_t seed, const Options& options);
+  ~ReplicationWorld();
 
   // --- Accidents
   void kill(size_t broker);
@@ -47,7 +47,7 @@ class CopiesWorld {
   bool change_durability();
   void start(size_t broker);
   void drop_link(size_t one, size_t other);
-  void suspect(size_t broker);  // the controller fences it, though it lives
+  void fence_falsely(size_t broker);  // the controller fences it, though it lives
   void damage_log(size_t broker);
 
   // --- Time
@@ -57,19 +57,19 @@ class CopiesWorld {
 
   [[nodiscard]] bool is_up(size_t broker) const { return brokers_[broker].is_up; }
   [[nodiscard]] const PartitionImage& first_partition() const { return partition(*latest_, 0); }
-  [[nodiscard]] const std::string& broken() const { return broken_; }
+  [[nodiscard]] const std::string& broken() const { return violation_; }
 
   Prng prng;
   bool produces = true;
   size_t acknowledged = 0;
   size_t elections = 0;
-  size_t in_sync_changes = 0;
+  size_t isr_changes = 0;
 
  private:
   static constexpr const char* kTopic = "t";
   static constexpr int32_t kPartitions = 2;
 
-  struct Letter {
+  struct InFlight {
     Instant arrives;
     ReplicationMessage message;
   };
@@ -78,7 +78,7 @@ class CopiesWorld {
     bool is_up = false;
     ShutdownKind last_shutdown = ShutdownKind::killed;
     int64_t epoch = -1;
-    uint8_t life = 0;
+    uint8_t incarnation = 0;
     Uuid directory{};
     bool has_new_disk = false;
     size_t read = 0;  // of the metadata log
@@ -86,17 +86,17 @@ class CopiesWorld {
     std::map<int32_t, LeaderEpoch> led{};
   };
   // A leader's request to the controller, or the controller's answer.
-  struct Question {
+  struct AlterIsrCall {
     Instant arrives;
     size_t broker = 0;
-    uint8_t life = 0;
+    uint8_t incarnation = 0;
     AlterIsrRequest request;
     std::optional<AlterIsrResult> answer;
   };
   // A producer that waits for its record.
   struct Sent {
     size_t broker = 0;
-    uint8_t life = 0;
+    uint8_t incarnation = 0;
     int32_t partition = 0;
     LeaderEpoch epoch;
     Offset offset;
@@ -113,57 +113,57 @@ class CopiesWorld {
   static size_t place(BrokerId broker) { return static_cast<size_t>(broker.value()) - 1; }
   void step();
   void live(size_t broker);
-  void speak(size_t broker);
+  void send_messages(size_t broker);
   void end(size_t broker);
   void produce(size_t broker);
-  void look_at_producers();
-  void look_at_leaders(size_t broker);
-  void look_at_copy(size_t broker, int32_t index, const std::string& part);
-  void look_for_those_back();
+  void check_producers();
+  void check_leaders(size_t broker);
+  void check_replica(size_t broker, int32_t index, const std::string& part);
+  void forget_recovered_brokers();
   void format(size_t broker);
   void take_new_disk(size_t broker);
   [[nodiscard]] bool all_on_disk() const;
-  [[nodiscard]] bool bears(size_t broker, bool disk) const;
+  [[nodiscard]] bool tolerates_loss(size_t broker, bool disk) const;
 
   // copies_controller_testing.cc
   [[nodiscard]] OperationContext context();
-  ControllerResponse ask_controller(const ControllerRequest& request);
+  ControllerResponse call_controller(const ControllerRequest& request);
   void commit(RecordList records);
-  void answer_questions();
+  void deliver_alter_isr();
   AlterIsrResult decide(BrokerId leader, const AlterIsrRequest& request);
 
   const PartitionImage& partition(const MetadataImage& image, int32_t index) const;
   [[nodiscard]] Duration delay() { return Duration::from_ms(prng.chance(1, 50) ? 100 : prng.between(1, 4)); }
-  void broke(const std::string& what);
+  void violate(const std::string& what);
 
   bool persisted_;
   Instant now_;
   std::array<Broker, kBrokers> brokers_;
-  std::map<std::pair<size_t, size_t>, std::deque<Letter>> links_;  // by sender and receiver
+  std::map<std::pair<size_t, size_t>, std::deque<InFlight>> links_;  // by sender and receiver
   SettingValues node_{SettingScope::node, SettingProfile::node};
   sim::SeededEntropy entropy_;
   BrokerSessions sessions_;
   ImagePtr latest_ = MetadataImage::empty();
   std::vector<RecordList> log_;
   std::map<size_t, Instant> to_fence_;
-  std::deque<Question> questions_;
+  std::deque<AlterIsrCall> alter_isr_calls_;
   std::vector<Sent> sent_;
   std::array<Values, 2> stored_;  // what was acknowledged, by partition
   std::map<size_t, Lost> lost_;
   uint64_t written_ = 0;
-  bool is_calm_ = false;
-  std::string broken_;
+  bool faults_off_ = false;
+  std::string violation_;
 };
 
-struct CopiesCounts {
+struct ReplicationCounts {
   size_t acknowledged = 0;
   size_t elections = 0;
-  size_t in_sync_changes = 0;
+  size_t isr_changes = 0;
   size_t power_cuts = 0;
   size_t disks_lost = 0;
   size_t durability_changes = 0;
 };
 // A life in which anything may happen that the promise bears. Returns what went wrong, or nothing.
-std::string live_with_copies(uint64_t seed, CopiesCounts& counts);
+std::string run_replication(uint64_t seed, ReplicationCounts& counts);
 
 }  // namespace ottla::replica_testing
