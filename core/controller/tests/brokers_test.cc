@@ -25,10 +25,10 @@ class Brokers : public testing::Test {
     request.topics = std::span(&topic, 1);
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
-  HeartbeatResult beat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
+  HeartbeatResult heartbeat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
                        std::optional<Offset> end = std::nullopt) {
     const auto response =
-        cluster.ask({BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
+        cluster.request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<HeartbeatResult>(response.what);
   }
@@ -39,7 +39,7 @@ class Brokers : public testing::Test {
     return epochs;
   }
   int64_t register_as(const RegisterBroker& request) {
-    const auto response = cluster.ask({request});
+    const auto response = cluster.request_and_wait({request});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<BrokerRegistered>(response.what).epoch;
   }
@@ -57,7 +57,7 @@ TEST_F(Brokers, new_replicas_go_to_the_directory_with_the_fewest) {
   const Uuid c{{1, 3}};
   request.directories = {c, a, b};
   const int64_t epoch = register_as(request);
-  beat(1, epoch);
+  heartbeat(1, epoch);
   create("t", 7, 1);
   create("u", 2, 1);
   std::map<Uuid, int> counts;
@@ -83,23 +83,23 @@ TEST_F(Brokers, stay_fenced_until_they_have_read_their_registration) {
   EXPECT_EQ(broker.features[1].name, "group.version");
   EXPECT_EQ(broker.features[2].name, "transaction.version");
 
-  const HeartbeatResult behind = beat(1, epoch, false, false, Offset(epoch));
+  const HeartbeatResult behind = heartbeat(1, epoch, false, false, Offset(epoch));
   EXPECT_FALSE(behind.caught_up);
   EXPECT_TRUE(behind.fenced);
-  const HeartbeatResult caught_up = beat(1, epoch);
+  const HeartbeatResult caught_up = heartbeat(1, epoch);
   EXPECT_TRUE(caught_up.caught_up);
   EXPECT_FALSE(caught_up.fenced);
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(1))->fenced);
   const Offset end = cluster.log.log_end();
-  EXPECT_FALSE(beat(1, epoch).fenced);
+  EXPECT_FALSE(heartbeat(1, epoch).fenced);
   EXPECT_EQ(cluster.log.log_end(), end);  // a heartbeat that changes nothing writes nothing
 }
 
 TEST_F(Brokers, requests_with_another_broker_epoch_are_refused) {
   const int64_t epoch = cluster.start_broker(1);
-  EXPECT_EQ(cluster.ask({BrokerHeartbeat{BrokerId(1), epoch + 1, Offset(0), false, false}}).error,
+  EXPECT_EQ(cluster.request_and_wait({BrokerHeartbeat{BrokerId(1), epoch + 1, Offset(0), false, false}}).error,
             ErrorCode::stale_broker_epoch);
-  EXPECT_EQ(cluster.ask({BrokerHeartbeat{BrokerId(2), epoch, Offset(0), false, false}}).error,
+  EXPECT_EQ(cluster.request_and_wait({BrokerHeartbeat{BrokerId(2), epoch, Offset(0), false, false}}).error,
             ErrorCode::broker_id_not_registered);
 }
 
@@ -114,7 +114,7 @@ TEST_F(Brokers, a_restarted_broker_leads_its_partitions_in_a_new_epoch) {
     EXPECT_EQ(partition("a", index).isr().size(), 1U);
   }
   EXPECT_EQ(epoch, cluster.image().end().value() - 1);  // all in one batch, the registration last
-  EXPECT_FALSE(beat(1, epoch).fenced);
+  EXPECT_FALSE(heartbeat(1, epoch).fenced);
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(1));
 }
 
@@ -125,7 +125,7 @@ TEST_F(Brokers, with_a_new_disk_do_not_lead_what_the_old_one_had) {
   cluster.restart(LeaderEpoch(5));
   RegisterBroker changed = TestCluster::registration(1, 98);
   changed.directories = {Uuid{{3, 1}}};
-  EXPECT_FALSE(beat(1, register_as(changed)).fenced);
+  EXPECT_FALSE(heartbeat(1, register_as(changed)).fenced);
   EXPECT_EQ(partition("a").leader, kNoBroker);
   create("b", 1, 1);
   EXPECT_EQ(partition("b").leader, BrokerId(1));
@@ -133,7 +133,7 @@ TEST_F(Brokers, with_a_new_disk_do_not_lead_what_the_old_one_had) {
   cluster.restart(LeaderEpoch(6));
   changed = TestCluster::registration(1, 99);
   changed.directories.push_back(Uuid{{3, 1}});
-  EXPECT_FALSE(beat(1, register_as(changed)).fenced);
+  EXPECT_FALSE(heartbeat(1, register_as(changed)).fenced);
   EXPECT_EQ(partition("a").leader, BrokerId(1));
   EXPECT_EQ(partition("b").leader, BrokerId(1));
 }
@@ -142,10 +142,10 @@ TEST_F(Brokers, with_a_new_disk_copy_again_what_another_one_leads) {
   for (const int32_t id : {1, 2}) cluster.start_broker(id);
   create("a", 4, 2);
   cluster.restart(LeaderEpoch(5));
-  beat(2, cluster.image().find_broker(BrokerId(2))->epoch);
+  heartbeat(2, cluster.image().find_broker(BrokerId(2))->epoch);
   RegisterBroker changed = TestCluster::registration(1, 98);
   changed.directories = {Uuid{{3, 1}}};
-  EXPECT_FALSE(beat(1, register_as(changed)).fenced);
+  EXPECT_FALSE(heartbeat(1, register_as(changed)).fenced);
   cluster.pass(Duration::from_s(1));
   for (size_t index = 0; index < 4; ++index) {
     EXPECT_EQ(partition("a", index).leader, BrokerId(2));
@@ -160,11 +160,11 @@ TEST_F(Brokers, that_come_back_lead_what_may_lose_records) {
   const int64_t first = cluster.start_broker(1);
   const int64_t second = cluster.start_broker(2);
   create("a", 1, 2);
-  beat(2, second, true);
-  beat(1, first, true);
+  heartbeat(2, second, true);
+  heartbeat(1, first, true);
   EXPECT_EQ(partition("a").leader, kNoBroker);
   EXPECT_EQ(partition("a").isr().size() + partition("a").elr().size(), 1U);
-  beat(2, second);
+  heartbeat(2, second);
   cluster.pass(Duration::from_s(1));
   EXPECT_EQ(partition("a").leader, BrokerId(2));
   EXPECT_TRUE(partition("a").recovering);
@@ -172,7 +172,7 @@ TEST_F(Brokers, that_come_back_lead_what_may_lose_records) {
 
 TEST_F(Brokers, a_repeated_registration_keeps_epoch_and_partitions) {
   const int64_t first = register_as(TestCluster::registration(1, 1));
-  ASSERT_FALSE(beat(1, first).fenced);
+  ASSERT_FALSE(heartbeat(1, first).fenced);
   create("a", 1, 1);
   RegisterBroker again = TestCluster::registration(1, 1);
   again.listeners.push_back({"SECOND", "127.0.0.1", 1, 0});
@@ -187,7 +187,7 @@ TEST_F(Brokers, without_directories_get_no_partitions) {
   RegisterBroker controller = TestCluster::registration(2, 1);
   controller.directories.clear();
   const int64_t epoch = register_as(controller);
-  EXPECT_TRUE(beat(2, epoch).fenced);
+  EXPECT_TRUE(heartbeat(2, epoch).fenced);
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(2))->fenced);
   create("a", 10, 1);
   for (size_t index = 0; index < 10; ++index) EXPECT_EQ(partition("a", index).leader, BrokerId(1));
@@ -198,7 +198,7 @@ TEST_F(Brokers, invalid_registrations_are_refused) {
   const auto refused = [&](auto change, ErrorCode expected = ErrorCode::invalid_registration) {
     RegisterBroker request = TestCluster::registration(2, 50);
     change(request);
-    EXPECT_EQ(cluster.ask({request}).error, expected);
+    EXPECT_EQ(cluster.request_and_wait({request}).error, expected);
     EXPECT_EQ(cluster.image().find_broker(BrokerId(2)), nullptr);
   };
   refused([](RegisterBroker& r) { r.listeners.clear(); });
@@ -217,7 +217,7 @@ TEST_F(Brokers, a_fenced_broker_loses_its_leaderships) {
   cluster.start_broker(2);
   create("shared", 2, 2);
   create("alone", 2, 1);
-  EXPECT_TRUE(beat(1, first, true).fenced);
+  EXPECT_TRUE(heartbeat(1, first, true).fenced);
   for (size_t index = 0; index < 2; ++index) {
     EXPECT_EQ(partition("shared", index).leader, BrokerId(2));
     EXPECT_EQ(partition("shared", index).isr().size(), 1U);
@@ -225,7 +225,7 @@ TEST_F(Brokers, a_fenced_broker_loses_its_leaderships) {
     EXPECT_EQ(lone.leader, lone.replicas()[0] == BrokerId(1) ? kNoBroker : BrokerId(2));
     EXPECT_EQ(lone.isr().size(), 1U);
   }
-  EXPECT_FALSE(beat(1, first).fenced);
+  EXPECT_FALSE(heartbeat(1, first).fenced);
   for (size_t index = 0; index < 2; ++index) {
     EXPECT_EQ(partition("alone", index).leader, partition("alone", index).replicas()[0]);
     EXPECT_EQ(partition("shared", index).leader, BrokerId(2));  // in sync only when it has caught up
@@ -237,7 +237,7 @@ TEST_F(Brokers, a_stopping_broker_hands_over_its_leaderships) {
   const int64_t second = cluster.start_broker(2);
   create("shared", 2, 2);
   create("alone", 2, 1);
-  EXPECT_FALSE(beat(1, first, false, true).may_shut_down);
+  EXPECT_FALSE(heartbeat(1, first, false, true).may_shut_down);
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(1))->shutting_down);
   for (size_t index = 0; index < 2; ++index) {
     EXPECT_EQ(partition("shared", index).leader, BrokerId(2));
@@ -246,34 +246,34 @@ TEST_F(Brokers, a_stopping_broker_hands_over_its_leaderships) {
   // A stopping broker gets no new partitions.
   create("later", 4, 1);
   for (size_t index = 0; index < 4; ++index) EXPECT_EQ(partition("later", index).leader, BrokerId(2));
-  EXPECT_FALSE(beat(1, first, false, true).may_shut_down) << "broker 2 does not know yet what it leads";
+  EXPECT_FALSE(heartbeat(1, first, false, true).may_shut_down) << "broker 2 does not know yet what it leads";
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(1))->fenced);
-  beat(2, second);
-  EXPECT_TRUE(beat(1, first, false, true).may_shut_down);
+  heartbeat(2, second);
+  EXPECT_TRUE(heartbeat(1, first, false, true).may_shut_down);
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced) << "clients need not wait until its session ends";
   for (size_t index = 0; index < 2; ++index) {
     const PartitionImage& lone = partition("alone", index);
     EXPECT_EQ(lone.leader, lone.replicas()[0] == BrokerId(1) ? kNoBroker : BrokerId(2));
   }
-  EXPECT_TRUE(beat(1, first, false, true).may_shut_down);
+  EXPECT_TRUE(heartbeat(1, first, false, true).may_shut_down);
   const int64_t again = register_as(TestCluster::registration(1, 99));  // it need not wait for the end of its session
-  EXPECT_FALSE(beat(1, again).fenced);
+  EXPECT_FALSE(heartbeat(1, again).fenced);
 }
 
 TEST_F(Brokers, a_taken_id_is_refused_while_its_broker_is_heard) {
   const int64_t first = cluster.start_broker(1);
   RegisterBroker other = TestCluster::registration(1, 99);
   other.listeners[0].host = "10.0.0.2";
-  const ControllerResponse refused = cluster.ask({other});
+  const ControllerResponse refused = cluster.request_and_wait({other});
   EXPECT_EQ(refused.error, ErrorCode::duplicate_broker_registration);
   EXPECT_NE(refused.message.find("127.0.0.1:9093"), std::string::npos) << refused.message;
   EXPECT_NE(refused.message.find("10.0.0.2:9093"), std::string::npos) << refused.message;
   cluster.pass(Duration::from_s(9));
   const int64_t second = register_as(other);
-  const ControllerResponse replaced = cluster.ask({BrokerHeartbeat{BrokerId(1), first, Offset(0), false, false}});
+  const ControllerResponse replaced = cluster.request_and_wait({BrokerHeartbeat{BrokerId(1), first, Offset(0), false, false}});
   EXPECT_EQ(replaced.error, ErrorCode::stale_broker_epoch);
   EXPECT_NE(replaced.message.find("10.0.0.2:9093"), std::string::npos) << replaced.message;
-  EXPECT_FALSE(beat(1, second).fenced);
+  EXPECT_FALSE(heartbeat(1, second).fenced);
 }
 
 TEST_F(Brokers, a_silent_broker_is_fenced) {
@@ -282,7 +282,7 @@ TEST_F(Brokers, a_silent_broker_is_fenced) {
   create("shared", 2, 2);
   for (int step = 0; step < 7; ++step) {
     cluster.pass(Duration::from_ms(200));
-    beat(1, first);
+    heartbeat(1, first);
   }
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(2))->fenced);
   cluster.pass(Duration::from_ms(100));
@@ -318,17 +318,17 @@ TEST_F(Brokers, a_new_controller_counts_silence_from_its_own_beginning) {
 }
 
 TEST_F(Brokers, the_silence_of_the_former_controller_counts_from_its_last_message) {
-  for (const auto& [silence_ms, left_ms] : {std::pair(1'000, 500), std::pair(1'600, 250)}) {
+  for (const auto& [idle_ms, left_ms] : {std::pair(1'000, 500), std::pair(1'600, 250)}) {
     TestCluster three(3);
     three.log.lose();
-    three.log.succeed({.node = BrokerId(2), .silence = Duration::from_ms(silence_ms)});
+    three.log.succeed({.node = BrokerId(2), .silence = Duration::from_ms(idle_ms)});
     three.log.lead(LeaderEpoch(2));
     three.turn();
     three.pass(Duration::from_ms(left_ms - 10));
-    EXPECT_FALSE(three.image().find_broker(BrokerId(2))->fenced) << silence_ms;
+    EXPECT_FALSE(three.image().find_broker(BrokerId(2))->fenced) << idle_ms;
     three.pass(Duration::from_ms(20));
-    EXPECT_TRUE(three.image().find_broker(BrokerId(2))->fenced) << silence_ms;
-    EXPECT_FALSE(three.image().find_broker(BrokerId(3))->fenced) << silence_ms;
+    EXPECT_TRUE(three.image().find_broker(BrokerId(2))->fenced) << idle_ms;
+    EXPECT_FALSE(three.image().find_broker(BrokerId(3))->fenced) << idle_ms;
   }
 }
 
@@ -344,7 +344,7 @@ TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
     epochs[id] = register_as(again);
   }
   for (int step = 0; step < 10; ++step) {
-    for (const auto& [id, epoch] : epochs) beat(id, epoch);
+    for (const auto& [id, epoch] : epochs) heartbeat(id, epoch);
     cluster.pass(Duration::from_ms(300));
   }
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(3))->fenced);
@@ -362,7 +362,7 @@ TEST_F(Brokers, lead_as_soon_as_a_new_controller_hears_them) {
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   cluster.pass(Duration::from_ms(1));
-  beat(2, cluster.image().find_broker(BrokerId(2))->epoch);
+  heartbeat(2, cluster.image().find_broker(BrokerId(2))->epoch);
   for (size_t index = 0; index < 2; ++index) EXPECT_EQ(partition("t", index).leader, BrokerId(2));
 }
 
@@ -372,15 +372,15 @@ TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_h
   unclean.name = "unclean.leader.election.enable";
   unclean.value = "true";
   create("t", 3, 3, std::span(&unclean, 1));
-  beat(2, epochs[2], true);  // so it is not in sync
-  beat(2, epochs[2]);
+  heartbeat(2, epochs[2], true);  // so it is not in sync
+  heartbeat(2, epochs[2]);
   cluster.log.lose();
   cluster.log.succeed({.node = BrokerId(1), .silence = Duration::from_ms(1'500)});
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   const auto leaders_after = [&](int steps) {
     for (int step = 0; step < steps; ++step) {
-      beat(2, epochs[2]);
+      heartbeat(2, epochs[2]);
       cluster.pass(Duration::from_ms(200));
     }
     return std::set{partition("t", 0).leader, partition("t", 1).leader, partition("t", 2).leader};
@@ -395,13 +395,13 @@ TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in
   wire::CreateTopicsRequest::Config two;
   two.name = "min.insync.replicas";
   two.value = "2";
-  beat(3, epochs[3], true);
+  heartbeat(3, epochs[3], true);
   create("enough", 1, 3, std::span(&two, 1));
   EXPECT_TRUE(partition("enough").elr().empty());
-  beat(2, epochs[2], true);
+  heartbeat(2, epochs[2], true);
   create("t", 1, 3, std::span(&two, 1));
-  beat(1, epochs[1], true);
-  beat(3, epochs[3]);
+  heartbeat(1, epochs[1], true);
+  heartbeat(3, epochs[3]);
   EXPECT_EQ(partition("enough").leader, kNoBroker);
   EXPECT_EQ(partition("t").leader, BrokerId(3));
   EXPECT_FALSE(partition("t").recovering);
@@ -414,7 +414,7 @@ TEST_F(Brokers, time_in_which_the_controller_did_not_run_is_no_silence) {
   for (int tick = 0; tick < 3; ++tick) cluster.runtime->tick(cluster.now, Timestamp::from_ms(1));
   cluster.turn();
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(1))->fenced);
-  EXPECT_FALSE(beat(1, epoch).fenced);
+  EXPECT_FALSE(heartbeat(1, epoch).fenced);
 }
 
 // It speaks again only when it has its answer.
@@ -426,9 +426,9 @@ TEST_F(Brokers, a_broker_that_waits_for_its_answer_is_not_silent) {
     cluster.runtime->tick(cluster.now, Timestamp::from_ms(1));
   }
   const Offset end = cluster.log.log_end();
-  EXPECT_EQ(cluster.answers.size(), 0U);
+  EXPECT_EQ(cluster.replies.size(), 0U);
   cluster.turn();
-  EXPECT_EQ(cluster.answers.size(), 1U);
+  EXPECT_EQ(cluster.replies.size(), 1U);
   EXPECT_EQ(cluster.log.log_end(), end);
 }
 
@@ -437,7 +437,7 @@ TEST_F(Brokers, the_only_broker_may_stop_and_keeps_its_partitions) {
   cluster.restart(LeaderEpoch(2));
   const int64_t epoch = cluster.start_broker(1);
   create("a", 2, 1);
-  EXPECT_TRUE(beat(1, epoch, false, true).may_shut_down);
+  EXPECT_TRUE(heartbeat(1, epoch, false, true).may_shut_down);
   cluster.pass(Duration::from_s(60));  // it still answers its clients
   EXPECT_EQ(partition("a").leader, BrokerId(1));
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(0));
@@ -447,7 +447,7 @@ TEST_F(Brokers, every_block_of_producer_ids_is_given_once) {
   const int64_t epoch = cluster.start_broker(1);
   int64_t next = 0;
   for (int round = 0; round < 3; ++round) {
-    const auto response = cluster.ask({AllocateProducerIds{BrokerId(1), epoch}});
+    const auto response = cluster.request_and_wait({AllocateProducerIds{BrokerId(1), epoch}});
     ASSERT_EQ(response.error, ErrorCode::none);
     const auto block = std::get<ProducerIdBlock>(response.what);
     EXPECT_EQ(block.first, ProducerId(next));
@@ -455,8 +455,8 @@ TEST_F(Brokers, every_block_of_producer_ids_is_given_once) {
     next += 1000;
     if (round == 1) cluster.restart(LeaderEpoch(5));
   }
-  EXPECT_EQ(cluster.ask({AllocateProducerIds{BrokerId(1), epoch + 1}}).error, ErrorCode::stale_broker_epoch);
-  EXPECT_EQ(cluster.ask({AllocateProducerIds{BrokerId(2), epoch}}).error, ErrorCode::broker_id_not_registered);
+  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(1), epoch + 1}}).error, ErrorCode::stale_broker_epoch);
+  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(2), epoch}}).error, ErrorCode::broker_id_not_registered);
 }
 
 TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
@@ -466,23 +466,23 @@ TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
   const BrokerId leader = partition("a").leader;
   const BrokerId other(3 - leader.value());
   const int64_t others_epoch = leader == BrokerId(1) ? second : first;
-  const auto ask = [&](int32_t partition_epoch, std::vector<AlterPartition::Replica> members) {
+  const auto request_and_wait = [&](int32_t partition_epoch, std::vector<AlterPartition::Replica> members) {
     AlterPartition request{.id = leader, .epoch = leader == BrokerId(1) ? first : second, .partitions = {}};
     request.partitions.push_back({.topic = cluster.image().find_topic("a")->id,
                                   .index = PartitionIndex(0),
                                   .leader_epoch = partition("a").leader_epoch,
                                   .partition_epoch = partition_epoch,
                                   .isr = std::move(members)});
-    const ControllerResponse response = cluster.ask({std::move(request)});
+    const ControllerResponse response = cluster.request_and_wait({std::move(request)});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<AlterPartitionResult>(response.what).errors.at(0);
   };
-  EXPECT_EQ(ask(0, {{leader}}), ErrorCode::none);
+  EXPECT_EQ(request_and_wait(0, {{leader}}), ErrorCode::none);
   EXPECT_EQ(partition("a").isr().size(), 1U);
-  EXPECT_EQ(ask(0, {{leader}}), ErrorCode::invalid_update_version);                         // the request came twice
-  EXPECT_EQ(ask(1, {{leader}, {other, others_epoch - 1}}), ErrorCode::ineligible_replica);  // it has started again
-  EXPECT_EQ(ask(1, {{other, others_epoch}}), ErrorCode::eligible_leaders_not_available);
-  EXPECT_EQ(ask(1, {{leader}, {other, others_epoch}}), ErrorCode::none);
+  EXPECT_EQ(request_and_wait(0, {{leader}}), ErrorCode::invalid_update_version);                         // the request came twice
+  EXPECT_EQ(request_and_wait(1, {{leader}, {other, others_epoch - 1}}), ErrorCode::ineligible_replica);  // it has started again
+  EXPECT_EQ(request_and_wait(1, {{other, others_epoch}}), ErrorCode::eligible_leaders_not_available);
+  EXPECT_EQ(request_and_wait(1, {{leader}, {other, others_epoch}}), ErrorCode::none);
   EXPECT_EQ(partition("a").isr().size(), 2U);
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(0));
 }
@@ -506,7 +506,7 @@ TEST_F(Brokers, a_removed_broker_is_no_longer_listed_and_may_come_back) {
     const PartitionImage& lone = partition("alone", index);
     EXPECT_EQ(lone.leader, lone.replicas()[0] == BrokerId(2) ? kNoBroker : BrokerId(1));
   }
-  EXPECT_EQ(cluster.ask({BrokerHeartbeat{BrokerId(2), second, Offset(0), false, false}}).error,
+  EXPECT_EQ(cluster.request_and_wait({BrokerHeartbeat{BrokerId(2), second, Offset(0), false, false}}).error,
             ErrorCode::broker_id_not_registered);
   cluster.start_broker(2);
   for (size_t index = 0; index < 2; ++index) {

@@ -39,7 +39,7 @@ void TestCluster::lose_to_another(LeaderEpoch epoch, std::string_view topic, boo
 
 void TestCluster::publish() {
   while (const MetadataDelta* delta = runtime->take_committed()) images.push_back(delta->after());
-  for (const ControllerReply& each : runtime->take_answers()) answers.push_back(each);
+  for (const ControllerReply& each : runtime->take_answers()) replies.push_back(each);
 }
 
 void TestCluster::turn() {
@@ -59,19 +59,19 @@ void TestCluster::pass(Duration time) {
 }
 
 const ControllerResponse* TestCluster::answer(ControllerRequestId id) const {
-  for (const ControllerReply& each : answers) {
+  for (const ControllerReply& each : replies) {
     if (each.id == id) return &each.response;
   }
   return nullptr;
 }
 
-ControllerResponse TestCluster::ask(ControllerRequest request) {
+ControllerResponse TestCluster::request_and_wait(ControllerRequest request) {
   const ControllerRequestId id = send(std::move(request));
   turn();
   const ControllerResponse* found = answer(id);
   EXPECT_NE(found, nullptr);
   const ControllerResponse response = found == nullptr ? ControllerResponse() : *found;
-  answers.clear();
+  replies.clear();
   return response;
 }
 
@@ -99,12 +99,12 @@ RegisterBroker TestCluster::registration(int32_t id, uint8_t incarnation, std::o
 }
 
 int64_t TestCluster::start_broker(int32_t id, std::optional<std::string> rack) {
-  const ControllerResponse registered = ask({registration(id, ++incarnations_, std::move(rack))});
+  const ControllerResponse registered = request_and_wait({registration(id, ++incarnations_, std::move(rack))});
   EXPECT_EQ(registered.error, ErrorCode::none) << registered.message;
   const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
-  const ControllerResponse beat = ask({BrokerHeartbeat{BrokerId(id), epoch, image().end(), false, false}});
-  EXPECT_EQ(beat.error, ErrorCode::none) << beat.message;
-  EXPECT_FALSE(std::get<HeartbeatResult>(beat.what).fenced);
+  const ControllerResponse heartbeat = request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, image().end(), false, false}});
+  EXPECT_EQ(heartbeat.error, ErrorCode::none) << heartbeat.message;
+  EXPECT_FALSE(std::get<HeartbeatResult>(heartbeat.what).fenced);
   return epoch;
 }
 

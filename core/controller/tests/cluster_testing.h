@@ -31,7 +31,7 @@ class TestCluster {
   // Lets time pass, in steps as short as a busy node's.
   void pass(Duration time);
 
-  ControllerResponse ask(ControllerRequest request);
+  ControllerResponse request_and_wait(ControllerRequest request);
   [[nodiscard]] ControllerRequestId send(ControllerRequest request) { return runtime->send(std::move(request)); }
   // The answer to an earlier request; null when there is none yet.
   const ControllerResponse* answer(ControllerRequestId id) const;
@@ -39,7 +39,7 @@ class TestCluster {
   // Sends a client's request. The answer is valid until the next call.
   template <class Response, class Request>
   Response call(const Request& request, wire::Version version) {
-    const ControllerResponse response = ask({forwarded(request, version)});
+    const ControllerResponse response = request_and_wait({forwarded(request, version)});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     arena_.reset();
     Response decoded;
@@ -84,7 +84,7 @@ class TestCluster {
   std::unique_ptr<ControllerRuntime> runtime;
   Instant now = Instant::from_ns(0);
   std::vector<ImagePtr> images;  // in the order of publication
-  std::vector<ControllerReply> answers;
+  std::vector<ControllerReply> replies;
 
  private:
   wire::Arena arena_;

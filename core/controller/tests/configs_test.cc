@@ -37,12 +37,12 @@ class Configs : public testing::Test {
       configs[at].value = wire::null;
       if (changes[at].value) configs[at].value = std::string_view(*changes[at].value);
     }
-    Request::Resource asked;
-    asked.resource_type = kind;
-    asked.resource_name = resource;
-    asked.configs = configs;
+    Request::Resource requested;
+    requested.resource_type = kind;
+    requested.resource_name = resource;
+    requested.configs = configs;
     Request request;
-    request.resources = std::span(&asked, 1);
+    request.resources = std::span(&requested, 1);
     request.validate_only = validate_only;
     const auto response = cluster.call<wire::IncrementalAlterConfigsResponse>(request, 1);
     message = message_of(response.responses[0].error_message);
@@ -56,12 +56,12 @@ class Configs : public testing::Test {
       configs[at].value = wire::null;
       if (changes[at].value) configs[at].value = std::string_view(*changes[at].value);
     }
-    Request::Resource asked;
-    asked.resource_type = kind;
-    asked.resource_name = resource;
-    asked.configs = configs;
+    Request::Resource requested;
+    requested.resource_type = kind;
+    requested.resource_name = resource;
+    requested.configs = configs;
     Request request;
-    request.resources = std::span(&asked, 1);
+    request.resources = std::span(&requested, 1);
     request.validate_only = validate_only;
     const auto response = cluster.call<wire::AlterConfigsResponse>(request, 2);
     return static_cast<ErrorCode>(response.responses[0].error_code);

@@ -38,7 +38,7 @@ void one_by_one(TestCluster& cluster) {
     topic.num_partitions = topic.replication_factor = 1;
     wire::CreateTopicsRequest request;
     request.topics = std::span(&topic, 1);
-    (void)cluster.ask({TestCluster::forwarded(request, 4)});
+    (void)cluster.request_and_wait({TestCluster::forwarded(request, 4)});
     cluster.images.clear();
   }
   std::printf("create %d topics one by one: %.1f us a topic\n", kTopics, watch.us() / kTopics);
@@ -57,7 +57,7 @@ void in_one_request(wire::Version version) {
   request.topics = topics;
   const ForwardedRequest forwarded = TestCluster::forwarded(request, version);
   const Stopwatch watch;
-  const ControllerResponse response = cluster.ask({forwarded});
+  const ControllerResponse response = cluster.request_and_wait({forwarded});
   std::printf("create %d topics in one request, v%d: %.1f ms, %.1f MiB of answer\n", kTopics, version,
               watch.us() / 1000, static_cast<double>(response.body.size()) / (1 << 20));
 }

@@ -67,7 +67,7 @@ TEST(ControllerRuntime, a_leader_does_not_read_its_own_records) {
   TestCluster cluster;
   const size_t reads = cluster.log.read_count();
   for (int number = 0; number < 100; ++number) {
-    EXPECT_EQ(first_error(cluster.ask({creation("t" + std::to_string(number))})), 0);
+    EXPECT_EQ(first_error(cluster.request_and_wait({creation("t" + std::to_string(number))})), 0);
   }
   EXPECT_EQ(cluster.log.read_count(), reads);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
@@ -75,13 +75,13 @@ TEST(ControllerRuntime, a_leader_does_not_read_its_own_records) {
 
 TEST(ControllerRuntime, published_images_equal_a_replay_of_the_log) {
   TestCluster cluster;
-  for (int number = 0; number < 20; ++number) cluster.ask({creation("t" + std::to_string(number), number % 3 + 1)});
+  for (int number = 0; number < 20; ++number) cluster.request_and_wait({creation("t" + std::to_string(number), number % 3 + 1)});
   for (const ImagePtr& image : cluster.images) EXPECT_EQ(cluster.replayed(image->end()), image->dump());
 }
 
 TEST(ControllerRuntime, losing_the_leadership_drops_uncommitted_records) {
   TestCluster cluster;
-  cluster.ask({creation("kept")});
+  cluster.request_and_wait({creation("kept")});
   const ControllerRequestId unread = cluster.send({creation("kept")});
   const ControllerRequestId lost = cluster.send({creation("lost")});
   const ControllerRequestId repeated = cluster.send({creation("lost")});
@@ -93,12 +93,12 @@ TEST(ControllerRuntime, losing_the_leadership_drops_uncommitted_records) {
   EXPECT_EQ(cluster.answer(lost)->error, ErrorCode::request_timed_out) << "the next leader may have the topic";
   ASSERT_NE(cluster.answer(repeated), nullptr);
   EXPECT_EQ(cluster.answer(repeated)->error, ErrorCode::not_controller) << "it wrote nothing";
-  EXPECT_EQ(cluster.ask({creation("never")}).error, ErrorCode::not_controller);
+  EXPECT_EQ(cluster.request_and_wait({creation("never")}).error, ErrorCode::not_controller);
 
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
-  EXPECT_EQ(first_error(cluster.ask({creation("kept")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
-  EXPECT_EQ(first_error(cluster.ask({creation("lost")})), 0);
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("kept")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("lost")})), 0);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
 
@@ -141,7 +141,7 @@ TEST(ControllerRuntime, the_first_image_has_the_registration_of_the_nodes_own_br
   cluster.restart(LeaderEpoch(2));
   EXPECT_TRUE(cluster.images.empty());
   EXPECT_TRUE(cluster.runtime->leads());
-  EXPECT_EQ(cluster.ask({self}).error, ErrorCode::none);
+  EXPECT_EQ(cluster.request_and_wait({self}).error, ErrorCode::none);
   ASSERT_EQ(cluster.images.size(), 1U);
   EXPECT_EQ(cluster.image().find_broker(BrokerId(1))->incarnation, self.incarnation);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
@@ -158,12 +158,12 @@ TEST(ControllerRuntime, tells_the_nodes_own_broker_at_once_that_the_disk_is_full
   cluster.turn();
   ASSERT_NE(cluster.answer(first), nullptr);
   EXPECT_EQ(cluster.answer(first)->error, error_code(LogError::no_space));
-  EXPECT_EQ(cluster.ask({self}).error, ErrorCode::none);
+  EXPECT_EQ(cluster.request_and_wait({self}).error, ErrorCode::none);
 }
 
 TEST(ControllerRuntime, a_restart_reads_the_log_and_publishes_one_whole_image_first) {
   TestCluster cluster;
-  for (int number = 0; number < 10; ++number) cluster.ask({creation("t" + std::to_string(number))});
+  for (int number = 0; number < 10; ++number) cluster.request_and_wait({creation("t" + std::to_string(number))});
   const std::string before = cluster.image().dump();
   cluster.restart(LeaderEpoch(2));
   ASSERT_FALSE(cluster.images.empty());
@@ -176,7 +176,7 @@ TEST(ControllerRuntime, a_restart_reads_the_log_and_publishes_one_whole_image_fi
 
 TEST(ControllerRuntime, decides_and_publishes_nothing_before_the_log_is_read) {
   TestCluster cluster;
-  cluster.ask({creation("a")});
+  cluster.request_and_wait({creation("a")});
   cluster.runtime = nullptr;
   cluster.images.clear();
   cluster.make_runtime();
@@ -186,16 +186,16 @@ TEST(ControllerRuntime, decides_and_publishes_nothing_before_the_log_is_read) {
   cluster.turn();
   EXPECT_TRUE(cluster.images.empty());
   EXPECT_FALSE(cluster.runtime->leads());
-  EXPECT_EQ(cluster.ask({creation("a")}).error, ErrorCode::not_controller);
+  EXPECT_EQ(cluster.request_and_wait({creation("a")}).error, ErrorCode::not_controller);
   cluster.log.hold_reads(false);
   cluster.turn();
   EXPECT_TRUE(cluster.runtime->leads());
-  EXPECT_EQ(first_error(cluster.ask({creation("a")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("a")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
 }
 
 TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
   TestCluster cluster;
-  cluster.ask({creation("a")});
+  cluster.request_and_wait({creation("a")});
   cluster.runtime = nullptr;
   cluster.make_runtime();
   cluster.log.fail_next_read(LogError::not_ready);
@@ -211,7 +211,7 @@ TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
 // Another node may lead since, and have the topic.
 TEST(ControllerRuntime, refuses_nothing_before_others_have_confirmed_that_it_leads) {
   TestCluster cluster;
-  cluster.ask({creation("a")});
+  cluster.request_and_wait({creation("a")});
   cluster.log.cut_off(true);
   const ControllerRequestId first = cluster.send({creation("a")});
   cluster.turn();
@@ -234,12 +234,12 @@ TEST(ControllerRuntime, a_failed_append_changes_nothing) {
   TestCluster cluster;
   const std::string before = cluster.image().dump();
   cluster.log.fail_next_append(LogError::no_space);
-  const ControllerResponse refused = cluster.ask({creation("a")});
+  const ControllerResponse refused = cluster.request_and_wait({creation("a")});
   EXPECT_EQ(refused.error, error_code(LogError::no_space));
   cluster.log.fail_next_append(LogError::not_ready);
-  EXPECT_EQ(cluster.ask({creation("a")}).error, ErrorCode::not_controller);
+  EXPECT_EQ(cluster.request_and_wait({creation("a")}).error, ErrorCode::not_controller);
   EXPECT_EQ(cluster.image().dump(), before);
-  EXPECT_EQ(first_error(cluster.ask({creation("a")})), 0);
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("a")})), 0);
 }
 
 TEST(ControllerRuntime, a_request_that_waits_too_long_times_out) {
@@ -253,18 +253,18 @@ TEST(ControllerRuntime, a_request_that_waits_too_long_times_out) {
   EXPECT_EQ(cluster.answer(id)->error, ErrorCode::request_timed_out);
   cluster.turn();
   EXPECT_NE(cluster.image().find_topic("a"), nullptr);
-  EXPECT_EQ(cluster.answers.size(), 1U);
+  EXPECT_EQ(cluster.replies.size(), 1U);
   EXPECT_GT(cluster.runtime->next_deadline(), deadline);
 }
 
 TEST(ControllerRuntime, a_snapshot_replaces_the_log_before_it) {
   TestCluster cluster;
-  for (int number = 0; number < 10; ++number) cluster.ask({creation("t" + std::to_string(number))});
+  for (int number = 0; number < 10; ++number) cluster.request_and_wait({creation("t" + std::to_string(number))});
   cluster.log.want_snapshot();
-  cluster.ask({creation("last")});
+  cluster.request_and_wait({creation("last")});
   ASSERT_TRUE(cluster.log.snapshot().has_value());
   EXPECT_EQ(cluster.log.snapshot()->end, cluster.image().end());
-  cluster.ask({creation("after")});
+  cluster.request_and_wait({creation("after")});
   const std::string before = cluster.image().dump();
   ASSERT_TRUE(cluster.log.drop_prefix(cluster.log.snapshot()->end).ok());
   cluster.restart(LeaderEpoch(2));
@@ -287,7 +287,7 @@ TEST(ControllerRuntime, an_impossible_record_stops_it) {
   cluster.turn();
   ASSERT_TRUE(cluster.runtime->failed().has_value());
   EXPECT_NE(cluster.runtime->failed()->find("no topic"), std::string::npos) << *cluster.runtime->failed();
-  EXPECT_EQ(cluster.ask({creation("a")}).error, ErrorCode::not_controller);
+  EXPECT_EQ(cluster.request_and_wait({creation("a")}).error, ErrorCode::not_controller);
 }
 
 TEST(ControllerRuntime, an_unsupported_metadata_version_stops_it) {

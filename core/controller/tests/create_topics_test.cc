@@ -78,17 +78,17 @@ TEST_F(CreateTopics, answers_contain_the_settings_from_version_5_on) {
   ASSERT_TRUE(response.topics[0].configs);
   std::string last;
   bool found = false;
-  for (const auto& told : *response.topics[0].configs) {
-    EXPECT_LT(last, told.name.view());
-    last = told.name.view();
-    if (told.name.view() != "retention.ms") continue;
+  for (const auto& described : *response.topics[0].configs) {
+    EXPECT_LT(last, described.name.view());
+    last = described.name.view();
+    if (described.name.view() != "retention.ms") continue;
     found = true;
-    EXPECT_EQ(told.value.or_empty().view(), "12345");
-    EXPECT_EQ(told.config_source, 1);
-    EXPECT_FALSE(told.read_only);
+    EXPECT_EQ(described.value.or_empty().view(), "12345");
+    EXPECT_EQ(described.config_source, 1);
+    EXPECT_FALSE(described.read_only);
   }
   EXPECT_TRUE(found);
-  for (const auto& told : *response.topics[1].configs) EXPECT_NE(told.config_source, 1) << told.name.view();
+  for (const auto& described : *response.topics[1].configs) EXPECT_NE(described.config_source, 1) << described.name.view();
   EXPECT_EQ(cluster.image().configs(ConfigResource::Type::topic, "new")->at("retention.ms"), "12345");
   EXPECT_EQ(cluster.image().configs(ConfigResource::Type::topic, "plain"), nullptr);
 }
@@ -258,7 +258,7 @@ TEST_F(Assignments, impossible_ones_are_refused) {
 }
 
 TEST_F(Assignments, fenced_brokers_become_replicas_that_are_not_in_sync) {
-  ASSERT_EQ(cluster.ask({TestCluster::registration(2, 200)}).error, ErrorCode::none);
+  ASSERT_EQ(cluster.request_and_wait({TestCluster::registration(2, 200)}).error, ErrorCode::none);
   EXPECT_EQ(assign({{0, {2}}}), ErrorCode::invalid_replica_assignment);
   EXPECT_EQ(assign({{0, {2, 1}}}), ErrorCode::none);
   const PartitionImage& partition = cluster.image().find_topic("assigned")->partitions[0];
@@ -268,7 +268,7 @@ TEST_F(Assignments, fenced_brokers_become_replicas_that_are_not_in_sync) {
 }
 
 // Such a topic gets more copies when more nodes come. Kafka's tools skip the note.
-TEST(CopiesNobodyNamed, are_noted_in_the_log) {
+TEST(DefaultReplicationFactor, are_noted_in_the_log) {
   TestCluster cluster(2);
   Request::Topic topics[] = {topic_of("any", 1, -1), topic_of("one", 1, 1), topic_of("placed", -1, -1)};
   const int32_t first = 1;
@@ -318,7 +318,7 @@ TEST(ReplicaPlacer, spreads_leaders_where_every_broker_has_a_copy) {
 
 TEST(ReplicaPlacer, takes_fenced_brokers_last_and_never_as_leaders) {
   TestCluster cluster(2);
-  ASSERT_EQ(cluster.ask({TestCluster::registration(3, 200)}).error, ErrorCode::none);
+  ASSERT_EQ(cluster.request_and_wait({TestCluster::registration(3, 200)}).error, ErrorCode::none);
   const auto create = [&](std::string_view name, int16_t replicas) {
     Request::Topic topic = topic_of(name, 20, replicas);
     Request request;
@@ -344,7 +344,7 @@ TEST(ReplicaPlacer, fails_without_an_unfenced_broker) {
   request.topics = std::span(&topic, 1);
   EXPECT_EQ(static_cast<ErrorCode>(cluster.call<Response>(request, 7).topics[0].error_code),
             ErrorCode::invalid_replication_factor);
-  ASSERT_EQ(cluster.ask({TestCluster::registration(1, 1)}).error, ErrorCode::none);
+  ASSERT_EQ(cluster.request_and_wait({TestCluster::registration(1, 1)}).error, ErrorCode::none);
   EXPECT_EQ(static_cast<ErrorCode>(cluster.call<Response>(request, 7).topics[0].error_code),
             ErrorCode::invalid_replication_factor);
 }

@@ -18,7 +18,7 @@ const ConfigMap kDefaults{{"log.flush.interval.messages", "9223372036854775807"}
                           {"ottla.default.durability", "persisted"},
                           {"unclean.leader.election.enable", "false"}};
 
-class Promises : public testing::Test {
+class DurabilityPolicyTest : public testing::Test {
  protected:
   struct Change {
     int8_t type;
@@ -61,7 +61,7 @@ class Promises : public testing::Test {
     const ConfigMap* found = cluster.image().configs(Type::broker, "");
     return found == nullptr ? ConfigMap() : *found;
   }
-  void make_topic(std::string_view name, int16_t copies, std::string_view setting = {},
+  void make_topic(std::string_view name, int16_t replication_factor, std::string_view setting = {},
                   const std::optional<std::string>& value = std::nullopt) {
     wire::CreateTopicsRequest::Config config;
     config.name = setting;
@@ -69,28 +69,28 @@ class Promises : public testing::Test {
     wire::CreateTopicsRequest::Topic topic;
     topic.name = name;
     topic.num_partitions = 1;
-    topic.replication_factor = copies;
+    topic.replication_factor = replication_factor;
     if (value) topic.configs = std::span(&config, 1);
     wire::CreateTopicsRequest request;
     request.topics = std::span(&topic, 1);
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
   // A topic with copies on the brokers 1, 2 and 3, of which two have left the in-sync set one after another.
-  void make_topic_with_eligible(std::string_view name, const std::optional<std::string>& min = std::nullopt) {
+  void make_topic_with_elr(std::string_view name, const std::optional<std::string>& min = std::nullopt) {
     make_topic(name, 3, "min.insync.replicas", min);
     const PartitionImage& made = partition(name);
     std::vector<BrokerId> members(made.isr().begin(), made.isr().end());
     std::erase(members, made.leader);
     members.insert(members.begin(), made.leader);
     for (size_t left = 2; left > 0; --left) {
-      AlterPartition asked{.id = members[0], .epoch = cluster.image().find_broker(members[0])->epoch, .partitions = {}};
-      asked.partitions.push_back({.topic = cluster.image().find_topic(name)->id,
+      AlterPartition requested{.id = members[0], .epoch = cluster.image().find_broker(members[0])->epoch, .partitions = {}};
+      requested.partitions.push_back({.topic = cluster.image().find_topic(name)->id,
                                   .index = PartitionIndex(0),
                                   .leader_epoch = partition(name).leader_epoch,
                                   .partition_epoch = partition(name).partition_epoch,
                                   .isr = {}});
-      for (size_t at = 0; at < left; ++at) asked.partitions[0].isr.push_back({members[at], -1});
-      const ControllerResponse response = cluster.ask({asked});
+      for (size_t at = 0; at < left; ++at) requested.partitions[0].isr.push_back({members[at], -1});
+      const ControllerResponse response = cluster.request_and_wait({requested});
       ASSERT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
     }
   }
@@ -98,25 +98,25 @@ class Promises : public testing::Test {
     return cluster.image().find_topic(topic)->partitions[0];
   }
   // The leader says that the disks of all that are in sync have everything.
-  ErrorCode say_on_disk(std::string_view topic, int32_t partition_epoch) {
+  ErrorCode report_on_disk(std::string_view topic, int32_t partition_epoch) {
     const PartitionImage& now = partition(topic);
-    AlterPartition asked{.id = now.leader, .epoch = cluster.image().find_broker(now.leader)->epoch, .partitions = {}};
-    asked.partitions.push_back({.topic = cluster.image().find_topic(topic)->id,
+    AlterPartition requested{.id = now.leader, .epoch = cluster.image().find_broker(now.leader)->epoch, .partitions = {}};
+    requested.partitions.push_back({.topic = cluster.image().find_topic(topic)->id,
                                 .index = PartitionIndex(0),
                                 .leader_epoch = now.leader_epoch,
                                 .partition_epoch = partition_epoch,
                                 .isr = {},
                                 .on_disk = true});
-    for (const BrokerId member : now.isr()) asked.partitions[0].isr.push_back({member, -1});
-    return std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors[0];
+    for (const BrokerId member : now.isr()) requested.partitions[0].isr.push_back({member, -1});
+    return std::get<AlterPartitionResult>(cluster.request_and_wait({requested}).what).errors[0];
   }
-  [[nodiscard]] size_t eligible_count(std::string_view topic) const { return partition(topic).elr().size(); }
+  [[nodiscard]] size_t elr_size(std::string_view topic) const { return partition(topic).elr().size(); }
 
   TestCluster cluster;
   std::string message;
 };
 
-TEST_F(Promises, shared_settings_are_those_of_its_file_as_long_as_a_node_is_alone) {
+TEST_F(DurabilityPolicyTest, shared_settings_are_those_of_its_file_as_long_as_a_node_is_alone) {
   node_sets("min.insync.replicas", "2");
   EXPECT_EQ(of_all(), ConfigMap());
   EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", "3"}}), ErrorCode::none);
@@ -124,7 +124,7 @@ TEST_F(Promises, shared_settings_are_those_of_its_file_as_long_as_a_node_is_alon
   EXPECT_EQ(of_all(), ConfigMap());
 }
 
-TEST_F(Promises, shared_settings_are_the_founders_when_another_broker_comes) {
+TEST_F(DurabilityPolicyTest, shared_settings_are_the_founders_when_another_broker_comes) {
   node_sets("min.insync.replicas", "2");
   ASSERT_EQ(change({{kBroker, "", "unclean.leader.election.enable", "true"}}), ErrorCode::none);
   cluster.start_broker(2);
@@ -139,7 +139,7 @@ TEST_F(Promises, shared_settings_are_the_founders_when_another_broker_comes) {
   EXPECT_EQ(of_all(), expected) << "the file of a node counts no more";
 }
 
-TEST_F(Promises, shared_settings_are_written_by_the_first_controller_that_misses_them) {
+TEST_F(DurabilityPolicyTest, shared_settings_are_written_by_the_first_controller_that_misses_them) {
   cluster.start_broker(2);
   // As an earlier version has left them.
   RecordList records;
@@ -155,7 +155,7 @@ TEST_F(Promises, shared_settings_are_written_by_the_first_controller_that_misses
   EXPECT_EQ(*cluster.image().configs(Type::broker, "2"), (ConfigMap{{"log.retention.ms", "5000"}}));
 }
 
-TEST_F(Promises, shared_settings_cannot_differ_between_brokers_nor_go) {
+TEST_F(DurabilityPolicyTest, shared_settings_cannot_differ_between_brokers_nor_go) {
   cluster.start_broker(2);
   EXPECT_EQ(change({{kBroker, "1", "min.insync.replicas", "2"}}), ErrorCode::invalid_config);
   EXPECT_EQ(message,
@@ -182,39 +182,39 @@ TEST_F(Promises, shared_settings_cannot_differ_between_brokers_nor_go) {
 
 // With fewer replicas in sync than needed, nothing is acknowledged, so those that have left may lead. They may not if
 // fewer are needed from now on.
-TEST_F(Promises, shared_settings_decide_anew_who_may_lead_where_a_topic_has_no_own_value) {
+TEST_F(DurabilityPolicyTest, shared_settings_decide_anew_who_may_lead_where_a_topic_has_no_own_value) {
   node_sets("min.insync.replicas", "2");
   cluster.start_broker(2);
   cluster.start_broker(3);
-  make_topic_with_eligible("usual");
-  make_topic_with_eligible("own", "2");
-  ASSERT_EQ(eligible_count("usual"), 1U);
-  ASSERT_EQ(eligible_count("own"), 1U);
+  make_topic_with_elr("usual");
+  make_topic_with_elr("own", "2");
+  ASSERT_EQ(elr_size("usual"), 1U);
+  ASSERT_EQ(elr_size("own"), 1U);
   const Offset before = cluster.image().end();
   EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", "1"}}), ErrorCode::none);
-  EXPECT_EQ(eligible_count("usual"), 0U);
-  EXPECT_EQ(eligible_count("own"), 1U);
+  EXPECT_EQ(elr_size("usual"), 0U);
+  EXPECT_EQ(elr_size("own"), 1U);
   EXPECT_EQ(cluster.image().end(), before + 2) << "both records are in one batch";
 }
 
-TEST_F(Promises, shared_settings_decide_together_with_a_topics_own_value_that_goes_in_the_same_request) {
+TEST_F(DurabilityPolicyTest, shared_settings_decide_together_with_a_topics_own_value_that_goes_in_the_same_request) {
   node_sets("min.insync.replicas", "2");
   cluster.start_broker(2);
   cluster.start_broker(3);
-  make_topic_with_eligible("first", "2");
+  make_topic_with_elr("first", "2");
   EXPECT_EQ(change({{kTopic, "first", "min.insync.replicas", {}}, {kBroker, "", "min.insync.replicas", "1"}}),
             ErrorCode::none);
-  EXPECT_EQ(eligible_count("first"), 0U);
+  EXPECT_EQ(elr_size("first"), 0U);
 
   ASSERT_EQ(change({{kBroker, "", "min.insync.replicas", "2"}}), ErrorCode::none);
-  make_topic_with_eligible("last", "2");
+  make_topic_with_elr("last", "2");
   EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", "1"}, {kTopic, "last", "min.insync.replicas", {}}}),
             ErrorCode::none);
-  EXPECT_EQ(eligible_count("last"), 0U);
+  EXPECT_EQ(elr_size("last"), 0U);
 }
 
 // The new copy is still empty, and the old one is only away for a moment.
-TEST_F(Promises, an_only_copy_that_moves_is_waited_for_even_where_records_may_be_lost) {
+TEST_F(DurabilityPolicyTest, an_only_copy_that_moves_is_waited_for_even_where_records_may_be_lost) {
   cluster.start_broker(2);
   make_topic("t", 1, "unclean.leader.election.enable", "true");
   const BrokerId old = partition("t").leader;
@@ -229,17 +229,17 @@ TEST_F(Promises, an_only_copy_that_moves_is_waited_for_even_where_records_may_be
   ASSERT_EQ(cluster.call<wire::AlterPartitionReassignmentsResponse>(request, 0).error_code, 0);
   ASSERT_EQ(partition("t").adding().size(), 1U);
 
-  BrokerHeartbeat beat{old, cluster.image().find_broker(old)->epoch, cluster.image().end(), true, false};
-  ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
+  BrokerHeartbeat heartbeat{old, cluster.image().find_broker(old)->epoch, cluster.image().end(), true, false};
+  ASSERT_EQ(cluster.request_and_wait({heartbeat}).error, ErrorCode::none);
   cluster.pass(Duration::from_s(1));
   EXPECT_EQ(partition("t").leader, kNoBroker);
-  beat.wants_fence = false;
-  beat.metadata_end = cluster.image().end();
-  ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
+  heartbeat.wants_fence = false;
+  heartbeat.metadata_end = cluster.image().end();
+  ASSERT_EQ(cluster.request_and_wait({heartbeat}).error, ErrorCode::none);
   EXPECT_EQ(partition("t").leader, old);
 }
 
-TEST_F(Promises, persisted_partitions_are_on_disk_from_birth) {
+TEST_F(DurabilityPolicyTest, persisted_partitions_are_on_disk_from_birth) {
   cluster.start_broker(2);
   make_topic("usual", 2);
   make_topic("memory", 2, "ottla.durability", "replicated");
@@ -261,7 +261,7 @@ TEST_F(Promises, persisted_partitions_are_on_disk_from_birth) {
 }
 
 // While the topic was replicated, records were acknowledged that no disk had.
-TEST_F(Promises, disks_are_believed_anew_when_a_topic_becomes_persisted) {
+TEST_F(DurabilityPolicyTest, disks_are_believed_anew_when_a_topic_becomes_persisted) {
   cluster.start_broker(2);
   make_topic("t", 2, "ottla.durability", "persisted");
   const int32_t first = partition("t").partition_epoch;
@@ -269,17 +269,17 @@ TEST_F(Promises, disks_are_believed_anew_when_a_topic_becomes_persisted) {
   EXPECT_FALSE(partition("t").on_disk);
   const int32_t second = partition("t").partition_epoch;
   EXPECT_GT(second, first);
-  EXPECT_EQ(say_on_disk("t", second), ErrorCode::none);
+  EXPECT_EQ(report_on_disk("t", second), ErrorCode::none);
   EXPECT_FALSE(partition("t").on_disk) << "nothing is promised of disks";
 
   ASSERT_EQ(change({{kTopic, "t", "ottla.durability", {}}}), ErrorCode::none);  // the default is persisted
   EXPECT_FALSE(partition("t").on_disk);
-  EXPECT_EQ(say_on_disk("t", second), ErrorCode::invalid_update_version) << "it was said before";
-  EXPECT_EQ(say_on_disk("t", partition("t").partition_epoch), ErrorCode::none);
+  EXPECT_EQ(report_on_disk("t", second), ErrorCode::invalid_update_version) << "it was said before";
+  EXPECT_EQ(report_on_disk("t", partition("t").partition_epoch), ErrorCode::none);
   EXPECT_TRUE(partition("t").on_disk);
 }
 
-TEST_F(Promises, disks_are_not_believed_where_the_default_becomes_replicated) {
+TEST_F(DurabilityPolicyTest, disks_are_not_believed_where_the_default_becomes_replicated) {
   cluster.start_broker(2);
   make_topic("usual", 2);
   make_topic("own", 2, "ottla.durability", "persisted");
@@ -287,7 +287,7 @@ TEST_F(Promises, disks_are_not_believed_where_the_default_becomes_replicated) {
             ErrorCode::none);
   EXPECT_FALSE(partition("usual").on_disk);
   EXPECT_FALSE(partition("own").on_disk) << "the same request might have taken its own value away";
-  EXPECT_EQ(say_on_disk("own", partition("own").partition_epoch), ErrorCode::none);
+  EXPECT_EQ(report_on_disk("own", partition("own").partition_epoch), ErrorCode::none);
   EXPECT_TRUE(partition("own").on_disk);
   EXPECT_EQ(change({{kBroker, "", "ottla.default.durability", "persisted"}}), ErrorCode::none);
   EXPECT_FALSE(partition("usual").on_disk);

@@ -13,9 +13,9 @@ namespace {
 using namespace controller_testing;
 
 // Random requests of all kinds. They use few names and few brokers, so that many of them make sense.
-class Asking {
+class RequestGenerator {
  public:
-  Asking(TestCluster& cluster, uint64_t seed) : cluster_(cluster), prng_(seed) {}
+  RequestGenerator(TestCluster& cluster, uint64_t seed) : cluster_(cluster), prng_(seed) {}
 
   ControllerRequest next() {
     switch (prng_.below(10)) {
@@ -23,7 +23,7 @@ class Asking {
       case 1:
       case 2: return {create()};
       case 3: return {remove()};
-      case 4: return {widen()};
+      case 4: return {add_partitions()};
       case 5: return {configure()};
       case 6: return {TestCluster::registration(broker(), static_cast<uint8_t>(prng_.below(3) + 1))};
       case 7:
@@ -64,7 +64,7 @@ class Asking {
     request.topics = std::span(&topic, 1);
     return TestCluster::forwarded(request, 6);
   }
-  ForwardedRequest widen() {
+  ForwardedRequest add_partitions() {
     const std::string which = name();
     wire::CreatePartitionsRequest::Topic topic;
     topic.name = std::string_view(which);
@@ -127,26 +127,26 @@ TEST(ControllerHistory, image_log_and_snapshot_agree_after_random_requests) {
   for (uint64_t seed = 0; seed < 40; ++seed) {
     SCOPED_TRACE(seed);
     TestCluster cluster;
-    Asking asking(cluster, seed);
+    RequestGenerator generator(cluster, seed);
     int32_t epoch = 1;
     size_t answered = 0;
     for (int step = 0; step < 150; ++step) {
-      const size_t together = asking.prng().below(4) + 1;
-      for (size_t number = 0; number < together; ++number) (void)cluster.send(asking.next());
-      if (asking.prng().chance(1, 25)) {
+      const size_t together = generator.prng().below(4) + 1;
+      for (size_t number = 0; number < together; ++number) (void)cluster.send(generator.next());
+      if (generator.prng().chance(1, 25)) {
         cluster.log.lose();
         cluster.log.lead(LeaderEpoch(++epoch));
-      } else if (asking.prng().chance(1, 40)) {
+      } else if (generator.prng().chance(1, 40)) {
         cluster.publish();
-        answered += cluster.answers.size() + together;
-        cluster.answers.clear();
+        answered += cluster.replies.size() + together;
+        cluster.replies.clear();
         cluster.log.lose();
         cluster.restart(LeaderEpoch(++epoch));
         answered -= together;
       }
       cluster.turn();
-      answered += cluster.answers.size();
-      cluster.answers.clear();
+      answered += cluster.replies.size();
+      cluster.replies.clear();
       ASSERT_FALSE(cluster.runtime->failed().has_value()) << *cluster.runtime->failed();
     }
     EXPECT_GT(answered, 200U);
@@ -166,9 +166,9 @@ TEST(ControllerHistory, every_leader_is_an_unfenced_replica_in_sync) {
   for (uint64_t seed = 100; seed < 130; ++seed) {
     SCOPED_TRACE(seed);
     TestCluster cluster;
-    Asking asking(cluster, seed);
+    RequestGenerator generator(cluster, seed);
     for (int step = 0; step < 200; ++step) {
-      (void)cluster.send(asking.next());
+      (void)cluster.send(generator.next());
       cluster.turn();
       const MetadataImage& image = cluster.image();
       image.for_each_topic([&](const TopicImage& topic) {

@@ -14,7 +14,7 @@ using Ids = std::vector<int32_t>;
 constexpr int32_t kNone = -1;
 
 struct Row {
-  const char* story;
+  const char* scenario;
   Ids in_sync;
   int32_t leader;
   Ids live;
@@ -104,7 +104,7 @@ std::string text(const std::optional<PartitionChange>& change) {
 
 TEST(PartitionChange, follows_the_table) {
   for (const Row& row : kRows) {
-    SCOPED_TRACE(row.story);
+    SCOPED_TRACE(row.scenario);
     LiveBrokers live;
     for (const int32_t id : row.live) live.push_back({BrokerId(id)});
     EXPECT_EQ(text(change(partition_of(row), live, {.needed = 2}, {row.what, {BrokerId(row.broker)}})), row.becomes);

@@ -42,10 +42,10 @@ bool images_equal_the_log(uint64_t seed) {
                              [&](const ImagePtr& image) { return cluster.replayed(image->end()) == image->dump(); });
 }
 
-bool leaders_have_their_copies(uint64_t seed) {
+bool leaders_have_their_replicas(uint64_t seed) {
   Prng prng(seed);
   TestCluster cluster(2);
-  uint8_t life = 100;
+  uint8_t incarnation = 100;
   for (int step = 0; step < 20; ++step) {
     const std::string name = "t" + std::to_string(step);
     wire::CreateTopicsRequest::Topic topic;
@@ -54,16 +54,16 @@ bool leaders_have_their_copies(uint64_t seed) {
     topic.replication_factor = static_cast<int16_t>(prng.between(1, 2));
     wire::CreateTopicsRequest request;
     request.topics = std::span(&topic, 1);
-    (void)cluster.ask({TestCluster::forwarded(request, 7)});
+    (void)cluster.request_and_wait({TestCluster::forwarded(request, 7)});
 
-    RegisterBroker again = TestCluster::registration(prng.chance(1, 2) ? 1 : 2, ++life);
-    if (prng.chance(1, 2)) again.directories = {Uuid{{3, static_cast<uint8_t>(again.id.value()), life}}};
+    RegisterBroker again = TestCluster::registration(prng.chance(1, 2) ? 1 : 2, ++incarnation);
+    if (prng.chance(1, 2)) again.directories = {Uuid{{3, static_cast<uint8_t>(again.id.value()), incarnation}}};
     cluster.runtime->broker_exited(again.id, cluster.image().find_broker(again.id)->incarnation);
     cluster.pass(Duration::from_ms(200));
-    const ControllerResponse registered = cluster.ask({again});
+    const ControllerResponse registered = cluster.request_and_wait({again});
     if (registered.error != ErrorCode::none) return false;
     const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
-    (void)cluster.ask({BrokerHeartbeat{again.id, epoch, cluster.image().end(), false, false}});
+    (void)cluster.request_and_wait({BrokerHeartbeat{again.id, epoch, cluster.image().end(), false, false}});
 
     bool all_have = true;
     cluster.image().for_each_topic([&](const TopicImage& one) {
@@ -80,7 +80,7 @@ bool leaders_have_their_copies(uint64_t seed) {
 
 TEST(PlantedBug, breaks_a_history) {
   for (uint64_t seed = 1; seed <= kHistories; ++seed) {
-    if (images_equal_the_log(seed) && leaders_have_their_copies(seed)) continue;
+    if (images_equal_the_log(seed) && leaders_have_their_replicas(seed)) continue;
     ASSERT_FALSE(kPlantedBug.empty()) << "seed " << seed;
     std::printf("[ CAUGHT   ] %lu of %lu histories\n", static_cast<unsigned long>(seed),
                 static_cast<unsigned long>(kHistories));

@@ -111,7 +111,7 @@ TEST_F(Topics, are_not_deleted_when_deletion_is_disabled) {
 
 class Partitions : public Topics {
  protected:
-  ErrorCode widen(std::string_view name, int32_t count,
+  ErrorCode add_partitions(std::string_view name, int32_t count,
                   wire::Nullable<wire::Array<wire::CreatePartitionsRequest::Assignment>> assignments = wire::null,
                   bool validate_only = false) {
     wire::CreatePartitionsRequest::Topic topic;
@@ -127,14 +127,14 @@ class Partitions : public Topics {
 
 TEST_F(Partitions, their_number_can_only_grow) {
   create("a", 2);
-  EXPECT_EQ(widen("a", 2), ErrorCode::invalid_partitions);
-  EXPECT_EQ(widen("a", 1), ErrorCode::invalid_partitions);
-  EXPECT_EQ(widen("a", -1), ErrorCode::invalid_partitions);
-  EXPECT_EQ(widen("b", 3), ErrorCode::unknown_topic_or_partition);
-  EXPECT_EQ(widen("a", INT32_MAX), ErrorCode::policy_violation);
-  EXPECT_EQ(widen("a", 5, wire::null, true), ErrorCode::none);
+  EXPECT_EQ(add_partitions("a", 2), ErrorCode::invalid_partitions);
+  EXPECT_EQ(add_partitions("a", 1), ErrorCode::invalid_partitions);
+  EXPECT_EQ(add_partitions("a", -1), ErrorCode::invalid_partitions);
+  EXPECT_EQ(add_partitions("b", 3), ErrorCode::unknown_topic_or_partition);
+  EXPECT_EQ(add_partitions("a", INT32_MAX), ErrorCode::policy_violation);
+  EXPECT_EQ(add_partitions("a", 5, wire::null, true), ErrorCode::none);
   EXPECT_EQ(cluster.image().find_topic("a")->partitions.size(), 2U);
-  EXPECT_EQ(widen("a", 5), ErrorCode::none);
+  EXPECT_EQ(add_partitions("a", 5), ErrorCode::none);
   ASSERT_EQ(cluster.image().find_topic("a")->partitions.size(), 5U);
   EXPECT_EQ(cluster.image().find_topic("a")->partitions[4].leader, BrokerId(1));
 }
@@ -156,7 +156,7 @@ TEST_F(Partitions, many_requests_together_stay_within_the_limit) {
   cluster.log.commit();
   cluster.restart(LeaderEpoch(2));
   ASSERT_EQ(cluster.image().partition_count(), static_cast<size_t>(most));
-  EXPECT_EQ(widen("a", most + 1), ErrorCode::policy_violation);
+  EXPECT_EQ(add_partitions("a", most + 1), ErrorCode::policy_violation);
   wire::CreateTopicsRequest::Topic one;
   one.name = "b";
   one.num_partitions = 1;
@@ -176,10 +176,10 @@ TEST_F(Partitions, manual_assignments_need_as_many_replicas_as_the_first_partiti
   wire::CreatePartitionsRequest::Assignment assignment;
   assignment.broker_ids = std::span<const int32_t>(one);
   const wire::Array<wire::CreatePartitionsRequest::Assignment> all(std::span(&assignment, 1));
-  EXPECT_EQ(widen("a", 2, all), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(add_partitions("a", 2, all), ErrorCode::invalid_replica_assignment);
   assignment.broker_ids = std::span<const int32_t>(two);
-  EXPECT_EQ(widen("a", 3, all), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(widen("a", 2, all), ErrorCode::none);
+  EXPECT_EQ(add_partitions("a", 3, all), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(add_partitions("a", 2, all), ErrorCode::none);
   EXPECT_EQ(cluster.image().find_topic("a")->partitions[1].leader, BrokerId(2));
 }
 
@@ -220,8 +220,8 @@ TEST_F(Topics, a_preferred_leader_is_not_elected_without_need_or_while_it_is_awa
 
   // Broker 2 is fenced, so the other one leads its partitions. They return only by an election, once broker 2 is in
   // sync.
-  BrokerHeartbeat beat{BrokerId(2), epoch, cluster.image().end(), true, false};
-  ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
+  BrokerHeartbeat heartbeat{BrokerId(2), epoch, cluster.image().end(), true, false};
+  ASSERT_EQ(cluster.request_and_wait({heartbeat}).error, ErrorCode::none);
   for (const PartitionImage& partition : cluster.image().find_topic("a")->partitions) {
     EXPECT_EQ(partition.leader, BrokerId(1));
     EXPECT_EQ(partition.isr().size(), 1U);
@@ -266,13 +266,13 @@ TEST_F(Topics, leaders_are_elected_for_one_partition_for_some_and_for_all) {
 
   using Indexes = std::vector<int32_t>;
   // Returns the partitions that the answer names as elected. None are asked for: all.
-  const auto elect = [&](const Indexes& asked) {
+  const auto elect = [&](const Indexes& requested) {
     wire::ElectLeadersRequest::TopicPartitions topic;
     topic.topic = "a";
-    topic.partitions = asked;
+    topic.partitions = requested;
     wire::ElectLeadersRequest request;
     request.topic_partitions = wire::null;
-    if (!asked.empty())
+    if (!requested.empty())
       request.topic_partitions = std::span<const wire::ElectLeadersRequest::TopicPartitions>(&topic, 1);
     Indexes elected;
     for (const auto& result : cluster.call<wire::ElectLeadersResponse>(request, 2).replica_election_results) {
@@ -338,7 +338,7 @@ class Reassignments : public Topics {
     for (const BrokerId id : partition().replicas()) {
       request.partitions[0].isr.push_back({id, cluster.image().find_broker(id)->epoch});
     }
-    EXPECT_EQ(cluster.ask({.what = std::move(request)}).error, ErrorCode::none);
+    EXPECT_EQ(cluster.request_and_wait({.what = std::move(request)}).error, ErrorCode::none);
     cluster.pass(Duration::from_s(1));
   }
 };
@@ -389,7 +389,7 @@ TEST_F(Reassignments, are_not_taken_back_from_the_last_copy_that_is_left) {
   for (const int32_t id : there) {
     RegisterBroker changed = TestCluster::registration(id, 99);
     changed.directories = {Uuid{{9, static_cast<uint8_t>(id)}}};
-    ASSERT_EQ(cluster.ask({changed}).error, ErrorCode::none);
+    ASSERT_EQ(cluster.request_and_wait({changed}).error, ErrorCode::none);
   }
   ASSERT_TRUE(needs_unclean_recovery(partition()));
   EXPECT_EQ(move(std::nullopt), ErrorCode::none);
@@ -415,7 +415,7 @@ TEST_F(Reassignments, what_is_impossible_is_refused) {
   EXPECT_EQ(move(Ids{1, 2, 3}, false), ErrorCode::invalid_replication_factor);
   RegisterBroker controller = TestCluster::registration(4, 1);
   controller.directories.clear();
-  ASSERT_EQ(cluster.ask({controller}).error, ErrorCode::none);
+  ASSERT_EQ(cluster.request_and_wait({controller}).error, ErrorCode::none);
   EXPECT_EQ(move(Ids{1, 4}), ErrorCode::invalid_replica_assignment) << "it would never be in sync";
   EXPECT_EQ(move(Ids{1, 2, 3}), ErrorCode::none);
 }

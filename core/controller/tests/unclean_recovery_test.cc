@@ -14,7 +14,7 @@ namespace {
 
 using namespace controller_testing;
 
-class AfterADisaster : public testing::Test {
+class UncleanRecoveryTest : public testing::Test {
  protected:
   // All brokers have lost their power, and are back. Of a persisted topic one copy is left, which was not in sync: the
   // other brokers have new disks.
@@ -37,7 +37,7 @@ class AfterADisaster : public testing::Test {
       RegisterBroker again = TestCluster::registration(id, 100);
       again.last_shutdown = ShutdownKind::power_lost;
       if (durability == "persisted" && id != behind) again.directories = {Uuid{{3, static_cast<uint8_t>(id)}}};
-      const ControllerResponse registered = cluster.ask({again});
+      const ControllerResponse registered = cluster.request_and_wait({again});
       ASSERT_EQ(registered.error, ErrorCode::none) << registered.message;
       epochs[id] = std::get<BrokerRegistered>(registered.what).epoch;
     }
@@ -45,18 +45,18 @@ class AfterADisaster : public testing::Test {
   }
   void leave_one_behind() {
     const BrokerId leader = partition().leader;
-    AlterPartition asked{.id = leader, .epoch = cluster.image().find_broker(leader)->epoch, .partitions = {}};
-    asked.partitions.push_back({.topic = cluster.image().find_topic("t")->id,
+    AlterPartition requested{.id = leader, .epoch = cluster.image().find_broker(leader)->epoch, .partitions = {}};
+    requested.partitions.push_back({.topic = cluster.image().find_topic("t")->id,
                                 .index = PartitionIndex(0),
                                 .leader_epoch = partition().leader_epoch,
                                 .partition_epoch = partition().partition_epoch,
                                 .isr = {{leader, -1}}});
     for (int32_t id = 1; id <= 3; ++id) {
       if (BrokerId(id) == leader) continue;
-      if (behind != 0) asked.partitions[0].isr.push_back({BrokerId(id), -1});
+      if (behind != 0) requested.partitions[0].isr.push_back({BrokerId(id), -1});
       if (behind == 0) behind = id;
     }
-    ASSERT_EQ(std::get<AlterPartitionResult>(cluster.ask({asked}).what).errors, std::vector{ErrorCode::none});
+    ASSERT_EQ(std::get<AlterPartitionResult>(cluster.request_and_wait({requested}).what).errors, std::vector{ErrorCode::none});
   }
   [[nodiscard]] const PartitionImage& partition() const { return cluster.image().find_topic("t")->partitions[0]; }
 
@@ -64,15 +64,15 @@ class AfterADisaster : public testing::Test {
   void pass(Duration time) {
     for (const Instant end = cluster.now + time; cluster.now < end;) {
       for (const auto& [id, epoch] : epochs) {
-        BrokerHeartbeat beat{.id = BrokerId(id), .epoch = epoch, .metadata_end = cluster.image().end()};
+        BrokerHeartbeat heartbeat{.id = BrokerId(id), .epoch = epoch, .metadata_end = cluster.image().end()};
         if (const auto log = logs.find(id); log != logs.end() && needs_unclean_recovery(partition())) {
-          beat.log_infos.push_back({.topic = cluster.image().find_topic("t")->id,
+          heartbeat.log_infos.push_back({.topic = cluster.image().find_topic("t")->id,
                                     .index = PartitionIndex(0),
                                     .leader_epoch = partition().leader_epoch,
                                     .last_epoch = LeaderEpoch(log->second.first),
                                     .log_end = Offset(log->second.second)});
         }
-        ASSERT_EQ(cluster.ask({beat}).error, ErrorCode::none);
+        ASSERT_EQ(cluster.request_and_wait({heartbeat}).error, ErrorCode::none);
       }
       cluster.pass(Duration::from_ms(500));
     }
@@ -84,7 +84,7 @@ class AfterADisaster : public testing::Test {
   int32_t behind = 0;
 };
 
-TEST_F(AfterADisaster, the_longest_log_leads_once_all_were_heard) {
+TEST_F(UncleanRecoveryTest, the_longest_log_leads_once_all_were_heard) {
   begin("replicated");
   logs = {{1, {0, 5}}, {2, {0, 9}}};
   pass(Duration::from_s(10));
@@ -95,14 +95,14 @@ TEST_F(AfterADisaster, the_longest_log_leads_once_all_were_heard) {
   EXPECT_TRUE(partition().recovering);
 }
 
-TEST_F(AfterADisaster, a_newer_epoch_counts_more_than_a_longer_log) {
+TEST_F(UncleanRecoveryTest, a_newer_epoch_counts_more_than_a_longer_log) {
   begin("replicated");
   logs = {{1, {0, 9}}, {2, {0, 9}}, {3, {1, 4}}};
   pass(Duration::from_s(2));
   EXPECT_EQ(partition().leader, BrokerId(3));
 }
 
-TEST_F(AfterADisaster, nobody_is_waited_for_longer_than_30_s) {
+TEST_F(UncleanRecoveryTest, nobody_is_waited_for_longer_than_30_s) {
   begin("replicated");
   logs = {{1, {0, 5}}, {2, {0, 4}}};
   pass(Duration::from_s(29));
@@ -112,7 +112,7 @@ TEST_F(AfterADisaster, nobody_is_waited_for_longer_than_30_s) {
 }
 
 // The lost disks may still be found.
-TEST_F(AfterADisaster, a_person_decides_about_a_persisted_topic) {
+TEST_F(UncleanRecoveryTest, a_person_decides_about_a_persisted_topic) {
   begin("persisted");
   logs = {{behind, {0, 5}}};
   pass(Duration::from_s(60));
