@@ -101,10 +101,10 @@ void Host::continue_handshake() {
     const ClientSocket::Handshake outcome = connection->continue_handshake();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
-      if (connection->tls()->is_refused() && refusals_.may_tell(monotonic_now())) {
+      if (connection->tls()->is_refused() && refusals_.may_log(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->error()},
-                                              {"untold", refusals_.take_untold()}});
+                                              {"untold", refusals_.take_suppressed_count()}});
       }
       drop(*connection);
       continue;
@@ -198,9 +198,9 @@ void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
   if (connection.is_beyond_cap) {
     ++counts_.turned_away;
-    if (refusals_.may_tell(monotonic_now())) {
+    if (refusals_.may_log(monotonic_now())) {
       sink_.warn("refused a client, because max.connections is reached",
-                 {{"client", connection.address().text}, {"untold", refusals_.take_untold()}});
+                 {{"client", connection.address().text}, {"untold", refusals_.take_suppressed_count()}});
     }
     return drop(connection);
   }

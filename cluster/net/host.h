@@ -118,7 +118,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   std::deque<ConnectionId> shaking_;     // connections whose handshake can go on
   // Connections that are closing, each with its deadline, in order of time.
   std::vector<std::pair<Instant, ConnectionId>> closing_;
-  RareLines refusals_;
+  LogRateLimiter refusals_;
   Effects effects_;
   HostCounts counts_;
   uint64_t next_id_ = 1;

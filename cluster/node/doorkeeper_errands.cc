@@ -48,8 +48,8 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
   const auto invitation = invitations_.extract(hash_of_invitation(errand.secret));
   // A node that was removed must not come back by an invitation that it has made before.
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
-    if (refused_invitations_.may_tell(monotonic_now()))
-      sink_.warn("refused a node whose invitation is not valid", {{"untold", refused_invitations_.take_untold()}});
+    if (refused_invitations_.may_log(monotonic_now()))
+      sink_.warn("refused a node whose invitation is not valid", {{"untold", refused_invitations_.take_suppressed_count()}});
     return Failure(std::string(
         "the invitation was used already, is older than 30 minutes, or ended with a restart of the controller"));
   }

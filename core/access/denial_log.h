@@ -25,7 +25,7 @@ struct MissingRight {
 class RefusalLog {
  public:
   void tell(LogSink& sink, Instant now, const AccessRules::Asker& asker, const MissingRight& right) {
-    if (!lines_.may_tell(now)) return;
+    if (!lines_.may_log(now)) return;
     sink.warn("refused a request",
               {{"user", asker.principal.text()},
                {"client", asker.host},
@@ -33,11 +33,11 @@ class RefusalLog {
                {"on", resource_type_name(right.type)},
                {"name", right.name},
                {"rule", right.denied_by == nullptr ? std::string("none allows it") : right.denied_by->text()},
-               {"untold", lines_.take_untold()}});
+               {"untold", lines_.take_suppressed_count()}});
   }
 
  private:
-  RareLines lines_;
+  LogRateLimiter lines_;
 };
 
 }  // namespace ottla

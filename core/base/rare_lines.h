@@ -9,9 +9,9 @@
 
 namespace ottla {
 
-class RareLines {
+class LogRateLimiter {
  public:
-  bool may_tell(Instant now) {
+  bool may_log(Instant now) {
     if (now >= second_ends_) {
       second_ends_ = now + Duration::from_s(1);
       told_ = 0;
@@ -20,7 +20,7 @@ class RareLines {
     return ++told_, true;
   }
   // Counts the lines that were left out since the last call.
-  uint64_t take_untold() { return std::exchange(untold_, 0); }
+  uint64_t take_suppressed_count() { return std::exchange(untold_, 0); }
 
  private:
   static constexpr int kEachSecond = 10;

@@ -86,7 +86,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
   Instant look_at_ = Instant::never();
   bool asks_ = false;
   size_t asked_count_ = 0;  // the voters are asked in turn
-  RareLines refused_invitations_;
+  LogRateLimiter refused_invitations_;
   std::string complaint_;  // the last that was logged
   SecureFolder::Files unwritten_;
   bool writes_ = false;

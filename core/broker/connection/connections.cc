@@ -34,11 +34,11 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
 
 void Connections::login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step) {
   if (step.outcome == LoginStep::Outcome::done) return lobby_.leave(connection.id_);
-  if (!refused_logins_.may_tell(now_)) return;
+  if (!refused_logins_.may_log(now_)) return;
   sink_.warn("refused a login", {{"user", login.user()},
                                  {"client", connection.host_},
                                  {"why", step.why},
-                                 {"untold", refused_logins_.take_untold()}});
+                                 {"untold", refused_logins_.take_suppressed_count()}});
 }
 
 void Connections::turn_strangers_away(Effects& effects) {

@@ -109,7 +109,7 @@ class Connections {
   Connection* oldest_ = nullptr;
   Connection* newest_ = nullptr;
   Lobby lobby_;
-  RareLines refused_logins_;
+  LogRateLimiter refused_logins_;
   std::deque<std::pair<Instant, ConnectionId>> failed_logins_;  // each with the end of its delay, the earliest first
   size_t in_flight_ = 0;
   size_t unsent_ = 0;
