@@ -28,7 +28,7 @@
 #include "cluster/net/loop.h"
 #include "cluster/net/peer_transport.h"
 #include "core/base/log_sink.h"
-#include "core/base/rare_lines.h"
+#include "core/base/log_rate_limiter.h"
 
 namespace ottla {
 

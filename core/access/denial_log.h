@@ -6,7 +6,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/base/log_sink.h"
-#include "core/base/rare_lines.h"
+#include "core/base/log_rate_limiter.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -16,7 +16,7 @@
 #include "cluster/node/security/members.h"
 #include "cluster/node/security/secure_files.h"
 #include "cluster/rpc/links.h"
-#include "core/base/rare_lines.h"
+#include "core/base/log_rate_limiter.h"
 
 namespace ottla {
 

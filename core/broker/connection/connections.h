@@ -12,7 +12,7 @@
 
 #include "core/base/hash_map.h"
 #include "core/base/log_sink.h"
-#include "core/base/rare_lines.h"
+#include "core/base/log_rate_limiter.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
 #include "core/broker/auth/pending_authentications.h"
