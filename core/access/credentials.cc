@@ -46,7 +46,7 @@ AdminCredentials make_admin_credentials(std::string_view password, Entropy& entr
     uint8_t random[kScramSaltSize];
     entropy.fill(random);
     const std::string salt(reinterpret_cast<const char*>(random), sizeof(random));
-    const Digest salted = stretch_password(kind, BytesView::of(password), BytesView::of(salt), kScramIterationsMin);
+    const Digest salted = pbkdf2(kind, BytesView::of(password), BytesView::of(salt), kScramIterationsMin);
     return make_credential(mechanism, salted.view().text(), salt, kScramIterationsMin);
   };
   return {.sha256 = make(ScramMechanism::sha256, Sha2::sha256), .sha512 = make(ScramMechanism::sha512, Sha2::sha512)};

@@ -30,19 +30,19 @@ LoginStep PlainServer::begin(std::string_view said) {
   const std::string hashed = against.stored_key + password;
   hash_ = hmac(Sha2::sha256, BytesView::of(secret_), BytesView::of(hashed));
   const auto known = known_.find(user);
-  if (credential_ && known != known_.end() && is_same_secret(known->second.view(), hash_.view()))
+  if (credential_ && known != known_.end() && constant_time_equal(known->second.view(), hash_.view()))
     return {LoginStep::Outcome::done, {}, {}};
   works_ = true;
   const auto work = [mechanism, password = std::move(password), against = std::move(against)] {
     const Digest salted =
-        stretch_password(hash_of(mechanism), BytesView::of(password), BytesView::of(against.salt), against.iterations);
+        pbkdf2(hash_of(mechanism), BytesView::of(password), BytesView::of(against.salt), against.iterations);
     return make_credential(mechanism, salted.view().text(), against.salt, against.iterations).stored_key;
   };
   return {LoginStep::Outcome::works, {}, {}, work};
 }
 
 LoginStep PlainServer::check(std::string_view stored_key) {
-  if (!credential_ || !is_same_secret(BytesView::of(stored_key), BytesView::of(credential_->stored_key)))
+  if (!credential_ || !constant_time_equal(BytesView::of(stored_key), BytesView::of(credential_->stored_key)))
     return LoginStep::refuse("wrong user or password");
   if (known_.size() >= limits::kKnownPasswordsMax) known_.clear();
   known_[user_] = hash_;

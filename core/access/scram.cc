@@ -153,7 +153,7 @@ LoginStep ScramServer::check(std::string_view said) {
       ScramCredential{.salt = {}, .stored_key = std::string(size_of(hash_), '\0'), .server_key = "-"});
   const std::string signed_text = std::exchange(messages_, {}) + std::string(without_proof);
   const std::string client_key = both(*proof, sign(hash_, known.stored_key, signed_text));
-  const bool fits = is_same_secret(BytesView::of(digest_of(hash_, client_key)), BytesView::of(known.stored_key));
+  const bool fits = constant_time_equal(BytesView::of(digest_of(hash_, client_key)), BytesView::of(known.stored_key));
   const std::string signature = sign(hash_, known.server_key, signed_text);
   if (!fits || !credential_) return LoginStep::refuse(std::string(kRefused));
   return {LoginStep::Outcome::done, "v=" + base64_encode(BytesView::of(signature)), {}};
@@ -189,7 +189,7 @@ LoginStep ScramClient::take(std::string_view said) {
       iterations < kScramIterationsMin || iterations > kScramIterationsMax)
     return LoginStep::refuse("the server's answer is malformed, or asks for too few iterations or too many");
   const std::string salted =
-      text_of(stretch_password(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
+      text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
   const std::string client_key = sign(hash_, salted, "Client Key");
   const std::string last = "c=" + base64_encode(BytesView::of("n,,")) + ",r=" + std::string(*nonce);
   const std::string signed_text = first_ + "," + std::string(said) + "," + last;

@@ -40,7 +40,7 @@ struct ScramCredential {
   std::string server_key;
   int32_t iterations = kScramIterationsMin;
 };
-// `salted_password` is what stretch_password() makes of the password, the salt and the iterations.
+// `salted_password` is what pbkdf2() makes of the password, the salt and the iterations.
 ScramCredential make_credential(ScramMechanism mechanism, std::string_view salted_password, std::string_view salt,
                                 int32_t iterations);
 

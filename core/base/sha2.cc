@@ -218,11 +218,11 @@ Digest hmac(Sha2 kind, BytesView key, BytesView text) {
   return with_word(kind, [&]<class Word>(Word, uint8_t* out) { Hmac<Word>(key).of({text}, out); });
 }
 
-Digest stretch_password(Sha2 kind, BytesView password, BytesView salt, int32_t iterations) {
+Digest pbkdf2(Sha2 kind, BytesView password, BytesView salt, int32_t iterations) {
   return with_word(kind, [&]<class Word>(Word, uint8_t* out) { stretch<Word>(password, salt, iterations, out); });
 }
 
-bool is_same_secret(BytesView a, BytesView b) {
+bool constant_time_equal(BytesView a, BytesView b) {
   if (a.size() != b.size()) return false;
   uint8_t differs = 0;
   for (size_t i = 0; i < a.size(); ++i) differs = static_cast<uint8_t>(differs | (a[i] ^ b[i]));

@@ -104,7 +104,7 @@ void set_password(const UserOptions& options, ScramMechanism mechanism, const st
   uint8_t salt[kScramSaltSize];
   PosixEntropy().fill(salt);
   const BytesView salt_bytes(salt, sizeof salt);
-  const Digest salted = stretch_password(hash_of(mechanism), BytesView::of(password), salt_bytes, kScramIterationsMin);
+  const Digest salted = pbkdf2(hash_of(mechanism), BytesView::of(password), salt_bytes, kScramIterationsMin);
   wire::AlterUserScramCredentialsRequest::Upsertion one;
   one.name = std::string_view(options.name);
   one.mechanism = static_cast<int8_t>(mechanism);

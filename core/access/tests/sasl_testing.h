@@ -27,7 +27,7 @@ class Password {
  public:
   explicit Password(ScramMechanism mechanism, std::string_view text = "pencil", std::string_view salt = "salt")
       : hash_(hash_of(mechanism)),
-        salted_(stretch_password(hash_, BytesView::of(text), BytesView::of(salt), kScramIterationsMin)),
+        salted_(pbkdf2(hash_, BytesView::of(text), BytesView::of(salt), kScramIterationsMin)),
         credential_(make_credential(mechanism, salted_.view().text(), salt, kScramIterationsMin)) {}
 
   // Finds the credential, which only alice has.

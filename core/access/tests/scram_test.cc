@@ -21,7 +21,7 @@ class Repeating final : public Entropy {
 ScramCredential credential_of(ScramMechanism mechanism, std::string_view password) {
   const Sha2 hash = mechanism == ScramMechanism::sha256 ? Sha2::sha256 : Sha2::sha512;
   const std::string salt = "some salt";
-  const Digest salted = stretch_password(hash, BytesView::of(password), BytesView::of(salt), kScramIterationsMin);
+  const Digest salted = pbkdf2(hash, BytesView::of(password), BytesView::of(salt), kScramIterationsMin);
   return make_credential(mechanism, salted.view().text(), salt, kScramIterationsMin);
 }
 

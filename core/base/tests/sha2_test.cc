@@ -70,17 +70,17 @@ TEST(Sha2, authenticates_texts_with_short_and_long_keys) {
 }
 
 TEST(Sha2, stretches_passwords) {
-  EXPECT_EQ(text(stretch_password(Sha2::sha256, BytesView::of("password"), BytesView::of("salt"), 4096)),
+  EXPECT_EQ(text(pbkdf2(Sha2::sha256, BytesView::of("password"), BytesView::of("salt"), 4096)),
             "c5e478d59288c841aa530db6845c4c8d962893a001ce4e11a4963873aa98134a");
-  EXPECT_EQ(text(stretch_password(Sha2::sha512, BytesView::of("password"), BytesView::of("salt"), 1000)),
+  EXPECT_EQ(text(pbkdf2(Sha2::sha512, BytesView::of("password"), BytesView::of("salt"), 1000)),
             "afe6c5530785b6cc6b1c6453384731bd5ee432ee549fd42fb6695779ad8a1c5bf59de69c48f774efc4007d5298f9033c0241d5ab69"
             "305e7b64eceeb8d834cfec");
 }
 
 TEST(Sha2, compares_secrets) {
-  EXPECT_TRUE(is_same_secret(BytesView::of("abc"), BytesView::of("abc")));
-  EXPECT_FALSE(is_same_secret(BytesView::of("abc"), BytesView::of("abd")));
-  EXPECT_FALSE(is_same_secret(BytesView::of("abc"), BytesView::of("ab")));
+  EXPECT_TRUE(constant_time_equal(BytesView::of("abc"), BytesView::of("abc")));
+  EXPECT_FALSE(constant_time_equal(BytesView::of("abc"), BytesView::of("abd")));
+  EXPECT_FALSE(constant_time_equal(BytesView::of("abc"), BytesView::of("ab")));
 }
 
 }  // namespace

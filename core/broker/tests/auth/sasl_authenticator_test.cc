@@ -26,7 +26,7 @@ class ClientLoginTest : public testing::Test {
 
   ErrorCode set_password(std::string_view user, std::string_view password, int32_t iterations = kScramIterationsMin) {
     const std::string salt = "salt";
-    const Digest salted = stretch_password(Sha2::sha512, BytesView::of(password), BytesView::of(salt), iterations);
+    const Digest salted = pbkdf2(Sha2::sha512, BytesView::of(password), BytesView::of(salt), iterations);
     Alter::Upsertion one;
     one.name = user;
     one.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
