@@ -119,8 +119,8 @@ ottla_module(cluster/client USES core/base core/model core/os core/record core/w
 ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client cluster/net cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
 ottla_module(capi USES core/base core/model core/client core/record core/os core/sim/lab cluster/client cluster/embedded LINKS ottla_headers)
 
-if(TARGET login_fuzz)  # it brings a pbkdf2() that costs nothing
-  target_link_options(login_fuzz PRIVATE LINKER:--wrap=_ZN5ottla16stretch_passwordENS_4Sha2ENS_9BytesViewES1_i)
+if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
+  target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla16stretch_passwordENS_4Sha2ENS_9BytesViewES1_i)
 endif()
 
 if(OTTLA_LIBRARY)

@@ -15,20 +15,20 @@ std::string bearer_message(std::string_view token) {
 }
 
 // Other pairs than `auth` are extensions, and nothing here reads them.
-LoginStep BearerServer::take(std::string_view said) {
+SaslStep BearerServer::take(std::string_view said) {
   const size_t at = said.find(kBeforeToken);
-  if (at == said.npos || !said.ends_with("\1\1")) return LoginStep::refuse("a malformed message");
+  if (at == said.npos || !said.ends_with("\1\1")) return SaslStep::refuse("a malformed message");
   std::string_view token = said.substr(at + kBeforeToken.size());
   token = token.substr(0, token.find('\1'));
-  if (token.size() > limits::kTokenSizeMax) return LoginStep::refuse("the token is too large");
+  if (token.size() > limits::kTokenSizeMax) return SaslStep::refuse("the token is too large");
   const auto subject = check_.subject_of(token, now_);
-  if (!subject.ok()) return LoginStep::refuse(subject.error());
-  if (subject->empty() || subject->size() > kUserNameSizeMax) return LoginStep::refuse("the token names no user");
+  if (!subject.ok()) return SaslStep::refuse(subject.error());
+  if (subject->empty() || subject->size() > kUserNameSizeMax) return SaslStep::refuse("the token names no user");
   user_ = *subject;
   const std::string_view header = said.substr(0, said.find('\1'));
-  if (header != "n,," && header != "n,a=" + user_ + ",") return LoginStep::refuse("wants to act for another user");
-  if (is_ours_(user_)) return LoginStep::refuse("the token names a user that logs in by password or certificate");
-  return {LoginStep::Outcome::done, {}, {}};
+  if (header != "n,," && header != "n,a=" + user_ + ",") return SaslStep::refuse("wants to act for another user");
+  if (is_ours_(user_)) return SaslStep::refuse("the token names a user that logs in by password or certificate");
+  return {SaslStep::Outcome::done, {}, {}};
 }
 
 }  // namespace ottla

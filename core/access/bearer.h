@@ -26,7 +26,7 @@ class TokenCheck {
   [[nodiscard]] virtual Result<std::string, std::string> subject_of(std::string_view token, Timestamp now) const = 0;
 };
 
-class BearerServer final : public LoginServer {
+class BearerServer final : public SaslServer {
  public:
   // An issuer must not speak for users that have a password here: it could make anybody the admin.
   using IsOurs = std::function<bool(std::string_view user)>;
@@ -34,7 +34,7 @@ class BearerServer final : public LoginServer {
   BearerServer(const TokenCheck& check, Timestamp now, IsOurs is_ours)
       : check_(check), now_(now), is_ours_(std::move(is_ours)) {}
 
-  LoginStep take(std::string_view said) override;
+  SaslStep take(std::string_view said) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:

@@ -22,19 +22,19 @@ std::string plain_message(std::string_view user, std::string_view password);
 // For each user, a keyed hash of the credential and of the password that fits it. It fits no other credential.
 using KnownPasswords = std::map<std::string, Digest, std::less<>>;
 
-class PlainServer final : public LoginServer {
+class PlainServer final : public SaslServer {
  public:
   using Find = std::function<std::optional<ScramCredential>(ScramMechanism, std::string_view user)>;
   // `secret` is the key of the hashes in `known`, which outlives this object.
   PlainServer(Find find, std::string_view secret, KnownPasswords& known)
       : find_(std::move(find)), secret_(secret), known_(known) {}
 
-  LoginStep take(std::string_view said) override;
+  SaslStep take(std::string_view said) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
-  LoginStep begin(std::string_view said);
-  LoginStep check(std::string_view stored_key);
+  SaslStep begin(std::string_view said);
+  SaslStep check(std::string_view stored_key);
 
   Find find_;
   std::string secret_;

@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-struct LoginStep {
+struct SaslStep {
   enum class Outcome : unsigned char { goes_on, done, refused, works };
   Outcome outcome = Outcome::refused;
   std::string answer;  // for the other side
@@ -15,32 +15,32 @@ struct LoginStep {
   // With `works`: takes milliseconds, and may run on any thread. The server takes its result as the next message.
   std::function<std::string()> work{};
 
-  static LoginStep refuse(std::string why) { return {Outcome::refused, {}, std::move(why)}; }
+  static SaslStep refuse(std::string why) { return {Outcome::refused, {}, std::move(why)}; }
 };
 
-class LoginServer {
+class SaslServer {
  public:
-  virtual ~LoginServer() = default;
-  virtual LoginStep take(std::string_view said) = 0;
+  virtual ~SaslServer() = default;
+  virtual SaslStep take(std::string_view said) = 0;
   // The user that the client claims to be. It is proved only when the login is done.
   [[nodiscard]] virtual const std::string& user() const = 0;
 };
 
-class LoginClient {
+class SaslClient {
  public:
-  virtual ~LoginClient() = default;
+  virtual ~SaslClient() = default;
   virtual std::string begin() = 0;
   // With `done`, the server has proved who it is, or need not.
-  virtual LoginStep take(std::string_view said) = 0;
+  virtual SaslStep take(std::string_view said) = 0;
 };
 
 // Says one message, and has nothing to check in the answer.
-class OneMessageClient final : public LoginClient {
+class SingleMessageSaslClient final : public SaslClient {
  public:
-  explicit OneMessageClient(std::string message) : message_(std::move(message)) {}
+  explicit SingleMessageSaslClient(std::string message) : message_(std::move(message)) {}
   std::string begin() override { return message_; }
-  LoginStep take(std::string_view said) override {
-    return said.empty() ? LoginStep{LoginStep::Outcome::done, {}, {}} : LoginStep::refuse(std::string(said));
+  SaslStep take(std::string_view said) override {
+    return said.empty() ? SaslStep{SaslStep::Outcome::done, {}, {}} : SaslStep::refuse(std::string(said));
   }
 
  private:

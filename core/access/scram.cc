@@ -96,17 +96,17 @@ ScramCredential make_credential(ScramMechanism mechanism, std::string_view salte
 ScramServer::ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy)
     : hash_(hash_of(mechanism)), find_(std::move(find)), secret_(secret), nonce_(make_nonce(entropy)) {}
 
-LoginStep ScramServer::take(std::string_view said) {
+SaslStep ScramServer::take(std::string_view said) {
   return std::exchange(has_begun_, true) ? check(said) : begin(said);
 }
 
-LoginStep ScramServer::begin(std::string_view said) {
+SaslStep ScramServer::begin(std::string_view said) {
   // The header says whether the login is bound to a TLS channel ("p=..."), which nobody offers here, and may name a
   // user to act for.
   const size_t flag_end = said.find(',');
   const size_t header_end = flag_end == said.npos ? said.npos : said.find(',', flag_end + 1);
   if (header_end == said.npos || (!said.starts_with("n,") && !said.starts_with("y,")))
-    return LoginStep::refuse("a malformed first message");
+    return SaslStep::refuse("a malformed first message");
   const std::string_view acts_for = said.substr(flag_end + 1, header_end - flag_end - 1);
   header_ = said.substr(0, header_end + 1);
   const std::string_view bare = said.substr(header_end + 1);
@@ -115,11 +115,11 @@ LoginStep ScramServer::begin(std::string_view said) {
   const auto nonce = take_attribute(rest, 'r');
   const auto user = name ? read_name(*name) : std::nullopt;
   if (!user || user->empty() || user->size() > kUserNameSizeMax || !nonce || nonce->empty())
-    return LoginStep::refuse("a malformed first message");
+    return SaslStep::refuse("a malformed first message");
   user_ = *user;
   if (!acts_for.empty() && acts_for != "a=" + std::string(*name) && !is_planted(AccessBug::acts_for_another))
-    return LoginStep::refuse("wants to act for another user");
-  if (rest.find("tokenauth=true") != rest.npos) return LoginStep::refuse("delegation tokens are not supported");
+    return SaslStep::refuse("wants to act for another user");
+  if (rest.find("tokenauth=true") != rest.npos) return SaslStep::refuse("delegation tokens are not supported");
 
   credential_ = find_(user_);
   if (is_planted(AccessBug::acts_for_another) && acts_for.starts_with("a=")) user_ = acts_for.substr(2);
@@ -130,23 +130,23 @@ LoginStep ScramServer::begin(std::string_view said) {
   const std::string answer =
       "r=" + nonce_ + ",s=" + base64_encode(BytesView::of(salt)) + ",i=" + std::to_string(iterations);
   messages_ = std::string(bare) + "," + answer + ",";
-  return {LoginStep::Outcome::goes_on, answer, {}};
+  return {SaslStep::Outcome::goes_on, answer, {}};
 }
 
-LoginStep ScramServer::check(std::string_view said) {
+SaslStep ScramServer::check(std::string_view said) {
   const size_t proof_at = said.rfind(",p=");
   if (nonce_.empty() || messages_.empty() || proof_at == said.npos)
-    return LoginStep::refuse("a malformed last message");
+    return SaslStep::refuse("a malformed last message");
   const std::string_view without_proof = said.substr(0, proof_at);
   std::string_view rest = without_proof;
   const auto header = take_attribute(rest, 'c');
   const auto nonce = take_attribute(rest, 'r');
   const auto proof = decode(said.substr(proof_at + 3));
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
-    return LoginStep::refuse("a malformed last message");
+    return SaslStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
   if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_ && !is_planted(AccessBug::nonce_not_compared))
-    return LoginStep::refuse("a message of another login");
+    return SaslStep::refuse("a message of another login");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(
@@ -155,8 +155,8 @@ LoginStep ScramServer::check(std::string_view said) {
   const std::string client_key = both(*proof, sign(hash_, known.stored_key, signed_text));
   const bool fits = constant_time_equal(BytesView::of(digest_of(hash_, client_key)), BytesView::of(known.stored_key));
   const std::string signature = sign(hash_, known.server_key, signed_text);
-  if (!fits || !credential_) return LoginStep::refuse(std::string(kRefused));
-  return {LoginStep::Outcome::done, "v=" + base64_encode(BytesView::of(signature)), {}};
+  if (!fits || !credential_) return SaslStep::refuse(std::string(kRefused));
+  return {SaslStep::Outcome::done, "v=" + base64_encode(BytesView::of(signature)), {}};
 }
 
 // --- The client
@@ -169,12 +169,12 @@ std::string ScramClient::begin() {
   return "n,," + first_;
 }
 
-LoginStep ScramClient::take(std::string_view said) {
+SaslStep ScramClient::take(std::string_view said) {
   if (!signature_.empty()) {
     const auto signature = take_attribute(said, 'v');
     if (!signature || decode(*signature) != signature_)
-      return LoginStep::refuse("the server does not know the password either; it may be another one");
-    return {LoginStep::Outcome::done, {}, {}};
+      return SaslStep::refuse("the server does not know the password either; it may be another one");
+    return {SaslStep::Outcome::done, {}, {}};
   }
   std::string_view rest = said;
   const auto nonce = take_attribute(rest, 'r');
@@ -187,7 +187,7 @@ LoginStep ScramClient::take(std::string_view said) {
   // us busy.
   if (!nonce || !nonce->starts_with(nonce_) || nonce->size() == nonce_.size() || !salt ||
       iterations < kScramIterationsMin || iterations > kScramIterationsMax)
-    return LoginStep::refuse("the server's answer is malformed, or asks for too few iterations or too many");
+    return SaslStep::refuse("the server's answer is malformed, or asks for too few iterations or too many");
   const std::string salted =
       text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
   const std::string client_key = sign(hash_, salted, "Client Key");
@@ -195,7 +195,7 @@ LoginStep ScramClient::take(std::string_view said) {
   const std::string signed_text = first_ + "," + std::string(said) + "," + last;
   const std::string proof = both(client_key, sign(hash_, digest_of(hash_, client_key), signed_text));
   signature_ = sign(hash_, sign(hash_, salted, "Server Key"), signed_text);
-  return {LoginStep::Outcome::goes_on, last + ",p=" + base64_encode(BytesView::of(proof)), {}};
+  return {SaslStep::Outcome::goes_on, last + ",p=" + base64_encode(BytesView::of(proof)), {}};
 }
 
 }  // namespace ottla

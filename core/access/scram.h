@@ -44,7 +44,7 @@ struct ScramCredential {
 ScramCredential make_credential(ScramMechanism mechanism, std::string_view salted_password, std::string_view salt,
                                 int32_t iterations);
 
-class ScramServer final : public LoginServer {
+class ScramServer final : public SaslServer {
  public:
   // Finds a user's credential. A user without one gets an invented salt, and is refused at the end like everybody whose
   // password is wrong.
@@ -52,12 +52,12 @@ class ScramServer final : public LoginServer {
   // `secret` decides the invented salts: whoever asks a node twice gets the same one, as for a user that exists.
   ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy);
 
-  LoginStep take(std::string_view said) override;
+  SaslStep take(std::string_view said) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
-  LoginStep begin(std::string_view said);
-  LoginStep check(std::string_view said);
+  SaslStep begin(std::string_view said);
+  SaslStep check(std::string_view said);
 
   Sha2 hash_;
   Find find_;
@@ -71,12 +71,12 @@ class ScramServer final : public LoginServer {
   bool has_begun_ = false;
 };
 
-class ScramClient final : public LoginClient {
+class ScramClient final : public SaslClient {
  public:
   ScramClient(ScramMechanism mechanism, std::string user, std::string password, Entropy& entropy);
 
   std::string begin() override;
-  LoginStep take(std::string_view said) override;
+  SaslStep take(std::string_view said) override;
 
  private:
   Sha2 hash_;

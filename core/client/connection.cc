@@ -15,10 +15,10 @@ namespace {
 
 constexpr auto kUnsupportedVersion = static_cast<int16_t>(ErrorCode::unsupported_version);
 
-std::unique_ptr<LoginClient> make_login(const ClientCredentials& who, Entropy& entropy) {
+std::unique_ptr<SaslClient> make_login(const ClientCredentials& who, Entropy& entropy) {
   if (const auto scram = find_scram_mechanism(who.mechanism))
     return std::make_unique<ScramClient>(*scram, who.user, who.password, entropy);
-  return std::make_unique<OneMessageClient>(who.mechanism == kPlainMechanism ? plain_message(who.user, who.password)
+  return std::make_unique<SingleMessageSaslClient>(who.mechanism == kPlainMechanism ? plain_message(who.user, who.password)
                                                                              : bearer_message(who.password));
 }
 
@@ -158,9 +158,9 @@ void ClientConnection::take_login_step(const ClientAnswer& answer, Instant now) 
   wire::SaslAuthenticateResponse response;
   if (!answer.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
   if (response.error_code != 0) return refuse(std::string(response.error_message.or_empty().view()));
-  const LoginStep step = login_->take(response.auth_bytes.view().text());
-  if (step.outcome == LoginStep::Outcome::goes_on) return say(step.answer, now);
-  if (step.outcome == LoginStep::Outcome::refused) return refuse(step.why);
+  const SaslStep step = login_->take(response.auth_bytes.view().text());
+  if (step.outcome == SaslStep::Outcome::goes_on) return say(step.answer, now);
+  if (step.outcome == SaslStep::Outcome::refused) return refuse(step.why);
   login_.reset();
   ready_ = true;
 }

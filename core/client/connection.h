@@ -142,7 +142,7 @@ class ClientConnection {
   std::deque<ClientAnswer> answers_;
   std::map<int16_t, wire::Versions> versions_;  // that the broker knows
   std::map<std::string, int16_t, std::less<>> features_;
-  std::unique_ptr<LoginClient> login_;
+  std::unique_ptr<SaslClient> login_;
   std::string refusal_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;

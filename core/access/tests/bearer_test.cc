@@ -10,10 +10,10 @@ namespace {
 
 // The user that has logged in, or why nobody has.
 std::string bearer_of(const std::string& message) {
-  const login_testing::FewTokens tokens;
-  BearerServer server(tokens, Timestamp::from_ms(0), login_testing::is_alice);
-  const LoginStep step = server.take(message);
-  return step.outcome == LoginStep::Outcome::done ? server.user() : step.why;
+  const sasl_testing::FewTokens tokens;
+  BearerServer server(tokens, Timestamp::from_ms(0), sasl_testing::is_alice);
+  const SaslStep step = server.take(message);
+  return step.outcome == SaslStep::Outcome::done ? server.user() : step.why;
 }
 
 TEST(Bearer, is_the_user_that_the_token_names) {

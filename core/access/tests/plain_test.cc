@@ -15,16 +15,16 @@ class PlainTest : public testing::Test {
       return kind == mechanism ? password(user) : std::nullopt;
     };
     PlainServer server(find, "secret", known);
-    LoginStep step = server.take(message);
-    if (step.outcome == LoginStep::Outcome::works) {
+    SaslStep step = server.take(message);
+    if (step.outcome == SaslStep::Outcome::works) {
       ++work_count;
       step = server.take(step.work());
     }
-    return step.outcome == LoginStep::Outcome::done;
+    return step.outcome == SaslStep::Outcome::done;
   }
 
   ScramMechanism mechanism = ScramMechanism::sha512;
-  login_testing::Password password{mechanism};
+  sasl_testing::Password password{mechanism};
   const std::string right = plain_message("alice", "pencil");
   KnownPasswords known;
   int work_count = 0;
@@ -33,7 +33,7 @@ class PlainTest : public testing::Test {
 TEST_F(PlainTest, checks_a_password_against_either_kind_of_credential) {
   for (const auto kind : {ScramMechanism::sha512, ScramMechanism::sha256}) {
     mechanism = kind;
-    password = login_testing::Password(kind);
+    password = sasl_testing::Password(kind);
     EXPECT_TRUE(gets_in(right));
     EXPECT_FALSE(gets_in(plain_message("alice", "pencils")));
     EXPECT_FALSE(gets_in(plain_message("bob", "pencil")));
@@ -45,7 +45,7 @@ TEST_F(PlainTest, remembers_a_password_until_the_credential_changes) {
   EXPECT_TRUE(gets_in(right));
   EXPECT_TRUE(gets_in(right));
   EXPECT_EQ(work_count, 1);
-  password = login_testing::Password(mechanism, "pen");
+  password = sasl_testing::Password(mechanism, "pen");
   EXPECT_FALSE(gets_in(right));
   EXPECT_FALSE(gets_in(right)) << "a wrong password is not remembered";
 }

@@ -16,9 +16,9 @@ Digest hash_once(Sha2 kind, BytesView password, BytesView salt, int32_t) { retur
 
 namespace {
 
-using namespace login_testing;
+using namespace sasl_testing;
 using Messages = std::vector<std::string>;
-using Outcome = LoginStep::Outcome;
+using Outcome = SaslStep::Outcome;
 
 std::string without_proof(const std::string& last) { return last.substr(0, last.rfind(",p=")); }
 
@@ -26,7 +26,7 @@ void try_scram_server(ScramMechanism mechanism, const Messages& said) {
   NoEntropy entropy;
   const Password password(mechanism);
   ScramServer server(mechanism, password, "secret", entropy);
-  const LoginStep first = server.take(said[0]);
+  const SaslStep first = server.take(said[0]);
   OTTLA_ASSERT(first.outcome != Outcome::done);
   for (size_t i = 1; i < said.size(); ++i) {
     if (server.take(said[i]).outcome != Outcome::done) continue;
@@ -39,7 +39,7 @@ void try_scram_client(ScramMechanism mechanism, const Messages& said) {
   NoEntropy entropy;
   ScramClient client(mechanism, "alice", "pencil", entropy);
   const std::string first = client.begin();
-  const LoginStep last = client.take(said[0]);
+  const SaslStep last = client.take(said[0]);
   OTTLA_ASSERT(last.outcome != Outcome::done);
   if (last.outcome == Outcome::refused || said.size() < 2 || client.take(said[1]).outcome != Outcome::done) return;
   const std::string from_salt = said[0].substr(said[0].find(",s=") + 3);
@@ -56,7 +56,7 @@ void try_plain(const Messages& said) {
   KnownPasswords known;
   for (const std::string& message : said) {
     PlainServer server([](ScramMechanism, std::string_view user) { return password(user); }, "secret", known);
-    LoginStep step = server.take(message);
+    SaslStep step = server.take(message);
     if (step.outcome == Outcome::works) step = server.take(step.work());
     OTTLA_ASSERT((step.outcome == Outcome::done) == (message == right || message == "alice" + right));
     OTTLA_ASSERT(step.outcome != Outcome::done || is_alice(server.user()));

@@ -7,7 +7,7 @@
 #include "core/access/scram.h"
 #include "core/base/base64.h"
 
-namespace ottla::login_testing {
+namespace ottla::sasl_testing {
 
 // Every login gets the same nonce, so a recorded login fits again.
 struct NoEntropy final : Entropy {
@@ -60,4 +60,4 @@ class Password {
   ScramCredential credential_;
 };
 
-}  // namespace ottla::login_testing
+}  // namespace ottla::sasl_testing

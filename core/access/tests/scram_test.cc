@@ -7,7 +7,7 @@
 namespace ottla {
 namespace {
 
-using Outcome = LoginStep::Outcome;
+using Outcome = SaslStep::Outcome;
 
 class Repeating final : public Entropy {
  public:
@@ -39,10 +39,10 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
     return {GetParam(), user, password, zeros_};
   }
   // How the server judges the client.
-  static LoginStep log_in(ScramClient client, ScramServer server) {
-    const LoginStep first = server.take(client.begin());
+  static SaslStep log_in(ScramClient client, ScramServer server) {
+    const SaslStep first = server.take(client.begin());
     EXPECT_EQ(first.outcome, Outcome::goes_on) << first.why;
-    const LoginStep second = client.take(first.answer);
+    const SaslStep second = client.take(first.answer);
     EXPECT_EQ(second.outcome, Outcome::goes_on) << second.why;
     return server.take(second.answer);
   }
@@ -53,8 +53,8 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
 
 TEST_P(ScramTest, lets_in_who_knows_the_password_and_nobody_else) {
   EXPECT_EQ(log_in(client("al,ice", "pencil"), server()).outcome, Outcome::done);
-  const LoginStep wrong = log_in(client("al,ice", "pencils"), server());
-  const LoginStep unknown = log_in(client("bob", "pencil"), server());
+  const SaslStep wrong = log_in(client("al,ice", "pencils"), server());
+  const SaslStep unknown = log_in(client("bob", "pencil"), server());
   EXPECT_EQ(wrong.outcome, Outcome::refused);
   EXPECT_EQ(unknown.outcome, Outcome::refused);
   EXPECT_EQ(wrong.why, unknown.why);
@@ -69,7 +69,7 @@ TEST_P(ScramTest, gives_an_unknown_user_the_same_salt_each_time) {
 TEST_P(ScramTest, believes_no_server_that_does_not_know_the_password) {
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
-  const LoginStep last = client.take(server.take(client.begin()).answer);
+  const SaslStep last = client.take(server.take(client.begin()).answer);
   std::string answer = server.take(last.answer).answer;
   answer[5] = answer[5] == 'A' ? 'B' : 'A';
   EXPECT_EQ(client.take(answer).outcome, Outcome::refused);
@@ -110,14 +110,14 @@ TEST(Scram, says_what_the_standard_says) {
       ScramMechanism::sha512, [](auto) { return credential_of(ScramMechanism::sha512, "pencil"); }, "", ones);
   const std::string first = client.begin();
   EXPECT_EQ(first, "n,,n=al=2Cice,r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA");
-  const LoginStep challenge = server.take(first);
+  const SaslStep challenge = server.take(first);
   EXPECT_EQ(challenge.answer,
             "r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB,s=c29tZSBzYWx0,i=4096");
-  const LoginStep proof = client.take(challenge.answer);
+  const SaslStep proof = client.take(challenge.answer);
   EXPECT_EQ(proof.answer,
             "c=biws,r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB,p="
             "VmKefmSL7aQnWR8aIjf2RFBHQqsc2n2v3cQL/qeKUOWeVsNAzyoe0/L4zBJc52CL+VYTgDJbw0tAIkA8dsi8pg==");
-  const LoginStep end = server.take(proof.answer);
+  const SaslStep end = server.take(proof.answer);
   EXPECT_EQ(end.answer, "v=pH9ktFRJ/+Xg0CXfhKeYXW54sYQxyCbTiLUKzk5qNxEeNdy2dacxiFiCOCMOw6Wen3+3A9S9jKoZfL6x+Tymkw==");
   EXPECT_EQ(client.take(end.answer).outcome, Outcome::done);
 }

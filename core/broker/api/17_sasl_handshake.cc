@@ -16,7 +16,7 @@ namespace {
 constexpr wire::Version kHeadersSince = 1;
 
 // The settings allow no mechanism but these.
-std::unique_ptr<LoginServer> make_login(Services& services, const BrokerListener& listener,
+std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener& listener,
                                         std::string_view mechanism) {
   const auto find = [&services](ScramMechanism kind, std::string_view user) {
     return find_credential(*services.image, kind, user);
@@ -40,7 +40,7 @@ std::unique_ptr<LoginServer> make_login(Services& services, const BrokerListener
 
 void handle_sasl_handshake(Services& services, RequestPtr request, const wire::SaslHandshakeRequest& asked) {
   wire::SaslHandshakeResponse response;
-  ClientLogin* login = request->login();
+  SaslAuthenticator* login = request->login();
   if (login == nullptr || login->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     return request->answer(response);
@@ -53,7 +53,7 @@ void handle_sasl_handshake(Services& services, RequestPtr request, const wire::S
   if (std::ranges::find(served, asked.mechanism.view()) == served.end()) {
     response.error_code = static_cast<int16_t>(ErrorCode::unsupported_sasl_mechanism);
     request->answer(response);
-    return request->end_login(LoginStep::refuse("this listener does not offer the mechanism"));
+    return request->end_login(SaslStep::refuse("this listener does not offer the mechanism"));
   }
   login->begin(std::string(asked.mechanism.view()),
                make_login(services, services.listener_of(*request), asked.mechanism.view()), *services.password_checks,

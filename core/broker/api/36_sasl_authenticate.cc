@@ -12,12 +12,12 @@
 namespace ottla {
 namespace {
 
-void tell_login_step(Request& request, const std::string& mechanism, const LoginStep& step) {
+void tell_login_step(Request& request, const std::string& mechanism, const SaslStep& step) {
   wire::SaslAuthenticateResponse response;
   const std::string refused =
       "The login with " + mechanism + " failed: " +
       (mechanism == kBearerMechanism ? "the token is refused; the node's log says why." : "wrong user or password.");
-  if (step.outcome == LoginStep::Outcome::refused) {
+  if (step.outcome == SaslStep::Outcome::refused) {
     response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);
     response.error_message = std::string_view(refused);
   } else {
@@ -25,14 +25,14 @@ void tell_login_step(Request& request, const std::string& mechanism, const Login
     response.auth_bytes = wire::Bytes(BytesView::of(step.answer));
   }
   request.answer(response);
-  if (step.outcome != LoginStep::Outcome::goes_on) request.end_login(step);
+  if (step.outcome != SaslStep::Outcome::goes_on) request.end_login(step);
 }
 
 }  // namespace
 
 void handle_sasl_authenticate(Services&, RequestPtr request, const wire::SaslAuthenticateRequest& asked) {
   wire::SaslAuthenticateResponse response;
-  ClientLogin* login = request->login();
+  SaslAuthenticator* login = request->login();
   if (login == nullptr || !login->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     response.error_message = login == nullptr ? "This listener does not ask for authentication."
@@ -41,7 +41,7 @@ void handle_sasl_authenticate(Services&, RequestPtr request, const wire::SaslAut
   }
   login->take(asked.auth_bytes.view().text(),
               [mechanism = login->mechanism(), kept = std::make_shared<RequestPtr>(std::move(request))](
-                  const LoginStep& step) { tell_login_step(**kept, mechanism, step); });
+                  const SaslStep& step) { tell_login_step(**kept, mechanism, step); });
 }
 
 }  // namespace ottla

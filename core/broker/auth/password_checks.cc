@@ -25,7 +25,7 @@ class PasswordCheck final : public Job {
 
 }  // namespace
 
-void PasswordChecks::add(const std::string& address, std::weak_ptr<ClientLogin> login) {
+void PasswordChecks::add(const std::string& address, std::weak_ptr<SaslAuthenticator> login) {
   const auto [at, is_new] = waiting_.try_emplace(address);
   if (is_new) turns_.push_back(address);
   std::erase_if(at->second, [](const auto& other) { return other.expired(); });

@@ -13,14 +13,14 @@
 
 namespace ottla {
 
-class ClientLogin;
+class SaslAuthenticator;
 
 class PasswordChecks {
  public:
   explicit PasswordChecks(Jobs& jobs) : jobs_(jobs) {}
 
   // Does the login's work when its turn comes, unless the login is gone by then.
-  void add(const std::string& address, std::weak_ptr<ClientLogin> login);
+  void add(const std::string& address, std::weak_ptr<SaslAuthenticator> login);
   // False: the job is somebody else's.
   bool completed(JobId id, const Job& job);
 
@@ -30,10 +30,10 @@ class PasswordChecks {
   void begin_next();
 
   Jobs& jobs_;
-  std::map<std::string, std::deque<std::weak_ptr<ClientLogin>>> waiting_;  // by address
+  std::map<std::string, std::deque<std::weak_ptr<SaslAuthenticator>>> waiting_;  // by address
   std::deque<std::string> turns_;                                          // of these addresses
   std::optional<JobId> job_;
-  std::weak_ptr<ClientLogin> checked_;  // by that job
+  std::weak_ptr<SaslAuthenticator> checked_;  // by that job
 };
 
 }  // namespace ottla

@@ -17,11 +17,11 @@
 
 namespace ottla {
 
-class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
+class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator> {
  public:
-  explicit ClientLogin(std::string address) : address_(std::move(address)) {}
+  explicit SaslAuthenticator(std::string address) : address_(std::move(address)) {}
 
-  void begin(std::string mechanism, std::unique_ptr<LoginServer> server, PasswordChecks& checks, bool bare) {
+  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordChecks& checks, bool bare) {
     mechanism_ = std::move(mechanism);
     server_ = std::move(server);
     checks_ = &checks;
@@ -31,11 +31,11 @@ class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
   [[nodiscard]] bool takes_bare_messages() const { return has_begun() && bare_; }
 
   // `reply` gets what the client is to hear: at once, or when its password was checked. It may end this login.
-  using Reply = std::function<void(const LoginStep&)>;
+  using Reply = std::function<void(const SaslStep&)>;
   void take(std::string_view said, Reply reply) {
     OTTLA_ASSERT(!waits());
-    LoginStep step = server_->take(said);
-    if (step.outcome != LoginStep::Outcome::works) return reply(step);
+    SaslStep step = server_->take(said);
+    if (step.outcome != SaslStep::Outcome::works) return reply(step);
     work_ = std::move(step.work);
     reply_ = std::move(reply);
     checks_->add(address_, weak_from_this());
@@ -57,7 +57,7 @@ class ClientLogin : public std::enable_shared_from_this<ClientLogin> {
  private:
   const std::string address_;
   std::string mechanism_;
-  std::unique_ptr<LoginServer> server_;
+  std::unique_ptr<SaslServer> server_;
   PasswordChecks* checks_ = nullptr;
   std::function<std::string()> work_;
   Reply reply_;

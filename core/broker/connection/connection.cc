@@ -123,7 +123,7 @@ bool Connection::begin_next() {
     fail("an API or version that is not served");
     return false;
   }
-  if (login_ != nullptr && !ClientLogin::may_ask(key)) {
+  if (login_ != nullptr && !SaslAuthenticator::may_ask(key)) {
     fail("a request before the login");
     return false;
   }
@@ -163,14 +163,14 @@ bool Connection::begin_next() {
 // The answer has its size in front, as the message has.
 void Connection::take_bare_message(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
-  login_->take(message.view().text(), [this](const LoginStep& step) {
-    if (step.outcome != LoginStep::Outcome::refused) {
+  login_->take(message.view().text(), [this](const SaslStep& step) {
+    if (step.outcome != SaslStep::Outcome::refused) {
       const size_t begin = wire::begin_frame(out_);
       out_.append(BytesView::of(step.answer));
       wire::end_frame(out_, begin, 0);
     }
     touch();
-    if (step.outcome != LoginStep::Outcome::goes_on) end_login(step);
+    if (step.outcome != SaslStep::Outcome::goes_on) end_login(step);
   });
 }
 
@@ -186,11 +186,11 @@ size_t Connection::frame_size_max() const {
   return login_ == nullptr ? most : std::min(most, all_.options_.frame_size_before_login_max);
 }
 
-void Connection::end_login(const LoginStep& step) {
+void Connection::end_login(const SaslStep& step) {
   if (!open_) return;
-  const std::shared_ptr<ClientLogin> login = login_;
+  const std::shared_ptr<SaslAuthenticator> login = login_;
   all_.login_ended(*this, *login, step);
-  if (step.outcome == LoginStep::Outcome::done) {
+  if (step.outcome == SaslStep::Outcome::done) {
     principal_ = {"User", std::string(login->user())};
     has_logged_in_ = true;
     login_.reset();

@@ -46,8 +46,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void close(std::string_view reason) override;
   void hold(Request&) override { ++held_; }
   void let_go(Request&) override;
-  ClientLogin* login() override { return login_.get(); }
-  void end_login(const LoginStep& step) override;
+  SaslAuthenticator* login() override { return login_.get(); }
+  void end_login(const SaslStep& step) override;
 
   [[nodiscard]] size_t in_flight() const { return slots_.size() - first_slot_; }
   [[nodiscard]] size_t memory() const { return receive_.capacity() + out_.capacity(); }
@@ -92,7 +92,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::shared_ptr<ClientLogin> login_;  // while the client still has to log in
+  std::shared_ptr<SaslAuthenticator> login_;  // while the client still has to log in
   bool has_logged_in_ = false;
   bool has_failed_login_ = false;  // it begins no request, and gets its answer only when it is closed
   bool is_logged_out_ = false;     // it gets the answer that it waits for, and is closed then

@@ -22,7 +22,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
   auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal));
   append_newest(*connection);
   if (has_to_log_in) {
-    connection->login_ = std::make_shared<ClientLogin>(connection->host_);
+    connection->login_ = std::make_shared<SaslAuthenticator>(connection->host_);
     lobby_.enter(id, connection->host_, now_);
   } else {
     lobby_.leave(id);
@@ -32,8 +32,8 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
   if (metrics_ != nullptr) metrics_->connection_opened();
 }
 
-void Connections::login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step) {
-  if (step.outcome == LoginStep::Outcome::done) return lobby_.leave(connection.id_);
+void Connections::login_ended(const Connection& connection, const SaslAuthenticator& login, const SaslStep& step) {
+  if (step.outcome == SaslStep::Outcome::done) return lobby_.leave(connection.id_);
   if (!refused_logins_.may_log(now_)) return;
   sink_.warn("refused a login", {{"user", login.user()},
                                  {"client", connection.host_},

@@ -82,7 +82,7 @@ class Connections {
  private:
   friend class Connection;
 
-  void login_ended(const Connection& connection, const ClientLogin& login, const LoginStep& step);
+  void login_ended(const Connection& connection, const SaslAuthenticator& login, const SaslStep& step);
   void turn_strangers_away(Effects& effects);
   [[nodiscard]] Instant idle_at() const;
   void append_newest(Connection& connection);

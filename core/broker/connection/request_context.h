@@ -24,10 +24,10 @@
 
 namespace ottla {
 
-class ClientLogin;
+class SaslAuthenticator;
 class Request;
 class RequestPool;
-struct LoginStep;
+struct SaslStep;
 
 // An answer has either a message or a body. With neither, nothing is sent.
 struct Answer {
@@ -51,9 +51,9 @@ class RequestOwner {
   virtual void hold(Request& request) = 0;
   virtual void let_go(Request& request) = 0;
   // Null if the client is known, or need not be.
-  virtual ClientLogin* login() { return nullptr; }
+  virtual SaslAuthenticator* login() { return nullptr; }
   // The client is known now, or was refused. Then the connection ends, too.
-  virtual void end_login(const LoginStep&) {}
+  virtual void end_login(const SaslStep&) {}
 };
 
 class Request {
@@ -69,8 +69,8 @@ class Request {
   [[nodiscard]] Instant received() const { return start_.received; }
   [[nodiscard]] wire::Arena& arena() { return arena_; }
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
-  [[nodiscard]] ClientLogin* login() { return start_.owner->login(); }
-  void end_login(const LoginStep& step) { start_.owner->end_login(step); }  // after the answer
+  [[nodiscard]] SaslAuthenticator* login() { return start_.owner->login(); }
+  void end_login(const SaslStep& step) { start_.owner->end_login(step); }  // after the answer
   [[nodiscard]] ListenerId listener() const { return start_.owner->listener(); }
   [[nodiscard]] ConnectionId connection() const { return start_.owner->id(); }
   [[nodiscard]] bool open() const { return start_.owner->open(); }  // the connection is still there

@@ -58,7 +58,7 @@ class BrokerHost {
   [[nodiscard]] Timestamp wall() const { return wall_; }
 
   // --- Clients
-  static constexpr ListenerId kLoginListener{1};  // asks clients to log in
+  static constexpr ListenerId kSaslListener{1};  // asks clients to log in
   std::string client_address = "127.0.0.1";       // of the next connections
   ConnectionId connect(ListenerId listener = ListenerId(0), const Principal& principal = Principal::anonymous());
   void disconnect(ConnectionId id);  // and forgets it

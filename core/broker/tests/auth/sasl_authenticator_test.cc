@@ -18,11 +18,11 @@ namespace {
 
 constexpr int16_t number(ErrorCode error) { return static_cast<int16_t>(error); }
 
-class ClientLoginTest : public testing::Test {
+class SaslAuthenticatorTest : public testing::Test {
  protected:
   using Alter = wire::AlterUserScramCredentialsRequest;
 
-  ClientLoginTest() { EXPECT_EQ(set_password("alice", "pencil"), ErrorCode::none); }
+  SaslAuthenticatorTest() { EXPECT_EQ(set_password("alice", "pencil"), ErrorCode::none); }
 
   ErrorCode set_password(std::string_view user, std::string_view password, int32_t iterations = kScramIterationsMin) {
     const std::string salt = "salt";
@@ -51,7 +51,7 @@ class ClientLoginTest : public testing::Test {
     return static_cast<ErrorCode>(told.results[0].error_code);
   }
 
-  ConnectionId connect() { return host.connect(BrokerHost::kLoginListener); }
+  ConnectionId connect() { return host.connect(BrokerHost::kSaslListener); }
   ErrorCode choose(ConnectionId client, std::string_view mechanism = "SCRAM-SHA-512", wire::Version version = 1) {
     wire::SaslHandshakeRequest request;
     request.mechanism = mechanism;
@@ -67,11 +67,11 @@ class ClientLoginTest : public testing::Test {
     sim::SeededEntropy entropy(7);
     ScramClient side(ScramMechanism::sha512, user, password, entropy);
     EXPECT_EQ(choose(client), ErrorCode::none);
-    const LoginStep proof = side.take(say(client, side.begin()).auth_bytes.view().text());
-    EXPECT_EQ(proof.outcome, LoginStep::Outcome::goes_on) << proof.why;
+    const SaslStep proof = side.take(say(client, side.begin()).auth_bytes.view().text());
+    EXPECT_EQ(proof.outcome, SaslStep::Outcome::goes_on) << proof.why;
     const auto& last = say(client, proof.answer);
     if (last.error_code == 0) {
-      EXPECT_EQ(side.take(last.auth_bytes.view().text()).outcome, LoginStep::Outcome::done);
+      EXPECT_EQ(side.take(last.auth_bytes.view().text()).outcome, SaslStep::Outcome::done);
     }
     return static_cast<ErrorCode>(last.error_code);
   }
@@ -95,7 +95,7 @@ class ClientLoginTest : public testing::Test {
   ConnectionId admin = host.connect();
 };
 
-TEST_F(ClientLoginTest, lets_a_user_ask_after_the_login) {
+TEST_F(SaslAuthenticatorTest, lets_a_user_ask_after_the_login) {
   const ConnectionId client = connect();
   host.ask<wire::ApiVersionsResponse>(client, wire::ApiVersionsRequest(), 0);
   EXPECT_EQ(log_in(client, "alice", "pencil"), ErrorCode::none);
@@ -103,7 +103,7 @@ TEST_F(ClientLoginTest, lets_a_user_ask_after_the_login) {
   EXPECT_EQ(choose(client), ErrorCode::illegal_sasl_state) << "it is known already";
 }
 
-TEST_F(ClientLoginTest, closes_the_connection_after_a_refusal_and_does_not_say_whether_the_user_exists) {
+TEST_F(SaslAuthenticatorTest, closes_the_connection_after_a_refusal_and_does_not_say_whether_the_user_exists) {
   std::string said;
   for (const auto& [user, password] : {std::pair("alice", "pencils"), std::pair("bob", "pencil")}) {
     const ConnectionId client = connect();
@@ -113,7 +113,7 @@ TEST_F(ClientLoginTest, closes_the_connection_after_a_refusal_and_does_not_say_w
   }
 }
 
-TEST_F(ClientLoginTest, takes_nothing_but_a_login_from_a_stranger) {
+TEST_F(SaslAuthenticatorTest, takes_nothing_but_a_login_from_a_stranger) {
   ConnectionId client = connect();
   host.send(client, wire::MetadataRequest(), 12);
   host.settle();
@@ -131,7 +131,7 @@ TEST_F(ClientLoginTest, takes_nothing_but_a_login_from_a_stranger) {
   EXPECT_TRUE(host.closed(client));
 }
 
-TEST_F(ClientLoginTest, names_the_mechanisms_to_who_wants_another_one) {
+TEST_F(SaslAuthenticatorTest, names_the_mechanisms_to_who_wants_another_one) {
   const ConnectionId client = connect();
   wire::SaslHandshakeRequest request;
   request.mechanism = "GSSAPI";
@@ -143,7 +143,7 @@ TEST_F(ClientLoginTest, names_the_mechanisms_to_who_wants_another_one) {
 }
 
 // As clients did before Kafka 1.0.
-TEST_F(ClientLoginTest, takes_bare_messages_after_the_first_version_of_the_handshake) {
+TEST_F(SaslAuthenticatorTest, takes_bare_messages_after_the_first_version_of_the_handshake) {
   for (const char* password : {"pencil", "pencils"}) {
     const ConnectionId client = connect();
     EXPECT_EQ(choose(client, "SCRAM-SHA-512", 0), ErrorCode::none);
@@ -161,11 +161,11 @@ TEST_F(ClientLoginTest, takes_bare_messages_after_the_first_version_of_the_hands
     EXPECT_EQ(host.closed(client), answer.empty());
     EXPECT_EQ(!answer.empty(), std::string_view(password) == "pencil");
     if (answer.empty()) continue;
-    EXPECT_EQ(side.take(answer).outcome, LoginStep::Outcome::done);
+    EXPECT_EQ(side.take(answer).outcome, SaslStep::Outcome::done);
   }
 }
 
-TEST_F(ClientLoginTest, gives_up_clients_that_do_not_log_in) {
+TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
   const ConnectionId slow = connect();
   const ConnectionId known = connect();
   EXPECT_EQ(log_in(known, "alice", "pencil"), ErrorCode::none);
@@ -185,7 +185,7 @@ TEST_F(ClientLoginTest, gives_up_clients_that_do_not_log_in) {
 }
 
 // Otherwise a stranger could make the broker keep a megabyte of answers that nobody reads.
-TEST_F(ClientLoginTest, takes_only_a_few_requests_before_the_login) {
+TEST_F(SaslAuthenticatorTest, takes_only_a_few_requests_before_the_login) {
   const ConnectionId stranger = connect();
   for (size_t i = 0; i < limits::kRequestsBeforeLoginMax; ++i)
     EXPECT_EQ(host.ask<wire::ApiVersionsResponse>(stranger, wire::ApiVersionsRequest(), 0).error_code, 0);
@@ -194,7 +194,7 @@ TEST_F(ClientLoginTest, takes_only_a_few_requests_before_the_login) {
   EXPECT_TRUE(host.closed(stranger));
 }
 
-TEST_F(ClientLoginTest, forgets_a_password_that_was_changed_or_removed) {
+TEST_F(SaslAuthenticatorTest, forgets_a_password_that_was_changed_or_removed) {
   EXPECT_EQ(set_password("alice", "pen"), ErrorCode::none);
   EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::sasl_authentication_failed);
   EXPECT_EQ(log_in(connect(), "alice", "pen"), ErrorCode::none);
@@ -203,7 +203,7 @@ TEST_F(ClientLoginTest, forgets_a_password_that_was_changed_or_removed) {
   EXPECT_EQ(remove("alice"), ErrorCode::resource_not_found);
 }
 
-TEST_F(ClientLoginTest, ends_the_connections_of_a_user_whose_password_changes) {
+TEST_F(SaslAuthenticatorTest, ends_the_connections_of_a_user_whose_password_changes) {
   EXPECT_EQ(set_password("bob", "ink"), ErrorCode::none);
   const ConnectionId alice = offer_password("alice", "pencil");
   const ConnectionId bob = offer_password("bob", "ink");
@@ -220,7 +220,7 @@ TEST_F(ClientLoginTest, ends_the_connections_of_a_user_whose_password_changes) {
   EXPECT_TRUE(host.closed(bob));
 }
 
-TEST_F(ClientLoginTest, remembers_a_plain_password_until_it_changes) {
+TEST_F(SaslAuthenticatorTest, remembers_a_plain_password_until_it_changes) {
   EXPECT_FALSE(is_in(offer_password("alice", "pencils")));
   EXPECT_FALSE(is_in(offer_password("bob", "pencil")));
   EXPECT_TRUE(is_in(offer_password("alice", "pencil")));
@@ -234,7 +234,7 @@ TEST_F(ClientLoginTest, remembers_a_plain_password_until_it_changes) {
   EXPECT_TRUE(is_in(offer_password("alice", "pen")));
 }
 
-TEST_F(ClientLoginTest, checks_one_password_at_a_time_and_lets_addresses_take_turns) {
+TEST_F(SaslAuthenticatorTest, checks_one_password_at_a_time_and_lets_addresses_take_turns) {
   host.jobs_run = false;
   std::vector<ConnectionId> crowd(10);
   for (ConnectionId& one : crowd) one = offer_password("alice", "guess");
@@ -250,7 +250,7 @@ TEST_F(ClientLoginTest, checks_one_password_at_a_time_and_lets_addresses_take_tu
   EXPECT_FALSE(host.has_answer(crowd[2]));
 }
 
-TEST_F(ClientLoginTest, takes_no_second_message_while_a_password_is_checked) {
+TEST_F(SaslAuthenticatorTest, takes_no_second_message_while_a_password_is_checked) {
   for (const std::string_view password : {"pencils", "pencil"}) {
     const ConnectionId client = connect();
     EXPECT_EQ(choose(client, "PLAIN", 0), ErrorCode::none);
@@ -264,13 +264,13 @@ TEST_F(ClientLoginTest, takes_no_second_message_while_a_password_is_checked) {
   }
 }
 
-TEST_F(ClientLoginTest, keeps_passwords_over_a_restart) {
+TEST_F(SaslAuthenticatorTest, keeps_passwords_over_a_restart) {
   host.stop();
   host.start();
   EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::none);
 }
 
-TEST_F(ClientLoginTest, refuses_credentials_that_cannot_be) {
+TEST_F(SaslAuthenticatorTest, refuses_credentials_that_cannot_be) {
   EXPECT_EQ(set_password("bob", "x", kScramIterationsMin - 1), ErrorCode::unacceptable_credential);
   EXPECT_EQ(set_password("bob", "x", kScramIterationsMax + 1), ErrorCode::unacceptable_credential);
   EXPECT_EQ(set_password("", "x"), ErrorCode::unacceptable_credential);
@@ -286,7 +286,7 @@ TEST_F(ClientLoginTest, refuses_credentials_that_cannot_be) {
   EXPECT_EQ(change(request), ErrorCode::unsupported_sasl_mechanism);
 }
 
-TEST_F(ClientLoginTest, describes_credentials_without_their_secrets) {
+TEST_F(SaslAuthenticatorTest, describes_credentials_without_their_secrets) {
   EXPECT_EQ(set_password("bob", "pencil", 5000), ErrorCode::none);
   using Asked = wire::DescribeUserScramCredentialsRequest;
   using Response = wire::DescribeUserScramCredentialsResponse;
