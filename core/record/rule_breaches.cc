@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-Result<std::vector<BatchRefusal>, BatchRefusal> find_rule_breaches(const BatchView& batch, const AppendRules& rules,
+Result<std::vector<BatchRefusal>, BatchRefusal> find_record_errors(const BatchView& batch, const AppendRules& rules,
                                                                    DecompressionScratch& scratch, size_t count_max) {
   std::vector<BatchRefusal> breaches;
   RecordIterator records(batch, scratch, rules.uncompressed_size_max);

@@ -10,13 +10,13 @@
 namespace ottla {
 
 // Whether the flaw is a single record's breach of a topic's rule: the batch can be read all the same.
-constexpr bool is_rule_breach(BatchFlaw flaw) {
+constexpr bool is_record_error(BatchFlaw flaw) {
   return flaw == BatchFlaw::key_missing || flaw == BatchFlaw::timestamp_out_of_range;
 }
 
 // Walks the batch once more and lists the breaches, at most `count_max`, in the order of the records. A record that
 // breaks both rules is listed for its key, as in Kafka. Fails where the batch turns out to be unreadable further on.
-Result<std::vector<BatchRefusal>, BatchRefusal> find_rule_breaches(const BatchView& batch, const AppendRules& rules,
+Result<std::vector<BatchRefusal>, BatchRefusal> find_record_errors(const BatchView& batch, const AppendRules& rules,
                                                                    DecompressionScratch& scratch, size_t count_max);
 
 }  // namespace ottla

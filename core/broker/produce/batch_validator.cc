@@ -24,8 +24,8 @@ BatchProblem needs_job() { return {.sentence = {}, .records = {}, .too_large_for
 BatchProblem BatchIntake::find_problem(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
                                        Where where) {
   std::vector<BatchRefusal> breaches;
-  if (is_rule_breach(refusal.flaw)) {
-    auto found = find_rule_breaches(batch, rules, scratch_, limits::kRecordErrorsMax);
+  if (is_record_error(refusal.flaw)) {
+    auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
     if (found.ok()) {
       breaches = std::move(*found);
     } else {

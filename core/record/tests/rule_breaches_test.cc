@@ -35,7 +35,7 @@ AppendRules strict_rules() {
   return rules;
 }
 
-TEST(RuleBreaches, lists_every_record_that_breaks_a_rule) {
+TEST(RecordErrors, lists_every_record_that_breaks_a_rule) {
   for (const auto compression : {CompressionType::none, CompressionType::gzip}) {
     const Bytes bytes = twelve_records(compression);
     const auto batch = BatchView::only(bytes);
@@ -43,24 +43,24 @@ TEST(RuleBreaches, lists_every_record_that_breaks_a_rule) {
     DecompressionScratch scratch;
     const auto first = check_append(*batch, strict_rules(), scratch);
     ASSERT_FALSE(first.ok());
-    EXPECT_TRUE(is_rule_breach(first.error().flaw));
+    EXPECT_TRUE(is_record_error(first.error().flaw));
 
-    const auto all = find_rule_breaches(*batch, strict_rules(), scratch, 100);
+    const auto all = find_record_errors(*batch, strict_rules(), scratch, 100);
     ASSERT_TRUE(all.ok());
     EXPECT_THAT(*all, ElementsAre(BatchRefusal(BatchFlaw::key_missing, 0), BatchRefusal(BatchFlaw::key_missing, 3),
                                   BatchRefusal(BatchFlaw::key_missing, 6), BatchRefusal(BatchFlaw::key_missing, 9),
                                   BatchRefusal(BatchFlaw::timestamp_out_of_range, 11)));
-    EXPECT_EQ(find_rule_breaches(*batch, strict_rules(), scratch, 2)->size(), 2U);
-    EXPECT_TRUE(find_rule_breaches(*batch, AppendRules(), scratch, 100)->empty());
+    EXPECT_EQ(find_record_errors(*batch, strict_rules(), scratch, 2)->size(), 2U);
+    EXPECT_TRUE(find_record_errors(*batch, AppendRules(), scratch, 100)->empty());
   }
 }
 
-TEST(RuleBreaches, reports_a_batch_that_decompresses_to_too_much) {
+TEST(RecordErrors, reports_a_batch_that_decompresses_to_too_much) {
   const Bytes bytes = twelve_records(CompressionType::gzip);
   AppendRules rules = strict_rules();
   rules.uncompressed_size_max = 20;
   DecompressionScratch scratch;
-  const auto found = find_rule_breaches(BatchView::only(bytes).value(), rules, scratch, 100);
+  const auto found = find_record_errors(BatchView::only(bytes).value(), rules, scratch, 100);
   ASSERT_FALSE(found.ok());
   EXPECT_EQ(found.error().flaw, BatchFlaw::uncompressed_too_large);
 }
