@@ -13,39 +13,39 @@ namespace {
 
 constexpr std::string_view kEverywhere = "*";
 
-bool applies(const AccessRule& rule, const AccessRules::Asker& asker) {
+bool applies(const StandardAcl& rule, const Authorizer::Asker& asker) {
   const bool is_meant = rule.principal == asker.principal || rule.principal == Principal::everyone();
   return is_meant && (rule.host == kEverywhere || rule.host == asker.host);
 }
 
-bool denies(const AccessRule& rule, AclOperation operation) {
+bool denies(const StandardAcl& rule, AclOperation operation) {
   return rule.permission == AclPermission::deny && (rule.operation == operation || rule.operation == AclOperation::all);
 }
-bool allows(const AccessRule& rule, AclOperation operation) {
+bool allows(const StandardAcl& rule, AclOperation operation) {
   return rule.permission == AclPermission::allow && operation_allows(rule.operation, operation);
 }
 
 }  // namespace
 
-std::string AccessRule::text() const {
+std::string StandardAcl::text() const {
   return std::string(acl_permission_name(permission)) + " " + std::string(acl_operation_name(operation)) + " on " +
          std::string(resource_type_name(resource.type)) + " " + resource.name +
          (resource.pattern == PatternType::prefixed ? "... for " : " for ") + principal.text() + " from " + host;
 }
 
-bool AccessRule::says_the_same(const AccessRule& other) const {
+bool StandardAcl::is_equivalent(const StandardAcl& other) const {
   return resource == other.resource && principal == other.principal && host == other.host &&
          operation == other.operation && permission == other.permission;
 }
 
-bool AccessRuleFilter::matches(const AccessRule& rule) const {
+bool StandardAclFilter::matches(const StandardAcl& rule) const {
   return resource.matches(rule.resource) && (!principal || *principal == rule.principal.text()) &&
          (!host || *host == rule.host) && (operation == AclOperation::any || operation == rule.operation) &&
          (permission == AclPermission::any || permission == rule.permission);
 }
 
-std::vector<AccessRule> read_rules(const MetadataImage& image) {
-  std::vector<AccessRule> rules;
+std::vector<StandardAcl> read_acls(const MetadataImage& image) {
+  std::vector<StandardAcl> rules;
   wire::Arena arena;
   image.for_each_opaque_record(
       [&](BytesView bytes) {
@@ -65,19 +65,19 @@ std::vector<AccessRule> read_rules(const MetadataImage& image) {
   return rules;
 }
 
-bool AccessRules::are_wanted(const MetadataImage& image, const SettingValues& node) {
+bool Authorizer::are_wanted(const MetadataImage& image, const SettingValues& node) {
   return image.feature(kSecure) != 0 || !node.get(settings::kAuthorizerClassName).empty();
 }
 
-AccessRules::AccessRules(const std::vector<AccessRule>& rules) {
-  for (const AccessRule& rule : rules) {
+Authorizer::Authorizer(const std::vector<StandardAcl>& rules) {
+  for (const StandardAcl& rule : rules) {
     const bool is_prefix = rule.resource.pattern == PatternType::prefixed;
     if (is_prefix) prefix_sizes_.insert(rule.resource.name.size());
     (is_prefix ? prefixed_ : exact_)[{rule.resource.type, rule.resource.name}].push_back(rule);
   }
 }
 
-AccessRules::AccessRules(const MetadataImage& image, const SettingValues& node) : AccessRules(read_rules(image)) {
+Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : Authorizer(read_acls(image)) {
   if (image.feature(kSecure) != 0) {
     super_users_.insert({"User", std::string(kAdmin)});
     return;
@@ -93,7 +93,7 @@ AccessRules::AccessRules(const MetadataImage& image, const SettingValues& node) 
 }
 
 template <class Visit>
-void AccessRules::for_each_of(ResourceType type, std::string_view name, Visit&& visit) const {
+void Authorizer::for_each_of(ResourceType type, std::string_view name, Visit&& visit) const {
   const auto visit_all = [&](const RuleMap& rules, std::string_view key) {
     const auto found = rules.find(std::pair(type, key));
     return found == rules.end() || std::ranges::all_of(found->second, visit);
@@ -104,13 +104,13 @@ void AccessRules::for_each_of(ResourceType type, std::string_view name, Visit&& 
   }
 }
 
-AccessRules::Verdict AccessRules::judge(const Asker& asker, AclOperation operation, ResourceType type,
+Authorizer::Verdict Authorizer::judge(const Asker& asker, AclOperation operation, ResourceType type,
                                         std::string_view name) const {
   if (super_users_.contains(asker.principal)) return {.allowed = true};
-  const AccessRule* allowing = nullptr;
-  const AccessRule* denying = nullptr;
+  const StandardAcl* allowing = nullptr;
+  const StandardAcl* denying = nullptr;
   bool has_rules = false;
-  for_each_of(type, name, [&](const AccessRule& rule) {
+  for_each_of(type, name, [&](const StandardAcl& rule) {
     has_rules = true;
     if (!applies(rule, asker)) return true;
     if (denies(rule, operation)) denying = &rule;
@@ -122,7 +122,7 @@ AccessRules::Verdict AccessRules::judge(const Asker& asker, AclOperation operati
   return {.allowed = !has_rules && allows_without_rules_};
 }
 
-bool AccessRules::allows_some(const Asker& asker, AclOperation operation, ResourceType type) const {
+bool Authorizer::authorize_by_resource_type(const Asker& asker, AclOperation operation, ResourceType type) const {
   if (super_users_.contains(asker.principal)) return true;
   // There is always a name without rules, unless one denies them all.
   if (allows_without_rules_) {
@@ -134,12 +134,12 @@ bool AccessRules::allows_some(const Asker& asker, AclOperation operation, Resour
     return std::ranges::any_of(rules, [&](const auto& entry) {
       if (entry.first.first != type) return false;
       const bool is_allowed = std::ranges::any_of(
-          entry.second, [&](const AccessRule& rule) { return applies(rule, asker) && allows(rule, operation); });
+          entry.second, [&](const StandardAcl& rule) { return applies(rule, asker) && allows(rule, operation); });
       if (!is_allowed) return false;
       const auto& name = entry.first.second;
       if (&rules == &exact_ && name != kAnyResourceName) return judge(asker, operation, type, name).allowed;
       bool is_denied = false;
-      const auto look = [&](const AccessRule& rule) {
+      const auto look = [&](const StandardAcl& rule) {
         const bool covers = rule.resource.pattern == PatternType::prefixed || rule.resource.name == kAnyResourceName;
         is_denied |= covers && applies(rule, asker) && denies(rule, operation);
         return !is_denied;
@@ -151,7 +151,7 @@ bool AccessRules::allows_some(const Asker& asker, AclOperation operation, Resour
   return is_open(exact_) || is_open(prefixed_);
 }
 
-int32_t AccessRules::allowed_operations(const Asker& asker, ResourceType type, std::string_view name) const {
+int32_t Authorizer::authorized_operations(const Asker& asker, ResourceType type, std::string_view name) const {
   int32_t bits = 0;
   for (const AclOperation operation : operations_on(type)) {
     if (judge(asker, operation, type, name).allowed) bits |= 1 << static_cast<int>(operation);

@@ -27,7 +27,7 @@
 
 namespace ottla {
 
-struct AccessRule {
+struct StandardAcl {
   Uuid id;
   ResourcePattern resource;
   Principal principal;  // "User:*" is everybody
@@ -37,22 +37,22 @@ struct AccessRule {
 
   [[nodiscard]] std::string text() const;  // "DENY WRITE on TOPIC orders for User:alice from *"
   // Two rules that say the same have different ids.
-  [[nodiscard]] bool says_the_same(const AccessRule& other) const;
+  [[nodiscard]] bool is_equivalent(const StandardAcl& other) const;
 };
 
 // Selects rules to list or to delete.
-struct AccessRuleFilter {
+struct StandardAclFilter {
   ResourcePatternFilter resource;
   std::optional<std::string> principal;
   std::optional<std::string> host;
   AclOperation operation = AclOperation::any;
   AclPermission permission = AclPermission::any;
-  [[nodiscard]] bool matches(const AccessRule& rule) const;
+  [[nodiscard]] bool matches(const StandardAcl& rule) const;
 };
 
 // Reads the filter of DescribeAcls or DeleteAcls, which have the same members.
 template <class Asked>
-AccessRuleFilter read_filter(const Asked& asked) {
+StandardAclFilter read_filter(const Asked& asked) {
   const auto text = [](const wire::Nullable<wire::String>& part) {
     return part.is_null() ? std::nullopt : std::optional(std::string(part->view()));
   };
@@ -64,9 +64,9 @@ AccessRuleFilter read_filter(const Asked& asked) {
           .permission = static_cast<AclPermission>(asked.permission_type)};
 }
 
-std::vector<AccessRule> read_rules(const MetadataImage& image);
+std::vector<StandardAcl> read_acls(const MetadataImage& image);
 
-class AccessRules {
+class Authorizer {
  public:
   // The user who wants to do something, and its address.
   struct Asker {
@@ -75,23 +75,23 @@ class AccessRules {
   };
   struct Verdict {
     bool allowed = false;
-    const AccessRule* by = nullptr;  // the rule that decides; null: a super user, or there is none
+    const StandardAcl* by = nullptr;  // the rule that decides; null: a super user, or there is none
   };
 
   // Only these rules: nobody is a super user.
-  explicit AccessRules(const std::vector<AccessRule>& rules);
+  explicit Authorizer(const std::vector<StandardAcl>& rules);
   // The rules of the image. Unless the cluster is secure (core/metadata/features.h), super.users and
   // allow.everyone.if.no.acl.found are the node's.
-  AccessRules(const MetadataImage& image, const SettingValues& node);
+  Authorizer(const MetadataImage& image, const SettingValues& node);
   // Whether there are rules at all: in a secure cluster, and where the settings ask for them (authorizer.class.name).
   static bool are_wanted(const MetadataImage& image, const SettingValues& node);
 
   [[nodiscard]] Verdict judge(const Asker& asker, AclOperation operation, ResourceType type,
                               std::string_view name) const;
   // Whether there may be some resource of this type with which it may do that. A producer needs no more to begin.
-  [[nodiscard]] bool allows_some(const Asker& asker, AclOperation operation, ResourceType type) const;
+  [[nodiscard]] bool authorize_by_resource_type(const Asker& asker, AclOperation operation, ResourceType type) const;
   // The operations that it may do with a resource, as a bit for each.
-  [[nodiscard]] int32_t allowed_operations(const Asker& asker, ResourceType type, std::string_view name) const;
+  [[nodiscard]] int32_t authorized_operations(const Asker& asker, ResourceType type, std::string_view name) const;
 
  private:
   using Key = std::pair<ResourceType, std::string>;
@@ -102,7 +102,7 @@ class AccessRules {
       return std::pair(a.first, std::string_view(a.second)) < std::pair(b.first, std::string_view(b.second));
     }
   };
-  using RuleMap = std::map<Key, std::vector<AccessRule>, KeyLess>;
+  using RuleMap = std::map<Key, std::vector<StandardAcl>, KeyLess>;
 
   // Calls visit(rule) for the rules of a resource until it returns false.
   template <class Visit>

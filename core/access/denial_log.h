@@ -12,19 +12,19 @@
 namespace ottla {
 
 // A right that a client lacks. It points into the rules.
-struct MissingRight {
-  MissingRight(AclOperation wanted, ResourceType on, std::string_view named, const AccessRules::Verdict& verdict)
+struct DeniedAction {
+  DeniedAction(AclOperation wanted, ResourceType on, std::string_view named, const Authorizer::Verdict& verdict)
       : operation(wanted), type(on), name(named.substr(0, limits::kTopicNameSizeMax)), denied_by(verdict.by) {}
 
   AclOperation operation;
   ResourceType type;
   std::string name;
-  const AccessRule* denied_by;  // null: no rule allows it
+  const StandardAcl* denied_by;  // null: no rule allows it
 };
 
-class RefusalLog {
+class DenialLog {
  public:
-  void tell(LogSink& sink, Instant now, const AccessRules::Asker& asker, const MissingRight& right) {
+  void tell(LogSink& sink, Instant now, const Authorizer::Asker& asker, const DeniedAction& right) {
     if (!lines_.may_log(now)) return;
     sink.warn("refused a request",
               {{"user", asker.principal.text()},

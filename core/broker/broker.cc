@@ -219,7 +219,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   services.fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
   const bool rules_changed = first || delta.acls_changed() || delta.features_changed();
-  if (rules_changed && AccessRules::are_wanted(*services.image, *options.settings)) {
+  if (rules_changed && Authorizer::are_wanted(*services.image, *options.settings)) {
     services.rules = &rules.emplace(*services.image, *options.settings);
   }
   lost_nodes.apply(delta, now);

@@ -110,8 +110,8 @@ struct Broker::Parts final : RequestSink {
   Markers markers{services};
   std::unique_ptr<TransactionCoordinators> transactions;
   std::unique_ptr<Registration> registration;
-  std::optional<AccessRules> rules;  // if the settings ask for them
-  RefusalLog refusals;
+  std::optional<Authorizer> rules;  // if the settings ask for them
+  DenialLog refusals;
   Services services;
   std::vector<ReplicationEnvelope> copies;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;

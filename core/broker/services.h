@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-class AccessRules;
+class Authorizer;
 class BatchIntake;
 class ColdReads;
 class FetchSessions;
@@ -27,7 +27,7 @@ class Markers;
 class Metrics;
 class PasswordChecks;
 class ProducerIds;
-class RefusalLog;
+class DenialLog;
 class RefusedBatches;
 class ReplicaManager;
 class TopicRulesCache;
@@ -41,8 +41,8 @@ struct Services {
   std::string cluster_id;
   std::string login_secret;  // see BrokerOptions
   PasswordChecks* password_checks = nullptr;
-  const AccessRules* rules = nullptr;  // null: everybody may do everything
-  RefusalLog* refusals = nullptr;
+  const Authorizer* rules = nullptr;  // null: everybody may do everything
+  DenialLog* refusals = nullptr;
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
   const LostNodes* lost_nodes = nullptr;
   bool serves_closest_copy = false;    // consumers may read from followers (replica.selector.class)

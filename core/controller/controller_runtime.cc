@@ -116,8 +116,8 @@ OperationContext ControllerRuntime::context() const {
   return {*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
 }
 
-const AccessRules* ControllerRuntime::rules() {
-  if (!AccessRules::are_wanted(*latest(), *options_.node)) return nullptr;
+const Authorizer* ControllerRuntime::rules() {
+  if (!Authorizer::are_wanted(*latest(), *options_.node)) return nullptr;
   if (!rules_) rules_.emplace(*latest(), *options_.node);
   return &*rules_;
 }

@@ -131,7 +131,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void log_leaderless_partitions();
   [[nodiscard]] OperationContext context() const;
   // Of the latest image; null if the settings ask for none.
-  const AccessRules* rules();
+  const Authorizer* rules();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
   [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
     return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_question();
@@ -155,8 +155,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   ImagePtr read_;       // with all records that were read, or committed here
   ImagePtr published_;  // with all deltas that the owner has taken
   std::deque<Appended> appended_;
-  std::optional<AccessRules> rules_;  // none: the latest image may have others than when they were read
-  RefusalLog refusals_;
+  std::optional<Authorizer> rules_;  // none: the latest image may have others than when they were read
+  DenialLog refusals_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
   Offset committed_end_{0};               // 0: the log has not told yet what is committed

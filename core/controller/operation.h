@@ -37,23 +37,23 @@ struct Operation {
   DurabilityPolicies policies;  // by the image
 
   // The client that asks. `rules` is null if nobody judges it.
-  const AccessRules* rules = nullptr;
+  const Authorizer* rules = nullptr;
   const ForwardedRequest* client = nullptr;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
 
   RecordList records;
-  std::optional<MissingRight> missing{};  // the log tells the first right that may() has refused
+  std::optional<DeniedAction> missing{};  // the log tells the first right that may() has refused
 
   // Whether the client has the right. Use may() where the request is refused without it, and can() elsewhere.
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
-    const AccessRules::Verdict verdict = judge(operation, type, name);
+    const Authorizer::Verdict verdict = judge(operation, type, name);
     if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
     return verdict.allowed;
   }
   [[nodiscard]] bool can(AclOperation operation, ResourceType type, std::string_view name) const {
     return judge(operation, type, name).allowed;
   }
-  [[nodiscard]] AccessRules::Verdict judge(AclOperation operation, ResourceType type, std::string_view name) const {
+  [[nodiscard]] Authorizer::Verdict judge(AclOperation operation, ResourceType type, std::string_view name) const {
     if (rules == nullptr) return {.allowed = true};
     return rules->judge({client->principal, client->client_host}, operation, type, name);
   }
@@ -83,7 +83,7 @@ struct Refusal {
 struct Outcome {
   RecordList records;
   ControllerResponse response;
-  std::optional<MissingRight> missing{};
+  std::optional<DeniedAction> missing{};
 };
 
 struct OperationContext {
@@ -93,7 +93,7 @@ struct OperationContext {
   Entropy& entropy;
   Offset next_offset;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  const AccessRules* rules = nullptr;       // of the image; null: clients may do everything
+  const Authorizer* rules = nullptr;       // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
 };
 // Runs the operation for the request.

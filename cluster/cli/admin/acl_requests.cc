@@ -30,11 +30,11 @@ std::string pattern_text(const ResourcePattern& pattern) {
   return pattern.name + (pattern.pattern == PatternType::prefixed ? "*" : "");
 }
 
-void create_rules(ClusterClient& client, const std::vector<AccessRule>& rules) {
+void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) {
   using Request = wire::CreateAclsRequest;
   const auto creations = client.arena().array<Request::Creation>(rules.size());
   for (size_t i = 0; i < rules.size(); ++i) {
-    const AccessRule& rule = rules[i];
+    const StandardAcl& rule = rules[i];
     creations[i] = {.resource_type = static_cast<int8_t>(rule.resource.type),
                     .resource_name = client.arena().copy(rule.resource.name),
                     .resource_pattern_type = static_cast<int8_t>(rule.resource.pattern),
@@ -49,14 +49,14 @@ void create_rules(ClusterClient& client, const std::vector<AccessRule>& rules) {
   for (const auto& result : told.results) check(result.error_code, result.error_message);
 }
 
-std::vector<AccessRule> list_rules(ClusterClient& client) {
+std::vector<StandardAcl> list_rules(ClusterClient& client) {
   wire::DescribeAclsRequest request;
   request.resource_type_filter = request.pattern_type_filter = request.operation = request.permission_type = 1;  // any
   request.resource_name_filter = request.principal_filter = request.host_filter = wire::null;
   const auto told = client.ask_at<wire::DescribeAclsResponse>(
       {}, request, [](const wire::DescribeAclsResponse& response) { return response.error_code; });
   check(told.error_code, told.error_message);
-  std::vector<AccessRule> rules;
+  std::vector<StandardAcl> rules;
   for (const auto& resource : told.resources) {
     for (const auto& acl : resource.acls) {
       rules.push_back(
@@ -72,11 +72,11 @@ std::vector<AccessRule> list_rules(ClusterClient& client) {
   return rules;
 }
 
-size_t delete_rules(ClusterClient& client, const std::vector<AccessRule>& rules) {
+size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) {
   using Request = wire::DeleteAclsRequest;
   const auto filters = client.arena().array<Request::Filter>(rules.size());
   for (size_t i = 0; i < rules.size(); ++i) {
-    const AccessRule& rule = rules[i];
+    const StandardAcl& rule = rules[i];
     filters[i] = {.resource_type_filter = static_cast<int8_t>(rule.resource.type),
                   .resource_name_filter = client.arena().copy(rule.resource.name),
                   .pattern_type_filter = static_cast<int8_t>(rule.resource.pattern),

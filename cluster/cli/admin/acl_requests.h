@@ -14,9 +14,9 @@ ResourcePattern read_pattern(ResourceType type, const std::string& text);
 std::string pattern_text(const ResourcePattern& pattern);
 
 // Both throw a Complaint if the cluster refuses.
-void create_rules(ClusterClient& client, const std::vector<AccessRule>& rules);
-std::vector<AccessRule> list_rules(ClusterClient& client);
+void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules);
+std::vector<StandardAcl> list_rules(ClusterClient& client);
 // Deletes the rules that say the same as one of these, whatever their ids. Returns how many there were.
-size_t delete_rules(ClusterClient& client, const std::vector<AccessRule>& rules);
+size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules);
 
 }  // namespace ottla::cli

@@ -46,7 +46,7 @@ Enum read_word(const char* what, const std::string& text, int last, std::string_
   throw Complaint(std::string(what) + " " + text + ": expects one of " + all);
 }
 
-AccessRule read_rule(const AclOptions& options, AclPermission permission) {
+StandardAcl read_rule(const AclOptions& options, AclPermission permission) {
   const auto type = read_word<ResourceType>("the type", options.type, kLastType, &resource_type_name);
   const std::string user = options.user.find(':') == std::string::npos ? "User:" + options.user : options.user;
   const auto principal = Principal::parse(user);
@@ -63,7 +63,7 @@ AccessRule read_rule(const AclOptions& options, AclPermission permission) {
           .permission = permission};
 }
 
-std::string rule_text(const AccessRule& rule) {
+std::string rule_text(const StandardAcl& rule) {
   const bool allows = rule.permission == AclPermission::allow;
   return rule.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(rule.operation)) + " " +
          lower_case(resource_type_name(rule.resource.type)) + " " + pattern_text(rule.resource) +
@@ -72,7 +72,7 @@ std::string rule_text(const AccessRule& rule) {
 
 void add(const AclOptions& options, AclPermission permission) {
   ClusterClient client(options);
-  const AccessRule rule = read_rule(options, permission);
+  const StandardAcl rule = read_rule(options, permission);
   create_rules(client, {rule});
   print_message(options, rule_text(rule) + ".");
 }
@@ -88,7 +88,7 @@ void remove(const AclOptions& options) {
 void list(const AclOptions& options) {
   ClusterClient client(options);
   TextTable table({"USER", "", "OPERATION", "ON", "NAME", "FROM"});
-  for (const AccessRule& rule : list_rules(client)) {
+  for (const StandardAcl& rule : list_rules(client)) {
     const bool allows = rule.permission == AclPermission::allow;
     if (!options.json) {
       table.add({rule.principal.name, allows ? "may" : "may not", lower_case(acl_operation_name(rule.operation)),
@@ -116,10 +116,10 @@ void explain(AclOptions options) {
   const bool names_only_topic =
       options.name.empty() && !find_word<ResourceType>(options.type, kLastType, &resource_type_name);
   if (names_only_topic) options.name = std::exchange(options.type, "topic");
-  const AccessRule wanted = read_rule(options, AclPermission::allow);
+  const StandardAcl wanted = read_rule(options, AclPermission::allow);
   ClusterClient client(options);
-  const std::vector<AccessRule> rules = list_rules(client);
-  const AccessRules judge(rules);
+  const std::vector<StandardAcl> rules = list_rules(client);
+  const Authorizer judge(rules);
   const auto verdict =
       judge.judge({wanted.principal, options.host}, wanted.operation, wanted.resource.type, wanted.resource.name);
   if (options.json) {

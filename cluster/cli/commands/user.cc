@@ -116,8 +116,8 @@ void set_password(const UserOptions& options, ScramMechanism mechanism, const st
   change(options, request);
 }
 
-std::vector<AccessRule> rules_of(const UserOptions& options) {
-  std::vector<AccessRule> rules;
+std::vector<StandardAcl> rules_of(const UserOptions& options) {
+  std::vector<StandardAcl> rules;
   const auto add = [&](const std::vector<std::string>& patterns, ResourceType type, AclOperation operation) {
     for (const std::string& pattern : patterns) {
       rules.push_back({.id = {},

@@ -50,11 +50,11 @@ class RulesTest : public testing::Test {
   bool may(AclOperation operation, std::string_view name, const std::string& user = "alice",
            std::string_view host = "10.0.0.1") {
     const Principal principal{"User", user};
-    return AccessRules(*image_, node_).judge({principal, host}, operation, kTopic, name).allowed;
+    return Authorizer(*image_, node_).judge({principal, host}, operation, kTopic, name).allowed;
   }
   bool may_some(AclOperation operation, const std::string& user = "alice") {
     const Principal principal{"User", user};
-    return AccessRules(*image_, node_).allows_some({principal, "10.0.0.1"}, operation, kTopic);
+    return Authorizer(*image_, node_).authorize_by_resource_type({principal, "10.0.0.1"}, operation, kTopic);
   }
 
   ImagePtr image_ = MetadataImage::empty();
@@ -163,7 +163,7 @@ TEST_F(RulesTest, go_one_by_one) {
 TEST_F(RulesTest, tell_what_a_client_may_do) {
   add({.operation = write});
   const Principal alice{"User", "alice"};
-  EXPECT_EQ(AccessRules(*image_, node_).allowed_operations({alice, "h"}, kTopic, "orders"),
+  EXPECT_EQ(Authorizer(*image_, node_).authorized_operations({alice, "h"}, kTopic, "orders"),
             1 << static_cast<int>(write) | 1 << static_cast<int>(describe));
 }
 

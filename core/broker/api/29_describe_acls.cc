@@ -18,9 +18,9 @@ void handle_describe_acls(Services& services, RequestPtr request, const wire::De
   if (!Rights(services, *request).cluster(AclOperation::describe))
     return refuse_whole<Response>(*request, asked, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = request->arena();
-  const AccessRuleFilter filter = read_filter(asked);
+  const StandardAclFilter filter = read_filter(asked);
   std::map<ResourcePattern, std::vector<Response::Acl>> found;
-  for (const AccessRule& rule : read_rules(*services.image)) {
+  for (const StandardAcl& rule : read_acls(*services.image)) {
     if (!filter.matches(rule)) continue;
     found[rule.resource].push_back({arena.copy(rule.principal.text()), arena.copy(rule.host),
                                     static_cast<int8_t>(rule.operation), static_cast<int8_t>(rule.permission)});

@@ -34,14 +34,14 @@ bool Rights::has(Right right, ResourceType type, std::string_view name) const {
 
 bool Rights::may(AclOperation operation, ResourceType type, std::string_view name) const {
   if (rules() == nullptr) return true;
-  const AccessRules::Verdict verdict = rules()->judge(asker(), operation, type, name);
+  const Authorizer::Verdict verdict = rules()->judge(asker(), operation, type, name);
   if (!verdict.allowed && !is_quiet_)
     services_->refusals->tell(*services_->sink, services_->now, asker(), {operation, type, name, verdict});
   return verdict.allowed;
 }
 
 bool Rights::writes_somewhere() const {
-  return rules() == nullptr || rules()->allows_some(asker(), AclOperation::write, ResourceType::topic) ||
+  return rules() == nullptr || rules()->authorize_by_resource_type(asker(), AclOperation::write, ResourceType::topic) ||
          cluster(AclOperation::idempotent_write);
 }
 
@@ -50,7 +50,7 @@ bool Rights::can(AclOperation operation, ResourceType type, std::string_view nam
 }
 
 int32_t Rights::operations(ResourceType type, std::string_view name) const {
-  if (rules() != nullptr) return rules()->allowed_operations(asker(), type, name);
+  if (rules() != nullptr) return rules()->authorized_operations(asker(), type, name);
   int32_t all = 0;
   for (const AclOperation operation : operations_on(type)) all |= 1 << static_cast<int>(operation);
   return all;

@@ -92,8 +92,8 @@ class Rights {
  private:
   [[nodiscard]] bool has(Right right, ResourceType type, std::string_view name) const;
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) const;
-  [[nodiscard]] const AccessRules* rules() const { return services_->rules; }
-  [[nodiscard]] AccessRules::Asker asker() const { return {request_->principal(), request_->client_host()}; }
+  [[nodiscard]] const Authorizer* rules() const { return services_->rules; }
+  [[nodiscard]] Authorizer::Asker asker() const { return {request_->principal(), request_->client_host()}; }
 
   const Services* services_;
   const Request* request_;

@@ -13,7 +13,7 @@ namespace {
 
 Refusal invalid(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
 
-Refusal read(const wire::CreateAclsRequest::Creation& requested, AccessRule& rule) {
+Refusal read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& rule) {
   rule.resource = {static_cast<ResourceType>(requested.resource_type),
                    static_cast<PatternType>(requested.resource_pattern_type), std::string(requested.resource_name.view())};
   rule.host = requested.host.view();
@@ -36,7 +36,7 @@ Refusal read(const wire::CreateAclsRequest::Creation& requested, AccessRule& rul
   return {};
 }
 
-wire::AccessControlEntryRecord record_of(const AccessRule& rule, std::string_view principal) {
+wire::AccessControlEntryRecord record_of(const StandardAcl& rule, std::string_view principal) {
   wire::AccessControlEntryRecord record;
   record.id = rule.id;
   record.resource_type = static_cast<int8_t>(rule.resource.type);
@@ -49,7 +49,7 @@ wire::AccessControlEntryRecord record_of(const AccessRule& rule, std::string_vie
   return record;
 }
 
-void describe_in(wire::DeleteAclsResponse::MatchingAcl& result, const AccessRule& rule, const Operation& operation) {
+void describe_in(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAcl& rule, const Operation& operation) {
   result.error_message = wire::null;
   result.resource_type = static_cast<int8_t>(rule.resource.type);
   result.resource_name = operation.text(rule.resource.name);
@@ -63,12 +63,12 @@ void describe_in(wire::DeleteAclsResponse::MatchingAcl& result, const AccessRule
 }  // namespace
 
 wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAclsRequest& request) {
-  std::vector<AccessRule> there = read_rules(operation.image);
+  std::vector<StandardAcl> there = read_acls(operation.image);
   const auto results = operation.arena.array<wire::CreateAclsResponse::CreationResult>(request.creations.size());
   for (size_t i = 0; i < results.size(); ++i) {
-    AccessRule rule;
+    StandardAcl rule;
     Refusal refusal = read(request.creations[i], rule);
-    const bool exists = std::ranges::any_of(there, [&](const AccessRule& other) { return other.says_the_same(rule); });
+    const bool exists = std::ranges::any_of(there, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
     if (!refusal && !exists && there.size() >= limits::kAccessRulesMax)
       refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " rules already."};
     refusal.write_to(results[i], operation);
@@ -84,14 +84,14 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
 
 wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAclsRequest& request) {
   using Response = wire::DeleteAclsResponse;
-  const std::vector<AccessRule> there = read_rules(operation.image);
+  const std::vector<StandardAcl> there = read_acls(operation.image);
   std::set<Uuid> removed;  // two filters may select the same rule
   const auto results = operation.arena.array<Response::FilterResult>(request.filters.size());
   for (size_t i = 0; i < results.size(); ++i) {
     results[i].error_message = wire::null;
-    const AccessRuleFilter filter = read_filter(request.filters[i]);
-    std::vector<const AccessRule*> matching;
-    for (const AccessRule& rule : there) {
+    const StandardAclFilter filter = read_filter(request.filters[i]);
+    std::vector<const StandardAcl*> matching;
+    for (const StandardAcl& rule : there) {
       const bool goes_along = is_planted(AccessBug::deny_goes_along) && rule.permission == AclPermission::deny &&
                               filter.resource.matches(rule.resource);
       if (filter.matches(rule) || goes_along) matching.push_back(&rule);
