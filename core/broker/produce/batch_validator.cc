@@ -4,7 +4,7 @@
 
 #include "core/model/limits.h"
 #include "core/record/record_iterator.h"
-#include "core/record/rule_breaches.h"
+#include "core/record/record_errors.h"
 
 namespace ottla {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/record/rule_breaches.h"
+#include "core/record/record_errors.h"
 
 #include "core/record/record_iterator.h"
 

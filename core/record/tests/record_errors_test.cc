@@ -1,4 +1,4 @@
-#include "core/record/rule_breaches.h"
+#include "core/record/record_errors.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
