@@ -14,8 +14,8 @@ void write(const QuorumMessage& said, peer::Message::Builder to) { write(said, t
 void write(const ControllerRequest& asked, peer::Message::Builder to) { write(asked, to.initControllerRequest()); }
 void write(const ControllerResponse& answer, peer::Message::Builder to) { write(answer, to.initControllerResponse()); }
 void write(const TransactionCheck& asked, peer::Message::Builder to) { write(asked, to.initTransactionCheck()); }
-void write(const MarkersWanted& asked, peer::Message::Builder to) { write(asked, to.initMarkersWanted()); }
-void write(const TransactionVerdict& answer, peer::Message::Builder to) { write(answer, to.initTransactionVerdict()); }
+void write(const WriteMarkersRequest& asked, peer::Message::Builder to) { write(asked, to.initMarkersWanted()); }
+void write(const TransactionCheckResult& answer, peer::Message::Builder to) { write(answer, to.initTransactionVerdict()); }
 
 template <class T>
 bool take(std::optional<T> read, PeerMessage& message) {

@@ -19,8 +19,8 @@ void write(const QuorumMessage& said, peer::QuorumMessage::Builder to);
 void write(const ControllerRequest& asked, peer::ControllerRequest::Builder to);
 void write(const ControllerResponse& answer, peer::ControllerResponse::Builder to);
 void write(const TransactionCheck& asked, peer::TransactionCheck::Builder to);
-void write(const MarkersWanted& asked, peer::MarkersWanted::Builder to);
-void write(const TransactionVerdict& answer, peer::TransactionVerdict::Builder to);
+void write(const WriteMarkersRequest& asked, peer::WriteMarkersRequest::Builder to);
+void write(const TransactionCheckResult& answer, peer::TransactionCheckResult::Builder to);
 void write(const ReplicationMessage& said, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
@@ -28,8 +28,8 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
 std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader request);
 std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader from);
 std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from);
-std::optional<MarkersWanted> read_markers(peer::MarkersWanted::Reader from);
-std::optional<TransactionVerdict> read_verdict(peer::TransactionVerdict::Reader from);
+std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from);
+std::optional<TransactionCheckResult> read_verdict(peer::TransactionCheckResult::Reader from);
 std::optional<ReplicationMessage> read_copy(peer::ReplicationMessage::Reader message, const MessageMemory& memory);
 
 // --- Values

@@ -18,7 +18,7 @@ std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from) 
                           .partitions = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_partition)};
 }
 
-void write(const MarkersWanted& asked, peer::MarkersWanted::Builder to) {
+void write(const WriteMarkersRequest& asked, peer::WriteMarkersRequest::Builder to) {
   const auto& [markers, leader_epochs] = asked;
   const auto& [producer, commit, coordinator_epoch, transaction_version, partitions] = markers;
   to.setProducerId(producer.producer.value());
@@ -32,10 +32,10 @@ void write(const MarkersWanted& asked, peer::MarkersWanted::Builder to) {
     led[i].setLeaderEpoch(leader_epochs[i].value());
   }
 }
-std::optional<MarkersWanted> read_markers(peer::MarkersWanted::Reader from) {
+std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from) {
   const auto read_led = [](peer::LedPartition::Reader led) { return read_partition(led.getPartition()); };
   const auto read_epoch = [](peer::LedPartition::Reader led) { return LeaderEpoch(led.getLeaderEpoch()); };
-  return MarkersWanted{
+  return WriteMarkersRequest{
       .markers = {.producer = {ProducerId(from.getProducerId()), ProducerEpoch(from.getProducerEpoch())},
                   .commit = from.getCommit(),
                   .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch()),
@@ -44,15 +44,15 @@ std::optional<MarkersWanted> read_markers(peer::MarkersWanted::Reader from) {
       .leader_epochs = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_epoch)};
 }
 
-void write(const TransactionVerdict& answer, peer::TransactionVerdict::Builder to) {
+void write(const TransactionCheckResult& answer, peer::TransactionCheckResult::Builder to) {
   const auto& [errors, coordinator_epoch] = answer;
   auto partitions = to.initPartitions(count_of(errors));
   for (uint32_t i = 0; i < partitions.size(); ++i) partitions[i].setError(static_cast<int16_t>(errors[i]));
   to.setCoordinatorEpoch(coordinator_epoch.value());
 }
-std::optional<TransactionVerdict> read_verdict(peer::TransactionVerdict::Reader from) {
+std::optional<TransactionCheckResult> read_verdict(peer::TransactionCheckResult::Reader from) {
   const auto read_error = [](peer::PartitionVerdict::Reader one) { return error_from_wire(one.getError()); };
-  return TransactionVerdict{.errors = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_error),
+  return TransactionCheckResult{.errors = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_error),
                             .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch())};
 }
 

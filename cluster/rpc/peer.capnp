@@ -162,8 +162,8 @@ struct Message {
     controllerRequest @3 :ControllerRequest;    # a question
     controllerResponse @4 :ControllerResponse;  # its answer
     transactionCheck @5 :TransactionCheck;      # a question
-    markersWanted @6 :MarkersWanted;            # a question
-    transactionVerdict @7 :TransactionVerdict;  # the answer to either of the two
+    markersWanted @6 :WriteMarkersRequest;            # a question
+    transactionVerdict @7 :TransactionCheckResult;  # the answer to either of the two
     copy @8 :ReplicationMessage;                       # needs no answer, as above
   }
 }
@@ -476,7 +476,7 @@ struct TransactionCheck {
   partitions @4 :List(TopicPartition);
 }
 
-struct MarkersWanted {
+struct WriteMarkersRequest {
   # The coordinator has the leader of these partitions write down how the transaction ended.
   producerId @0 :Int64;
   producerEpoch @1 :Int16;
@@ -491,7 +491,7 @@ struct LedPartition {
   leaderEpoch @1 :Int32;  # a leader in another epoch refuses
 }
 
-struct TransactionVerdict {
+struct TransactionCheckResult {
   partitions @0 :List(PartitionVerdict);  # in the order of the question
   coordinatorEpoch @1 :Int32;             # of the coordinator that answers a check
 }

@@ -358,7 +358,7 @@ Instant Broker::next_deadline() const {
 
 bool Broker::ready() const { return parts_->stage == Parts::Stage::ready; }
 const std::optional<StartError>& Broker::failed() const { return parts_->failure; }
-std::string Broker::coordinator_trouble() const {
+std::string Broker::coordinator_error() const {
   std::string trouble = parts_->groups->trouble();
   return trouble.empty() ? parts_->transactions->trouble() : trouble;
 }

@@ -141,7 +141,7 @@ class Broker {
   // and report the error.
   [[nodiscard]] const std::optional<StartError>& failed() const;
   // Why a coordinator of groups or transactions is out of service until the broker starts again; empty if none is.
-  [[nodiscard]] std::string coordinator_trouble() const;
+  [[nodiscard]] std::string coordinator_error() const;
   [[nodiscard]] const ImagePtr& image() const;
   [[nodiscard]] const std::string& cluster_id() const;
   [[nodiscard]] const Incarnation& incarnation() const;  // names this process to other nodes

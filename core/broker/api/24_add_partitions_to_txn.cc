@@ -149,7 +149,7 @@ void act(Services& services, const Rights& rights, const Asked::Transaction& ask
   }
   const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   if (asked.verify_only) {
-    const auto tell = [whole, place](const TransactionVerdict& verdict) {
+    const auto tell = [whole, place](const TransactionCheckResult& verdict) {
       whole->tell(place, [at = verdict.errors.begin()](const TopicPartition&) mutable { return *at++; });
     };
     return check_transaction_here(

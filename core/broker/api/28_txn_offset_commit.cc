@@ -76,7 +76,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   if (guard == VerificationGuard(0)) return commit(services, std::move(request), asked, guard, true);
 
   const auto kept = std::make_shared<RequestPtr>(std::move(request));
-  const auto told = [&services, &asked, kept, guard, number = access.log](const TransactionVerdict& verdict) {
+  const auto told = [&services, &asked, kept, guard, number = access.log](const TransactionCheckResult& verdict) {
     Replica* replica = services.replicas->find(number);
     const ErrorCode error = replica == nullptr
                                 ? verdict.errors[0]

@@ -74,7 +74,7 @@ void ProduceWork::ask_coordinator() {
   if (check.partitions.empty()) return;
   check_ = std::make_shared<Check>();
   check_transaction(*services_, std::move(check),
-                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionVerdict& verdict) {
+                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& verdict) {
                       const std::shared_ptr<Check> question = out.lock();
                       if (question == nullptr) return;  // the request was answered meanwhile
                       question->verdict = verdict;
@@ -85,7 +85,7 @@ void ProduceWork::ask_coordinator() {
 
 void ProduceWork::take_checks() {
   if (check_ == nullptr || !check_->verdict) return;
-  const TransactionVerdict verdict = *std::exchange(check_, nullptr)->verdict;
+  const TransactionCheckResult verdict = *std::exchange(check_, nullptr)->verdict;
   size_t at = 0;
   for (Part& part : parts_) {
     if (part.stage != Stage::in_check) continue;

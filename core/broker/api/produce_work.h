@@ -82,7 +82,7 @@ class ProduceWork {
   };
   // The question to the coordinator. Its answer finds nothing here when the request has gone meanwhile.
   struct Check {
-    std::optional<TransactionVerdict> verdict;  // on the parts in_check, in their order
+    std::optional<TransactionCheckResult> verdict;  // on the parts in_check, in their order
     std::optional<ParkedId> waiting;
   };
 

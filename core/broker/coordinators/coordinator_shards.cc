@@ -35,17 +35,17 @@ PartitionIndex coordinating_partition(std::string_view key, size_t partition_cou
   return PartitionIndex(static_cast<int32_t>((hash & INT32_MAX) % partition_count));
 }
 
-TenantShards::TenantShards(const Options& options, Instant now, Timestamp wall)
+CoordinatorShards::CoordinatorShards(const Options& options, Instant now, Timestamp wall)
     : options_(options), image_(MetadataImage::empty()), now_(now), wall_(wall) {}
 
-TenantShards::~TenantShards() {
+CoordinatorShards::~CoordinatorShards() {
   drop_gone();
   stop();
 }
 
 // --- The cluster changes
 
-void TenantShards::apply(const ImagePtr& image, const MetadataDelta& delta) {
+void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta) {
   image_ = image;
   drop_gone();
   const bool changed = std::any_of(delta.topics().begin(), delta.topics().end(), [&](const TopicChange& change) {
@@ -59,13 +59,13 @@ void TenantShards::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
 }
 
-bool TenantShards::has_nothing(const TopicImage& topic, PartitionIndex index) const {
+bool CoordinatorShards::has_nothing(const TopicImage& topic, PartitionIndex index) const {
   const Log* log = options_.replicas->find_log(topic, index);
   return log == nullptr || (log->ends_known() && log->log_start() == log->log_end());
 }
 
 // A tenant cannot outlive its replica, which owns the log that it is built on.
-void TenantShards::drop_gone() {
+void CoordinatorShards::drop_gone() {
   for (auto at = shards_.begin(); at != shards_.end();) {
     if (options_.replicas->find(at->second.number) != nullptr) {
       ++at;
@@ -77,7 +77,7 @@ void TenantShards::drop_gone() {
   }
 }
 
-TenantShards::Shard* TenantShards::shard(const TopicImage& topic, PartitionIndex index) {
+CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, PartitionIndex index) {
   const auto found = shards_.find(index);
   if (found != shards_.end()) return &found->second;
   Replica* replica = options_.replicas->find(topic, index);
@@ -97,20 +97,20 @@ TenantShards::Shard* TenantShards::shard(const TopicImage& topic, PartitionIndex
 
 // --- Looking for one
 
-TenantShards::Access TenantShards::find(std::string_view key) {
+CoordinatorShards::Access CoordinatorShards::find(std::string_view key) {
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr) return {ErrorCode::coordinator_not_available};
   return find(coordinating_partition(key, topic->partitions.size()));
 }
 
-TenantShards::Access TenantShards::find(PartitionIndex index) {
+CoordinatorShards::Access CoordinatorShards::find(PartitionIndex index) {
   drop_gone();
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr || topic->find(index) == nullptr) return {ErrorCode::coordinator_not_available};
   return access(*topic, index);
 }
 
-std::vector<TenantShards::Access> TenantShards::all() {
+std::vector<CoordinatorShards::Access> CoordinatorShards::all() {
   drop_gone();
   std::vector<Access> found;
   const TopicImage* topic = image_->find_topic(options_.topic);
@@ -124,7 +124,7 @@ std::vector<TenantShards::Access> TenantShards::all() {
   return found;
 }
 
-std::vector<CoordinatorShard*> TenantShards::serving() {
+std::vector<CoordinatorShard*> CoordinatorShards::serving() {
   drop_gone();
   std::vector<CoordinatorShard*> found;
   for (auto& [index, shard] : shards_) {
@@ -133,7 +133,7 @@ std::vector<CoordinatorShard*> TenantShards::serving() {
   return found;
 }
 
-std::string TenantShards::trouble() const {
+std::string CoordinatorShards::trouble() const {
   for (const auto& [index, shard] : shards_) {
     if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
     return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->trouble();
@@ -141,7 +141,7 @@ std::string TenantShards::trouble() const {
   return {};
 }
 
-TenantShards::Access TenantShards::access(const TopicImage& topic, PartitionIndex index) {
+CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, PartitionIndex index) {
   if (stopped_ || topic.find(index)->leader != options_.self) return {ErrorCode::not_coordinator};
   Shard* found = shard(topic, index);
   if (found == nullptr) return {ErrorCode::coordinator_not_available};
@@ -151,7 +151,7 @@ TenantShards::Access TenantShards::access(const TopicImage& topic, PartitionInde
   return {later ? ErrorCode::coordinator_load_in_progress : error, nullptr, later};
 }
 
-void TenantShards::end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
+void CoordinatorShards::end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                                    ReplyPtr reply) {
   drop_gone();
   const TopicImage* topic = image_->find_topic(options_.topic);
@@ -167,20 +167,20 @@ void TenantShards::end_transaction(PartitionIndex partition, const TransactionEn
 
 // --- Turns
 
-void TenantShards::tick(Instant now, Timestamp wall) {
+void CoordinatorShards::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   drop_gone();
   for (auto& [index, shard] : shards_) shard.runtime->tick(now, wall);
 }
 
-Instant TenantShards::next_deadline() const {
+Instant CoordinatorShards::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [index, shard] : shards_) next = std::min(next, shard.runtime->next_deadline());
   return next;
 }
 
-bool TenantShards::turn() {
+bool CoordinatorShards::turn() {
   bool moved = false;
   for (auto& [index, shard] : shards_) {
     moved |= shard.runtime->flush();
@@ -193,11 +193,11 @@ bool TenantShards::turn() {
   return true;
 }
 
-void TenantShards::stop_waiting() {
+void CoordinatorShards::stop_waiting() {
   for (CoordinatorShard* tenant : serving()) tenant->rolled_back(ErrorCode::not_coordinator);
 }
 
-void TenantShards::stop() {
+void CoordinatorShards::stop() {
   stopped_ = true;
   for (auto& [index, shard] : shards_) shard.runtime->stop(ErrorCode::not_coordinator);
 }

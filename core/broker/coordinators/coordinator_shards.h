@@ -23,7 +23,7 @@ namespace ottla {
 // The same as Kafka's, since clients and tools compute it too.
 PartitionIndex coordinating_partition(std::string_view key, size_t partition_count);
 
-class TenantShards {
+class CoordinatorShards {
  public:
   struct Options {
     BrokerId self = kNoBroker;
@@ -44,10 +44,10 @@ class TenantShards {
     PartitionIndex partition{0};
   };
 
-  TenantShards(const Options& options, Instant now, Timestamp wall);
-  ~TenantShards();
-  TenantShards(const TenantShards&) = delete;
-  TenantShards& operator=(const TenantShards&) = delete;
+  CoordinatorShards(const Options& options, Instant now, Timestamp wall);
+  ~CoordinatorShards();
+  CoordinatorShards(const CoordinatorShards&) = delete;
+  CoordinatorShards& operator=(const CoordinatorShards&) = delete;
 
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   void tick(Instant now, Timestamp wall);

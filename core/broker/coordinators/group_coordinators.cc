@@ -45,13 +45,13 @@ void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta)
   shards_.apply(image, delta);
 }
 
-GroupCoordinators::Access GroupCoordinators::access(const TenantShards::Access& found) {
+GroupCoordinators::Access GroupCoordinators::access(const CoordinatorShards::Access& found) {
   return {found.error, static_cast<GroupCoordinator*>(found.tenant), found.loading, found.log, found.partition};
 }
 
 std::vector<GroupCoordinators::Access> GroupCoordinators::all() {
   std::vector<Access> found;
-  for (const TenantShards::Access& one : shards_.all()) found.push_back(access(one));
+  for (const CoordinatorShards::Access& one : shards_.all()) found.push_back(access(one));
   return found;
 }
 

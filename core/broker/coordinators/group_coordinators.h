@@ -58,12 +58,12 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   void stop() { shards_.stop(); }
 
  private:
-  static Access access(const TenantShards::Access& found);
+  static Access access(const CoordinatorShards::Access& found);
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
 
   const Options options_;
   GroupContext context_;
-  TenantShards shards_;
+  CoordinatorShards shards_;
 };
 
 }  // namespace ottla

@@ -92,7 +92,7 @@ class Checking : public std::enable_shared_from_this<Checking> {
   const TransactionChecked checked_;
   const Instant until_;
   Duration pause_ = kFirstPause;
-  TransactionVerdict verdict_;
+  TransactionCheckResult verdict_;
   LogNumber log_{0};  // of the coordinator's partition
 };
 
@@ -107,7 +107,7 @@ void check_transaction_here(Services& services, TransactionCheck check, Transact
   std::make_shared<Checking>(services, std::move(check), std::move(checked))->ask();
 }
 
-ErrorCode worth_of(const TransactionVerdict& verdict, size_t partition, const ProducerState& producers,
+ErrorCode worth_of(const TransactionCheckResult& verdict, size_t partition, const ProducerState& producers,
                    ProducerId producer) {
   if (verdict.coordinator_epoch != kNoLeaderEpoch) {
     const auto known = producers.find(producer);

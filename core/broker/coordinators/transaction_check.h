@@ -32,12 +32,12 @@ struct TransactionCheck {
   bool adds = false;  // transactions v2
   std::vector<TopicPartition> partitions;
 };
-struct TransactionVerdict {
+struct TransactionCheckResult {
   std::vector<ErrorCode> errors;                   // of each partition
   LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that says so, if one was reached
 };
 // May be called before check_transaction() returns, and is not called at all if the broker is destroyed.
-using TransactionChecked = std::function<void(const TransactionVerdict&)>;
+using TransactionChecked = std::function<void(const TransactionCheckResult&)>;
 void check_transaction(Services& services, TransactionCheck check, TransactionChecked checked);
 // The same, if the coordinator is on this node. Otherwise the answer is an error.
 void check_transaction_here(Services& services, TransactionCheck check, TransactionChecked checked);
@@ -45,7 +45,7 @@ void check_transaction_here(Services& services, TransactionCheck check, Transact
 // What the answer for one partition is worth there, by what the partition knows of the producer. A coordinator that was
 // replaced may take a transaction for open that the next one has ended. If this partition has that end already, its
 // word counts for nothing: nobody would ever end what is written after it.
-ErrorCode worth_of(const TransactionVerdict& verdict, size_t partition, const ProducerState& producers,
+ErrorCode worth_of(const TransactionCheckResult& verdict, size_t partition, const ProducerState& producers,
                    ProducerId producer);
 
 // Translates the coordinator's code for clients of Produce and TxnOffsetCommit.

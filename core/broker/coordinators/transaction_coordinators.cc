@@ -49,13 +49,13 @@ void TransactionCoordinators::apply(const ImagePtr& image, const MetadataDelta& 
   shards_.apply(image, delta);
 }
 
-TransactionCoordinators::Access TransactionCoordinators::access(const TenantShards::Access& found) {
+TransactionCoordinators::Access TransactionCoordinators::access(const CoordinatorShards::Access& found) {
   return {found.error, static_cast<TransactionCoordinator*>(found.tenant), found.loading, found.log};
 }
 
 std::vector<TransactionCoordinators::Access> TransactionCoordinators::all() {
   std::vector<Access> found;
-  for (const TenantShards::Access& one : shards_.all()) found.push_back(access(one));
+  for (const CoordinatorShards::Access& one : shards_.all()) found.push_back(access(one));
   return found;
 }
 

@@ -50,13 +50,13 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   void stop() { shards_.stop(); }
 
  private:
-  static Access access(const TenantShards::Access& found);
+  static Access access(const CoordinatorShards::Access& found);
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
   std::optional<ProducerId> take() override;
 
   const Options options_;
   TransactionContext context_;
-  TenantShards shards_;
+  CoordinatorShards shards_;
 };
 
 }  // namespace ottla

@@ -24,7 +24,7 @@
 namespace ottla {
 
 // A transaction's coordinator has the leader of these partitions write down how it ended.
-struct MarkersWanted {
+struct WriteMarkersRequest {
   TransactionMarkers markers;
   std::vector<LeaderEpoch> leader_epochs;  // of each partition; a leader in another epoch refuses
 };
@@ -35,9 +35,9 @@ struct PeerMessage {
   // Of a question for the controller: the leadership of the quorum that it is meant for; the answer repeats it.
   // kNoLeaderEpoch: any.
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
-  // A TransactionVerdict answers both a TransactionCheck and MarkersWanted.
-  std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, MarkersWanted,
-               TransactionVerdict, ReplicationMessage>
+  // A TransactionCheckResult answers both a TransactionCheck and WriteMarkersRequest.
+  std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
+               TransactionCheckResult, ReplicationMessage>
       what;
 };
 

@@ -14,7 +14,7 @@ namespace {
 // The producer repeats what its partition's leader could not have checked.
 constexpr Duration kCheckTimeout = Duration::from_s(2);
 
-TransactionVerdict verdict_of(size_t partition_count, ErrorCode error) {
+TransactionCheckResult verdict_of(size_t partition_count, ErrorCode error) {
   return {.errors = std::vector<ErrorCode>(partition_count, error)};
 }
 
@@ -33,7 +33,7 @@ class TransactionRoute::Answer {
     verdict_.errors[partition] = error;
     if (--left_ == 0) send(std::move(verdict_));
   }
-  void send(TransactionVerdict verdict) {
+  void send(TransactionCheckResult verdict) {
     if (*link_) route_.outgoing_.push_back({.to = to_, .message = {.question = question_, .what = std::move(verdict)}});
   }
 
@@ -42,7 +42,7 @@ class TransactionRoute::Answer {
   const BrokerId to_;
   const uint64_t question_;
   const std::shared_ptr<const bool> link_;
-  TransactionVerdict verdict_;
+  TransactionCheckResult verdict_;
   size_t left_ = 0;
 };
 
@@ -51,7 +51,7 @@ class TransactionRoute::Whole {
   Whole(size_t partition_count, TransactionChecked checked) : checked_(std::move(checked)), left_(partition_count) {
     whole_.errors.resize(partition_count);
   }
-  void told(size_t begin, const TransactionVerdict& part) {
+  void told(size_t begin, const TransactionCheckResult& part) {
     std::copy(part.errors.begin(), part.errors.end(), whole_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
     // The coordinator may have been replaced in between. The older word is worth less. A part without an epoch is an
     // error for all its partitions, and says nothing about the others.
@@ -65,7 +65,7 @@ class TransactionRoute::Whole {
 
  private:
   const TransactionChecked checked_;
-  TransactionVerdict whole_;
+  TransactionCheckResult whole_;
   size_t left_;
 };
 
@@ -87,7 +87,7 @@ void TransactionRoute::ask(BrokerId node, Duration timeout, decltype(PeerMessage
 void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
   const std::shared_ptr<MarkerReply> asker = std::move(reply);
   const Markers::Marker marker = Markers::Marker::of(markers);
-  std::map<BrokerId, MarkersWanted> elsewhere;
+  std::map<BrokerId, WriteMarkersRequest> elsewhere;
   for (const TopicPartition& partition : markers.partitions) {
     const PartitionImage* image = find(partition);
     if (image == nullptr || image->leader == kNoBroker || image->leader == services_.self) {
@@ -95,7 +95,7 @@ void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerRe
                                [asker, partition](ErrorCode error) { asker->told(partition, error); });
       continue;
     }
-    MarkersWanted& wanted = elsewhere[image->leader];
+    WriteMarkersRequest& wanted = elsewhere[image->leader];
     if (wanted.leader_epochs.size() == limits::kPeerPartitionsMax) {
       ask_for_markers(image->leader, std::exchange(wanted, {}), asker);
     }
@@ -112,10 +112,10 @@ void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerRe
   for (auto& [leader, wanted] : elsewhere) ask_for_markers(leader, std::move(wanted), asker);
 }
 
-void TransactionRoute::ask_for_markers(BrokerId leader, MarkersWanted wanted,
+void TransactionRoute::ask_for_markers(BrokerId leader, WriteMarkersRequest wanted,
                                        const std::shared_ptr<MarkerReply>& asker) {
   Question question{.partition_count = wanted.markers.partitions.size(),
-                    .told = [asker, partitions = wanted.markers.partitions](const TransactionVerdict& verdict) {
+                    .told = [asker, partitions = wanted.markers.partitions](const TransactionCheckResult& verdict) {
                       for (size_t i = 0; i < partitions.size(); ++i) {
                         const bool counts = is_planted(BrokerBug::refused_marker_counts);
                         asker->told(partitions[i], counts ? ErrorCode::none : verdict.errors[i]);
@@ -123,7 +123,7 @@ void TransactionRoute::ask_for_markers(BrokerId leader, MarkersWanted wanted,
                     }};
   ask(leader, Duration(), std::move(wanted), std::move(question));
   if (is_planted(BrokerBug::marker_asked_twice)) {
-    const auto ask_again = [this, asked = outgoing_.back()](const TransactionVerdict&) { outgoing_.push_back(asked); };
+    const auto ask_again = [this, asked = outgoing_.back()](const TransactionCheckResult&) { outgoing_.push_back(asked); };
     questions_.emplace(++last_question_, Question{.told = ask_again});
     due_.emplace_back(services_.now + Duration::from_ms(10), last_question_);
   }
@@ -143,12 +143,12 @@ bool TransactionRoute::check(const TransactionCheck& check, const TransactionChe
         TransactionCheck{
             .id = check.id, .producer = check.producer, .adds = check.adds, .partitions = {part.begin(), part.end()}},
         {.partition_count = part.size(),
-         .told = [whole, begin](const TransactionVerdict& verdict) { whole->told(begin, verdict); }});
+         .told = [whole, begin](const TransactionCheckResult& verdict) { whole->told(begin, verdict); }});
   }
   return true;
 }
 
-void TransactionRoute::take(uint64_t number, TransactionVerdict verdict) {
+void TransactionRoute::take(uint64_t number, TransactionCheckResult verdict) {
   const auto taken = questions_.extract(number);
   while (!due_.empty() && !questions_.contains(due_.front().second)) due_.pop_front();
   const Question& question = taken.mapped();
@@ -163,7 +163,7 @@ void TransactionRoute::tick() {
 // --- Another node asks
 
 void TransactionRoute::receive(BrokerId from, PeerMessage message) {
-  if (auto* verdict = std::get_if<TransactionVerdict>(&message.what)) {
+  if (auto* verdict = std::get_if<TransactionCheckResult>(&message.what)) {
     const auto found = questions_.find(message.question);
     if (found != questions_.end() && found->second.asked == from) take(message.question, std::move(*verdict));
     return;
@@ -171,14 +171,14 @@ void TransactionRoute::receive(BrokerId from, PeerMessage message) {
   std::shared_ptr<bool>& link = links_[from];
   if (link == nullptr) link = std::make_shared<bool>(true);
   const auto answer = std::make_shared<Answer>(*this, from, message.question, link);
-  if (const auto* wanted = std::get_if<MarkersWanted>(&message.what)) {
+  if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) {
     write(*wanted, answer);
   } else if (auto* check = std::get_if<TransactionCheck>(&message.what)) {
     look_up(std::move(*check), answer);
   }
 }
 
-void TransactionRoute::write(const MarkersWanted& wanted, const std::shared_ptr<Answer>& answer) {
+void TransactionRoute::write(const WriteMarkersRequest& wanted, const std::shared_ptr<Answer>& answer) {
   const std::vector<TopicPartition>& partitions = wanted.markers.partitions;
   OTTLA_ASSERT(partitions.size() == wanted.leader_epochs.size(), partitions.size(), wanted.leader_epochs.size());
   answer->wait_for(partitions.size());
@@ -198,7 +198,7 @@ void TransactionRoute::look_up(TransactionCheck check, const std::shared_ptr<Ans
     return answer->send(verdict_of(check.partitions.size(), ErrorCode::coordinator_not_available));
   }
   check_transaction_here(services_, std::move(check),
-                         [answer](const TransactionVerdict& verdict) { answer->send(verdict); });
+                         [answer](const TransactionCheckResult& verdict) { answer->send(verdict); });
 }
 
 // --- Links

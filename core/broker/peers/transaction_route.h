@@ -58,9 +58,9 @@ class TransactionRoute final : public MarkerChannel {
   class Whole;   // of a check that is too large for one question
 
   void ask(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, Question question);
-  void ask_for_markers(BrokerId leader, MarkersWanted wanted, const std::shared_ptr<MarkerReply>& asker);
-  void take(uint64_t number, TransactionVerdict verdict);
-  void write(const MarkersWanted& wanted, const std::shared_ptr<Answer>& answer);
+  void ask_for_markers(BrokerId leader, WriteMarkersRequest wanted, const std::shared_ptr<MarkerReply>& asker);
+  void take(uint64_t number, TransactionCheckResult verdict);
+  void write(const WriteMarkersRequest& wanted, const std::shared_ptr<Answer>& answer);
   void look_up(TransactionCheck check, const std::shared_ptr<Answer>& answer);
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 

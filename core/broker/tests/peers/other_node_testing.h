@@ -5,7 +5,7 @@
 //   WithOtherNode host;
 //   host.create_there("far");                     // on node 2
 //   const PeerMessage asked = host.hear();        // the only message since the last call
-//   host.say({.question = asked.question, .what = TransactionVerdict{...}});
+//   host.say({.question = asked.question, .what = TransactionCheckResult{...}});
 #pragma once
 
 #include <string>

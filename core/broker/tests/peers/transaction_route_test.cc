@@ -31,7 +31,7 @@ class MarkersElsewhere : public testing::Test {
   // Adding to a transaction is refused until the last one has its markers.
   bool is_complete() { return host.add("id", producer, "a") == ErrorCode::none; }
   void answer(const PeerMessage& asked, ErrorCode error) {
-    host.say({.question = asked.question, .what = TransactionVerdict{.errors = {error}}});
+    host.say({.question = asked.question, .what = TransactionCheckResult{.errors = {error}}});
   }
 
   WithOtherNode host;
@@ -41,7 +41,7 @@ class MarkersElsewhere : public testing::Test {
 TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
   end();
   const PeerMessage asked = host.hear();
-  const auto& wanted = std::get<MarkersWanted>(asked.what);
+  const auto& wanted = std::get<WriteMarkersRequest>(asked.what);
   EXPECT_THAT(wanted.markers.partitions, ElementsAre(TopicPartition{"far", PartitionIndex(0)}));
   EXPECT_THAT(wanted.leader_epochs, ElementsAre(host.partition("far").leader_epoch));
   EXPECT_TRUE(wanted.markers.commit);
@@ -81,8 +81,8 @@ TEST_F(MarkersElsewhere, are_asked_for_in_the_next_epoch_of_the_leader) {
   host.pass(Duration::from_s(1));
   const PeerMessage asked = host.hear();
   const LeaderEpoch now = host.partition("far").leader_epoch;
-  EXPECT_GT(now, std::get<MarkersWanted>(refused.what).leader_epochs[0]);
-  EXPECT_THAT(std::get<MarkersWanted>(asked.what).leader_epochs, ElementsAre(now));
+  EXPECT_GT(now, std::get<WriteMarkersRequest>(refused.what).leader_epochs[0]);
+  EXPECT_THAT(std::get<WriteMarkersRequest>(asked.what).leader_epochs, ElementsAre(now));
   answer(asked, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
@@ -96,11 +96,11 @@ TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
   EXPECT_EQ(host.end("id", producer, false), ErrorCode::none);
   size_t count = 0;
   for (const PeerMessage& asked : host.hear_all()) {
-    const size_t asked_for = std::get<MarkersWanted>(asked.what).markers.partitions.size();
+    const size_t asked_for = std::get<WriteMarkersRequest>(asked.what).markers.partitions.size();
     EXPECT_LE(asked_for, limits::kPeerPartitionsMax);
     count += asked_for;
     host.say(
-        {.question = asked.question, .what = TransactionVerdict{.errors = std::vector(asked_for, ErrorCode::none)}});
+        {.question = asked.question, .what = TransactionCheckResult{.errors = std::vector(asked_for, ErrorCode::none)}});
   }
   EXPECT_EQ(count, static_cast<size_t>(kCount));
   EXPECT_TRUE(is_complete());
@@ -110,19 +110,19 @@ TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
 
 class CoordinatorHere : public MarkersElsewhere {
  protected:
-  TransactionVerdict check(bool adds, const std::string& topic) {
+  TransactionCheckResult check(bool adds, const std::string& topic) {
     TransactionCheck check{.id = "id", .producer = producer, .adds = adds, .partitions = {{topic, PartitionIndex(0)}}};
     host.say({.question = 7, .timeout = Duration::from_s(1), .what = std::move(check)});
     const PeerMessage answer = host.hear();
     EXPECT_EQ(answer.question, 7U);
-    return std::get<TransactionVerdict>(answer.what);
+    return std::get<TransactionCheckResult>(answer.what);
   }
 };
 
 TEST_F(CoordinatorHere, verifies_and_adds_partitions_for_another_node) {
   EXPECT_THAT(check(false, "far").errors, ElementsAre(ErrorCode::transaction_abortable));
   EXPECT_THAT(check(true, "far").errors, ElementsAre(ErrorCode::none));
-  const TransactionVerdict verified = check(false, "far");
+  const TransactionCheckResult verified = check(false, "far");
   EXPECT_THAT(verified.errors, ElementsAre(ErrorCode::none));
   EXPECT_EQ(verified.coordinator_epoch, host.partition("__transaction_state").leader_epoch);
   producer.epoch = producer.epoch + 1;
@@ -164,11 +164,11 @@ class CoordinatorElsewhere : public testing::Test {
   }
   ErrorCode heard() { return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code); }
   void answer(const PeerMessage& asked, ErrorCode error, LeaderEpoch epoch = LeaderEpoch(5)) {
-    host.say({.question = asked.question, .what = TransactionVerdict{.errors = {error}, .coordinator_epoch = epoch}});
+    host.say({.question = asked.question, .what = TransactionCheckResult{.errors = {error}, .coordinator_epoch = epoch}});
   }
   PeerMessage markers(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
     return {.question = 9,
-            .what = MarkersWanted{.markers = {.producer = producer,
+            .what = WriteMarkersRequest{.markers = {.producer = producer,
                                               .commit = true,
                                               .coordinator_epoch = coordinator,
                                               .partitions = {{topic, PartitionIndex(0)}}},
@@ -178,7 +178,7 @@ class CoordinatorElsewhere : public testing::Test {
     host.say(markers(topic, leader_epoch, coordinator));
     const PeerMessage answer = host.hear();
     EXPECT_EQ(answer.question, 9U);
-    return std::get<TransactionVerdict>(answer.what).errors.at(0);
+    return std::get<TransactionCheckResult>(answer.what).errors.at(0);
   }
 
   WithOtherNode host;
@@ -256,14 +256,14 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_los
   TransactionCheck check{.id = id, .producer = producer, .partitions = {}};
   constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
   for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
-  TransactionVerdict told;
-  ASSERT_TRUE(route.check(check, [&](const TransactionVerdict& verdict) { told = verdict; }));
+  TransactionCheckResult told;
+  ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& verdict) { told = verdict; }));
   std::vector<PeerEnvelope> asked;
   route.collect(asked);
   ASSERT_EQ(asked.size(), 2U);
   route.receive(WithOtherNode::kOther,
                 {.question = asked[0].message.question,
-                 .what = TransactionVerdict{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
+                 .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
                                             .coordinator_epoch = LeaderEpoch(5)}});
   route.peer_closed(WithOtherNode::kOther);
   ASSERT_EQ(told.errors.size(), limits::kPeerPartitionsMax + 1);

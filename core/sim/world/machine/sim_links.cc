@@ -41,7 +41,7 @@ std::string text(const TransactionCheck& check) {
          (check.adds ? " into " : " in ") + check.id;
 }
 
-std::string text(const MarkersWanted& wanted) {
+std::string text(const WriteMarkersRequest& wanted) {
   const TransactionMarkers& markers = wanted.markers;
   return std::string(markers.commit ? "commit" : "abort") + " producer " +
          std::to_string(markers.producer.producer.value()) + " of epoch " +
@@ -49,7 +49,7 @@ std::string text(const MarkersWanted& wanted) {
          std::to_string(markers.partitions.size() - 1) + " more";
 }
 
-std::string text(const TransactionVerdict& verdict) {
+std::string text(const TransactionCheckResult& verdict) {
   std::string text = "of the transaction:";
   for (const ErrorCode error : verdict.errors) text += " " + std::string(error_name(error));
   return text;
@@ -106,8 +106,8 @@ std::string text_of(const PeerMessage& message) {
   if (const auto* asked = std::get_if<ControllerRequest>(&message.what)) return number + text(*asked);
   if (const auto* answer = std::get_if<ControllerResponse>(&message.what)) return number + text(*answer);
   if (const auto* check = std::get_if<TransactionCheck>(&message.what)) return number + text(*check);
-  if (const auto* wanted = std::get_if<MarkersWanted>(&message.what)) return number + text(*wanted);
-  return number + text(std::get<TransactionVerdict>(message.what));
+  if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) return number + text(*wanted);
+  return number + text(std::get<TransactionCheckResult>(message.what));
 }
 
 }  // namespace
