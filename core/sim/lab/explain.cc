@@ -20,8 +20,8 @@ std::string listed_nodes(const LabWorld& world, const std::vector<BrokerId>& nod
 
 // Whoever may be elected has every acknowledged record: who is in sync, and who was when the last one was acknowledged.
 std::string explain_no_leader(const LabWorld& world, const std::string& name, const PartitionImage& image) {
-  std::vector<BrokerId> able(image.in_sync().begin(), image.in_sync().end());
-  able.insert(able.end(), image.eligible().begin(), image.eligible().end());
+  std::vector<BrokerId> able(image.isr().begin(), image.isr().end());
+  able.insert(able.end(), image.elr().begin(), image.elr().end());
   std::ranges::sort(able);
   const bool one_runs = std::ranges::any_of(able, [&](BrokerId node) { return world.state(node) == NodeState::runs; });
   if (one_runs) return name + " has no leader at this moment: the controller is about to choose one.";
@@ -36,13 +36,13 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
   if (now == leader.log_end()) return begin + ", the end of the log: every copy that is in sync has everything.";
   if (!leader.has_min_isr()) {
     std::vector<std::string> names;
-    for (const BrokerId node : image.in_sync()) names.push_back(node_name(node));
+    for (const BrokerId node : image.isr()) names.push_back(node_name(node));
     return begin + ": only " + listed(names) + (names.size() == 1 ? " is" : " are") +
            " in sync, and that is too few (min.insync.replicas).";
   }
   const bool persisted = leader.log().settings().persisted;
   std::vector<std::string> reasons;
-  for (const BrokerId node : image.in_sync()) {
+  for (const BrokerId node : image.isr()) {
     const bool runs = world.state(node) == NodeState::runs;
     const bool is_cut = runs && world.is_cut(node, image.leader);
     std::string who = world.describe(node) + (runs ? "" : ",");
@@ -110,6 +110,84 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
     text += ", and it counts when the high watermark is above that. ";
   }
   return text + explain_partition(world, waits->partition, image);
+}
+
+// --- Groups: who owns a partition, and why a member makes no progress
+
+namespace {
+
+using State = LabMember::State;
+
+std::string for_ms(Duration time) { return Step::text_of(time) + " ms"; }
+
+// A member that says nothing keeps its partitions until its session is over.
+std::string explain_absence(const LabWorld& world, const LabMember& member, const GroupHistory& group) {
+  const std::vector<std::string> known = group.members();
+  const bool is_missed = std::ranges::find(known, member.name()) == known.end();
+  if (is_missed) return "the group has gone on without it";
+  return "the group still counts it as a member, and waits for it until its session of " + for_ms(world.session()) +
+         " is over";
+}
+
+}  // namespace
+
+std::string explain_member(LabWorld& world, const LabMember& member, const GroupHistory& group) {
+  const std::string name = member.name();
+  const std::string since = for_ms(world.now() - member.since()) + " ago";
+  switch (member.state()) {
+    case State::waits_to_begin: return name + " begins with the first run.";
+    case State::was_killed:
+      return name + " was killed " + since + ", and " + explain_absence(world, member, group) + ".";
+    case State::has_left: return name + " left the group " + since + ".";
+    case State::stands_still:
+      return name + " stands still since " + for_ms(member.since()) + ", and " + explain_absence(world, member, group) +
+             ".";
+    case State::runs: break;
+  }
+  if (std::string work = member.at_work(); !work.empty()) return work;
+  std::vector<TopicPartition> own;
+  const std::vector<TopicPartition> all = group.partitions();
+  std::ranges::copy_if(all, std::back_inserter(own),
+                       [&](const TopicPartition& one) { return has_partition(*member.consumer(), one); });
+  if (own.empty()) {
+    const size_t members = group.members().size();
+    if (members > all.size()) {
+      return name + " has no partition: there are " + std::to_string(members) + " members for " +
+             std::to_string(all.size()) + (all.size() == 1 ? " partition." : " partitions.");
+    }
+    return name + " has no partition yet: the group is about to share them out.";
+  }
+  std::string text = name + " has read all that readers may have of";
+  for (size_t i = 0; i < own.size(); ++i) text += (i == 0 ? " " : i + 1 == own.size() ? " and " : ", ") + own[i].text();
+  text += ".";
+  for (const TopicPartition& one : own) {
+    const PartitionImage& image = *world.image()->find_topic(one.topic)->find(one.partition);
+    text += " " + explain_partition(world, one, image);
+  }
+  return text;
+}
+
+std::string explain_group(LabWorld& world, const GroupHistory& group) {
+  std::string text;
+  for (const TopicPartition& partition : group.partitions()) {
+    const LabMember* owner = group.owner(partition);
+    const GroupHistory::Tenure tenure = group.tenure(partition);
+    if (!text.empty()) text += "\n";
+    if (owner != nullptr) {
+      text += owner->name() + " reads " + partition.text() + " since " + for_ms(tenure.since) + ".";
+      continue;
+    }
+    text += "Nobody reads " + partition.text() + " since " + for_ms(tenure.since);
+    const LabMember* before = tenure.before;
+    if (before == nullptr || before->state() == State::runs) {
+      text += ": the group is about to share it out.";
+    } else {
+      text += ": " + before->name() + " had it" +
+              (before->state() == State::has_left ? " and left" : " and was killed") + "; " +
+              explain_absence(world, *before, group) + ".";
+    }
+  }
+  return text;
 }
 
 }  // namespace ottla::sim

@@ -102,7 +102,7 @@ class Lab {
   LabResult<Table> handled(Step& step);
 
   // --- lab_life.cc
-  LabResult<std::string> live(Step& step);
+  LabResult<std::string> run_workload(Step& step);
   LabResult<Table> events(Step& step);
   [[nodiscard]] LabResult<std::unique_ptr<Lab>> replay(const LabOptions& options, Duration to,
                                                        const std::function<void(const Lab&)>& opened = nullptr) const;

@@ -22,7 +22,7 @@ const PartitionImage* TopicHistory::find() const {
 
 void TopicHistory::tell(const PartitionImage& image) const {
   std::vector<std::string> in_sync;
-  for (const BrokerId node : image.in_sync()) in_sync.push_back(std::to_string(node.value()));
+  for (const BrokerId node : image.isr()) in_sync.push_back(std::to_string(node.value()));
   const std::string leader =
       image.leader == kNoBroker ? "has no leader" : "is led by node " + std::to_string(image.leader.value());
   world_.world().trace().tell(partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) +
@@ -51,7 +51,7 @@ void TopicHistory::note(BrokerId node) {
   const auto before = last_.find(node);
   if (before == last_.end() && (image == nullptr || !image->has_replica(node))) return;
   State now = before == last_.end() ? State() : before->second;
-  now.in_sync = image != nullptr && std::ranges::find(image->in_sync(), node) != image->in_sync().end();
+  now.in_sync = image != nullptr && std::ranges::find(image->isr(), node) != image->isr().end();
   now.alive = world_.machine(node).running();
   now.role = now.alive ? Role::starting : Role::none;
   const Replica* replica = now.alive ? BrokerView(world_.machine(node).broker()).replica(partition_) : nullptr;

@@ -42,7 +42,7 @@ TEST_F(LabTest, shows_what_a_writer_loses_that_waits_for_the_leader_alone) {
 }
 
 TEST_F(LabTest, is_a_function_of_its_seed_and_steps_whatever_was_asked) {
-  const auto live = [this](bool asks) {
+  const auto run_workload = [this](bool asks) {
     begin(11);
     std::string answers;
     for (const char* step : {"run 30", "kill 2", "run 40.5", "restart 2", "cut 1 3", "run 100", "heal 1 3", "run 20"}) {
@@ -53,9 +53,9 @@ TEST_F(LabTest, is_a_function_of_its_seed_and_steps_whatever_was_asked) {
     }
     return text(table("history orders")) + text(table("deliveries writer-1")) + text(table("log orders"));
   };
-  const std::string once = live(false);
-  EXPECT_EQ(once, live(false));
-  EXPECT_EQ(once, live(true));
+  const std::string once = run_workload(false);
+  EXPECT_EQ(once, run_workload(false));
+  EXPECT_EQ(once, run_workload(true));
 }
 
 TEST_F(LabTest, goes_back_to_any_moment) {

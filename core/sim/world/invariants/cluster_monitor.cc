@@ -21,8 +21,8 @@ std::string text(const std::string& topic, size_t index, const PartitionImage& p
     for (const BrokerId broker : brokers) text += " " + std::to_string(broker.value());
   };
   add("copies", partition.replicas());
-  add("in sync", partition.in_sync());
-  add("eligible", partition.eligible());
+  add("in sync", partition.isr());
+  add("eligible", partition.elr());
   add("adding", partition.adding());
   add("removing", partition.removing());
   return text + (partition.on_disk ? ", all on disk" : "");
@@ -68,7 +68,7 @@ void ClusterMonitor::judge_stray(BrokerId node, std::string_view line) {
   const size_t end = name.substr(0, name.find(' ')).rfind('-');
   if (newest_->find_topic(name.substr(0, end)) == nullptr) return;
   invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its copy of " +
-                  std::string(name.substr(0, name.find(' '))) + ", which is still there");
+                               std::string(name.substr(0, name.find(' '))) + ", which is still there");
 }
 
 std::string ClusterMonitor::disagreement() {
@@ -93,7 +93,7 @@ std::string ClusterMonitor::unhealthy_partition(const MetadataImage& image) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const PartitionImage& one = topic.partitions[i];
       const bool reassigns = !one.adding().empty() || !one.removing().empty();
-      if (one.leader != kNoBroker && one.in_sync().size() == one.replicas().size() && !reassigns) continue;
+      if (one.leader != kNoBroker && one.isr().size() == one.replicas().size() && !reassigns) continue;
       missing = text(topic.name, i, one);
       return false;
     }
@@ -124,9 +124,9 @@ void ClusterMonitor::count_changes(const MetadataImage& image) {
         world_.trace().tell("the metadata", text(topic.name, i, now));
       }
       if (old.replicas().size() == 1) continue;
-      isr_changes_ += std::ranges::equal(old.in_sync(), now.in_sync()) ? 0 : 1;
+      isr_changes_ += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
       leader_changes_ += old.leader == now.leader ? 0 : 1;
-      if (old.leader != now.leader || old.in_sync().size() < now.in_sync().size()) tested_leader_ = now.leader;
+      if (old.leader != now.leader || old.isr().size() < now.isr().size()) tested_leader_ = now.leader;
     }
     return true;
   });
@@ -156,7 +156,7 @@ void ClusterMonitor::find_those_back() {
       // A copy leaves the assignment only when enough others have everything.
       if (!partition->has_replica(lost.first)) return true;
       const BrokerImage* broker = newest_->find_broker(lost.first);
-      const bool is_in_sync = std::ranges::find(partition->in_sync(), lost.first) != partition->in_sync().end();
+      const bool is_in_sync = std::ranges::find(partition->isr(), lost.first) != partition->isr().end();
       return is_in_sync && broker != nullptr && broker->epoch > lost.second;
     });
   }

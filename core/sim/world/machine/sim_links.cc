@@ -24,7 +24,7 @@ std::string text(const ControllerRequest& request) {
       std::string text = "these should be in sync:";
       for (const AlterPartition::Partition& one : m.partitions) {
         text += " of " + std::to_string(one.index.value()) + ", epoch " + std::to_string(one.partition_epoch) + ":";
-        for (const AlterPartition::Replica& replica : one.in_sync) text += " " + std::to_string(replica.id.value());
+        for (const AlterPartition::Replica& replica : one.isr) text += " " + std::to_string(replica.id.value());
       }
       return text;
     }
@@ -74,13 +74,13 @@ std::string text(const ReplicationResponse& message) {
   std::string text = "your copy";
   for (const ReplicationResponse::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " " + kVerdicts[static_cast<size_t>(one.verdict)] + " " +
-            std::to_string(one.there.end_offset.value());
+            std::to_string(one.epoch_end.end_offset.value());
   }
   return text;
 }
 
 std::string text(const ReplicationBatches& message) {
-  std::string text = message.account == ReplicationWindow::in_sync ? "batches" : "old batches";
+  std::string text = message.window == ReplicationWindow::in_sync ? "batches" : "old batches";
   for (const ReplicationBatches::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " at " + std::to_string(one.start.value()) + ": " +
             std::to_string(one.batches.size()) + " bytes, committed " + std::to_string(one.high_watermark.value());

@@ -17,7 +17,7 @@ struct Expected {
   std::string_view bug;
   uint64_t lives;         // several times as many as it took when the row was written
   std::string_view says;  // phrases separated by '|'; the broken promise must have one, or it has another cause
-  RunFunction live = &ottla::sim::live;
+  RunFunction live = &run_record_workload;
   size_t machine_count = 0;  // 0: what is usual for this kind of life
   int replication_factor = 1;
 };
@@ -56,7 +56,8 @@ constexpr Expected kExpected[] = {
     // A power cut loses the decision but not all of its markers, so some partitions, or the group's offsets, disagree.
     {"marker_before_decision", 300, "was read as committed|it had committed|can be read", run_transaction_workload},
     // The producer's new process also begins anew with its sequence numbers.
-    {"epoch_not_raised", 10, "came too late|OUT_OF_ORDER_SEQUENCE_NUMBER|was acknowledged where", run_transaction_workload},
+    {"epoch_not_raised", 10, "came too late|OUT_OF_ORDER_SEQUENCE_NUMBER|was acknowledged where",
+     run_transaction_workload},
     // A producer that may time out takes the fencing for a timeout, and its transaction for aborted.
     {"next_end_fenced", 20, "made no mistake, and its EndTxn|was aborted, but record|any more: PRODUCER_FENCED",
      run_transaction_workload},
@@ -71,7 +72,8 @@ constexpr Expected kExpected[] = {
      "does not reach the end|was read as committed|can be read|was aborted, but record|came too late",
      run_transaction_workload, 3},
     {"answered_before_known", 150, "is unknown to the node that has created it", run_cluster_workload},
-    {"lost_question_repeated", 20, "was refused: TOPIC_ALREADY_EXISTS|was refused: UNKNOWN_TOPIC", run_cluster_workload},
+    {"lost_question_repeated", 20, "was refused: TOPIC_ALREADY_EXISTS|was refused: UNKNOWN_TOPIC",
+     run_cluster_workload},
     // Bugs of the client.
     // If the batch was not stored, its sequence is missing, and the broker refuses the next one.
     {"retry_renews_sequence", 20, "here and before at|is there a second time|comes behind|was refused"},
@@ -80,19 +82,20 @@ constexpr Expected kExpected[] = {
     {"old_fetches_kept", 200, "records come again|records are skipped", run_group_workload},
     {"earlier_count_as_done", 50, "records are skipped that nobody has handled|does not get all records",
      run_group_workload},
-    {"keys_follow_leaders", 200, "comes here, and went to partition", live, 3},
+    {"keys_follow_leaders", 200, "comes here, and went to partition", run_record_workload, 3},
     {"joins_with_partitions", 100, "records come again that were committed", run_group_workload},
     // Members that had gone are there again, and an instance belongs to two.
     {"tombstones_missed", 200, "FENCED_INSTANCE_ID|has two owners|offset regressed", live_with_short_tombstones, 3, 3},
     // A leader that was replaced answers a write by what the next one has committed at its offset.
-    {"outlives_its_leader", 200, kLostOrRefused, live, 3, 3},
-    {"old_end_told", 200, "the end fell", live, 3, 3},
+    {"outlives_its_leader", 200, kLostOrRefused, run_record_workload, 3, 3},
+    {"old_end_told", 200, "the end fell", run_record_workload, 3, 3},
     {"old_offsets_told", 200, "offset regressed|not what was committed", run_group_workload, 3, 3},
-    {"old_image_published", 200, "has set aside its copy of|a copy does not catch up", live, 3, 3},
-    {"preferred_leads_early", 200, "is lost|was acknowledged where|was read where|the end fell", live, 3, 3},
+    {"old_image_published", 200, "has set aside its copy of|a copy does not catch up", run_record_workload, 3, 3},
+    {"preferred_leads_early", 200, "is lost|was acknowledged where|was read where|the end fell", run_record_workload, 3,
+     3},
     {"serves_before_voting", 200, "serves with a new disk before it votes again", run_cluster_workload, 3, 3},
-    {"empty_epoch_kept", 200, "a copy does not catch up", live, 3, 3},
-    {"turn_lost_with_link", 200, "a copy does not catch up", live, 3, 3},
+    {"empty_epoch_kept", 200, "a copy does not catch up", run_record_workload, 3, 3},
+    {"turn_lost_with_link", 200, "a copy does not catch up", run_record_workload, 3, 3},
     {"vote_not_saved", 200, "two nodes lead epoch", run_cluster_workload},
     // A leader without the records is elected. They are gone, and others are in their places.
     {"acknowledges_unsynced", 200, "has another image|and is lost|and still exists|was refused|gave up",
@@ -112,7 +115,8 @@ TEST(PlantedBug, is_noticed_for_the_right_reason) {
   const auto* row = std::ranges::find(kExpected, kPlantedBug, &Expected::bug);
   ASSERT_NE(row, std::end(kExpected)) << "kExpected has no row for " << kPlantedBug;
   const auto [bug, lives, says, live, machine_count, replication_factor] = *row;
-  const RunOptions options{.machine_count = machine_count, .replication_factor = replication_factor, .acknowledged_min = 300};
+  const RunOptions options{
+      .machine_count = machine_count, .replication_factor = replication_factor, .acknowledged_min = 300};
   for (uint64_t seed = 1; seed <= lives; ++seed) {
     const RunOutcome life = live(seed, options);
     if (life.violation.empty()) continue;

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "core/broker/metrics.h"
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/group_requests.h"
+#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
 #include "core/wire/messages/22_init_producer_id.h"
 #include "core/wire/messages/24_add_partitions_to_txn.h"
@@ -87,7 +87,7 @@ class ThreeReplicas : public testing::Test {
     }
     return machine(static_cast<size_t>(image.leader.value()) - 1);
   }
-  size_t isr_size() { return partition().in_sync().size(); }
+  size_t isr_size() { return partition().isr().size(); }
   void check() {
     writer_->rest();
     ASSERT_TRUE(until([&] { return writer_->idle(); }, Duration::from_s(150)));
@@ -162,8 +162,8 @@ TEST_F(ThreeReplicas, go_on_without_a_silent_node_within_2200_ms) {
     machine(silent).pause(Duration::from_s(30));
     const auto goes_on = [&](size_t node) {
       const PartitionImage& now = *machine(node).broker().image()->find_topic("t")->find(PartitionIndex(0));
-      return now.leader != id && now.leader != kNoBroker && std::ranges::count(now.in_sync(), id) == 0 &&
-             now.in_sync().size() == 2;
+      return now.leader != id && now.leader != kNoBroker && std::ranges::count(now.isr(), id) == 0 &&
+             now.isr().size() == 2;
     };
     EXPECT_TRUE(until([&] { return goes_on((silent + 1) % 3) && goes_on((silent + 2) % 3); }, Duration::from_ms(2'200)))
         << "seed " << seed;

@@ -6,17 +6,17 @@
 #include <span>
 #include <string>
 
-#include "core/sim/world/lives.h"
+#include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
 
 struct RunProfile {
   const char* name;
   size_t machine_count;
-  int replication_factor;      // of each partition
-  uint32_t share;  // of a hundred seeds
+  int replication_factor;  // of each partition
+  uint32_t share;          // of a hundred seeds
 
-  [[nodiscard]] RunOutcome live(uint64_t seed, const RunOptions& options) const {
+  [[nodiscard]] RunOutcome run(uint64_t seed, const RunOptions& options) const {
     return find_workload(name)(seed, options);
   }
   // The command and the line of Python that live the seed again.

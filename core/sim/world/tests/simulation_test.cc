@@ -54,20 +54,21 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
   RunOutcome all;
   const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
-  uint64_t lived = 0;
-  for (uint64_t seed = first; lived < count && !HasFailure(); ++seed) {
-    const RunProfile& kind = profile_of(seed);
-    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor, .trace = trace};
+  uint64_t run_count = 0;
+  for (uint64_t seed = first; run_count < count && !HasFailure(); ++seed) {
+    const RunProfile& profile = profile_of(seed);
+    const RunOptions options{
+        .machine_count = profile.machine_count, .replication_factor = profile.replication_factor, .trace = trace};
     if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
-    ++lived;
-    const RunOutcome one = kind.live(seed, options);
-    SCOPED_TRACE("To live it again: " + kind.command(seed) + "\nor in Python: " + kind.python(seed));
+    ++run_count;
+    const RunOutcome one = profile.run(seed, options);
+    SCOPED_TRACE("To live it again: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
     EXPECT_EQ(one.violation, "") << "The end of its story:\n" << one.diagnostics;
     EXPECT_GE(one.operations, 500U);
     EXPECT_GE(one.faults(), 2U);
     all.add(one);
   }
-  std::printf("%lu lives: %s\n", static_cast<unsigned long>(lived), all.text().c_str());
+  std::printf("%lu lives: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
   if (count < kManySeeds || only_disks || HasFailure()) return;
   for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
 }
@@ -75,21 +76,24 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
 // All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
 TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
-  const RunProfile& kind = profile_of(kSeed);
-  EXPECT_EQ(kind.live(kSeed, {.machine_count = kind.machine_count, .replication_factor = kind.replication_factor}).violation, "");
+  const RunProfile& profile = profile_of(kSeed);
+  EXPECT_EQ(
+      profile.run(kSeed, {.machine_count = profile.machine_count, .replication_factor = profile.replication_factor})
+          .violation,
+      "");
 }
 
 TEST(Simulation, is_a_function_of_its_seed) {
-  for (const RunProfile& kind : run_profiles()) {
-    SCOPED_TRACE(std::string(kind.name) + " on " + std::to_string(kind.machine_count) + " machine(s) with " +
-                 std::to_string(kind.replication_factor) + " copies");
-    const RunOptions options{.machine_count = kind.machine_count, .replication_factor = kind.replication_factor};
+  for (const RunProfile& profile : run_profiles()) {
+    SCOPED_TRACE(std::string(profile.name) + " on " + std::to_string(profile.machine_count) + " machine(s) with " +
+                 std::to_string(profile.replication_factor) + " copies");
+    const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
     for (uint64_t seed = 1; seed <= 3; ++seed) {
-      const RunOutcome once = kind.live(seed, options);
-      const RunOutcome again = kind.live(seed, options);
+      const RunOutcome once = profile.run(seed, options);
+      const RunOutcome again = profile.run(seed, options);
       EXPECT_EQ(once.trace_hash, again.trace_hash) << "seed " << seed << ": " << once.text() << "\n" << again.text();
     }
-    EXPECT_NE(kind.live(1, options).trace_hash, kind.live(2, options).trace_hash);
+    EXPECT_NE(profile.run(1, options).trace_hash, profile.run(2, options).trace_hash);
   }
 }
 

@@ -6,14 +6,14 @@ namespace ottla::sim {
 namespace {
 
 // Copies are written as the offsets of their batches with a digit each, which stands for the content.
-StoredReplica copy_of(const std::map<int64_t, uint32_t>& batches) {
+StoredReplica replica_of(const std::map<int64_t, uint32_t>& batches) {
   StoredReplica replica;
   for (const auto& [offset, content] : batches) replica[Offset(offset)] = content;
   return replica;
 }
 
 int64_t difference(const std::map<int64_t, uint32_t>& one, const std::map<int64_t, uint32_t>& other) {
-  return first_difference({copy_of(one), copy_of(one), copy_of(other)}, Offset(0), Offset(10)).value();
+  return first_difference({replica_of(one), replica_of(one), replica_of(other)}, Offset(0), Offset(10)).value();
 }
 
 TEST(StoredReplica, differs_from_the_first_batch_that_another_copy_has_not) {

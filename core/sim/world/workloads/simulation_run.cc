@@ -1,5 +1,7 @@
 #include "core/sim/world/workloads/workloads.h"
 
+#include <algorithm>
+
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
 #include "core/sim/world/workloads/simulation_run.h"
@@ -43,18 +45,19 @@ namespace {
 
 // In every second life each batch of the metadata goes in a message of its own. In every third one a follower takes
 // only a few batches at a time.
-WorldOptions with(WorldOptions world, const RunOptions& life, uint64_t seed) {
-  world.trace = life.trace;
-  for (const auto& [name, value] : life.settings) world.machine.settings[name] = value;
-  if (life.machine_count <= 1) return world;
-  world.machine_count = life.machine_count;
+WorldOptions with(WorldOptions world, const RunOptions& run_options, uint64_t seed) {
+  world.trace = run_options.trace;
+  for (const auto& [name, value] : run_options.settings) world.machine.settings[name] = value;
+  if (run_options.machine_count <= 1) return world;
+  world.machine_count = run_options.machine_count;
   if (seed % 2 == 0) world.machine.metadata_push_max = 1;
   if (seed % 3 == 0) world.machine.replication_window_size = size_t{100} << (seed % 7);
-  const std::string replication_factor = std::to_string(life.replication_factor);
+  const std::string replication_factor = std::to_string(run_options.replication_factor);
   world.machine.settings["default.replication.factor"] = replication_factor;
   world.machine.settings["offsets.topic.replication.factor"] = replication_factor;
   world.machine.settings["transaction.state.log.replication.factor"] = replication_factor;
-  if (life.replication_factor > 1) world.machine.settings["min.insync.replicas"] = std::to_string(ClusterMonitor::kMinIsr);
+  if (run_options.replication_factor > 1)
+    world.machine.settings["min.insync.replicas"] = std::to_string(ClusterMonitor::kMinIsr);
   return world;
 }
 
@@ -127,7 +130,8 @@ void SimulationRun::make_topics(const std::vector<Standing>& topics) {
     client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
       ++made;
       if (outcome.error != ErrorCode::none)
-        invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " + outcome.message);
+        invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " +
+                                     outcome.message);
     });
     for (int32_t index = 0; index < standing.partition_count; ++index) {
       partitions_.push_back({standing.name, PartitionIndex(index)});
@@ -217,10 +221,12 @@ void SimulationRun::calm() {
 
 RunOutcome SimulationRun::run() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (!world_.machine(node).start()) invariants_.report_violation("the broker does not start: " + world_.machine(node).trouble());
+    if (!world_.machine(node).start())
+      invariants_.report_violation("the broker does not start: " + world_.machine(node).trouble());
   }
   // A topic with several copies is refused until as many brokers are there.
-  if (options_.replication_factor > 1) wait([&] { return monitor_.disagreement().empty(); }, "not all brokers are ready");
+  if (options_.replication_factor > 1)
+    wait([&] { return monitor_.disagreement().empty(); }, "not all brokers are ready");
   if (!violation()) begin();
   if (!violation()) {
     // Several machines have accidents in addition.
@@ -293,8 +299,8 @@ void SimulationRun::finish() {
     outcome_.diagnostics += machine.log().text();
     for (size_t i = 0; i < machine.disk_count(); ++i) outcome_.diagnostics += machine.disk(i).history();
     outcome_.diagnostics += std::string("the broker is ") +
-                      (machine.running() ? machine.ready() ? "ready" : "not ready" : "not running") + ", " +
-                      std::to_string(machine.jobs().running_count()) + " jobs run\n";
+                            (machine.running() ? machine.ready() ? "ready" : "not ready" : "not running") + ", " +
+                            std::to_string(machine.jobs().running_count()) + " jobs run\n";
   }
   outcome_.diagnostics += outcome_.text() + "\n";
 }
@@ -307,9 +313,9 @@ void SimulationRun::check_answers() {
 }
 
 void RunOutcome::add(const RunOutcome& other) {
-  for (const auto count : {&RunOutcome::operations, &RunOutcome::records, &RunOutcome::seen,
-                           &RunOutcome::power_cuts, &RunOutcome::kills, &RunOutcome::stops, &RunOutcome::drops,
-                           &RunOutcome::disk_full, &RunOutcome::failed_syncs, &RunOutcome::turns})
+  for (const auto count :
+       {&RunOutcome::operations, &RunOutcome::records, &RunOutcome::seen, &RunOutcome::power_cuts, &RunOutcome::kills,
+        &RunOutcome::stops, &RunOutcome::drops, &RunOutcome::disk_full, &RunOutcome::failed_syncs, &RunOutcome::turns})
     this->*count += other.*count;
   for (const auto& [what, count] : other.done) done[what] += count;
   time = time + other.time;
@@ -325,6 +331,256 @@ std::string RunOutcome::text() const {
   return text + counted(power_cuts, "power cuts") + counted(kills, "kills") + counted(stops, "stops") +
          counted(drops, "drops of connections") + counted(disk_full, "full disks") +
          counted(failed_syncs, "failing syncs") + counted(turns, "turns") + std::to_string(time.s()) + " s";
+}
+
+// --- Faults of one machine: its network, clock, disks, process and power
+
+bool SimulationRun::syncs_failed(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  uint64_t count = 0;
+  for (size_t i = 0; i < machine.disk_count(); ++i) count += machine.disk(i).faults().hit_count();
+  return count > machines_[node].failed_syncs_noted;
+}
+
+// Called when the machine restarts. Its cache is gone, and with it the pages that no disk has.
+void SimulationRun::note_failed_syncs(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  machines_[node].failed_syncs_noted = 0;
+  for (size_t i = 0; i < machine.disk_count(); ++i)
+    machines_[node].failed_syncs_noted += machine.disk(i).faults().hit_count();
+}
+
+Invariants::PartitionFilter SimulationRun::on(size_t node) const {
+  return [this, node](const TopicPartition& partition) { return !is_cluster() || monitor_.is_on(node, partition); };
+}
+
+// Small faults, which come all the time.
+void SimulationRun::nuisance() {
+  const auto client = [this]() -> SimClient& {
+    auto at = world_.clients().begin();
+    std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(world_.clients().size())));
+    return *at;
+  };
+  SimMachine& machine = world_.machine(some_machine());
+  const auto some_disk = [&] { return prng_.below(machine.disk_count()); };
+  switch (prng_.below(disk_trouble_ ? 6 : 4)) {
+    case 0: ++outcome_.drops; return client().drop_connections();
+    case 1: return client().pause(Duration::from_ms(prng_.between(1, 300)));
+    case 2: return machine.wall().jump(Duration::from_ms(prng_.between(-5000, 5000)));
+    case 3: return machine.disk(some_disk()).drop_cache();
+    case 4: {
+      ++outcome_.disk_full;
+      world_.trace().tell(machine.options().node, "has hardly any space on a disk");
+      const size_t index = some_disk();
+      SimDisk& disk = machine.disk(index);
+      const auto space = disk.space();
+      if (!space.ok()) return;
+      disk.set_capacity(space.value().capacity - space.value().available + prng_.between(0, 20'000));
+      world_.clock().after(Duration::from_ms(prng_.between(5, 400)),
+                           [&machine, index] { machine.disk(index).set_capacity(SimDiskOptions().capacity); });
+      return;
+    }
+    default:
+      ++outcome_.failed_syncs;
+      world_.trace().tell(machine.options().node, "one of its next syncs fails");
+      return machine.disk(some_disk())
+          .faults()
+          .add({.operation = IoOperation::sync, .nth = 1 + prng_.below(20), .path_contains = ".log"});
+  }
+}
+
+// A coordinator whose log's disk failed twice in a row stays out of service until the broker is started again, as an
+// operator would do.
+void SimulationRun::look_after_coordinators(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  if (!machine.ready() || machine.stopping()) return;
+  const std::string trouble = machine.broker().coordinator_error();
+  if (trouble.empty()) return;
+  for (size_t i = 0; i < machine.disk_count(); ++i) {
+    if (!machine.disk(i).has_power()) return;  // the machine is about to end anyway
+  }
+  if (!disk_trouble_)
+    return invariants_.report_violation("a coordinator is out of service, though no disk failed: " + trouble);
+  power_cut(node);
+}
+
+// The broker says that it cannot go on. A disk that refuses to sync is a good reason, and a restart helps.
+void SimulationRun::give_up(size_t node) {
+  if (!syncs_failed(node)) {
+    return invariants_.report_violation("the broker gave up, though no sync failed: " +
+                                        world_.machine(node).broker().failed()->text);
+  }
+  power_cut(node);
+}
+
+// Connections end too. Answers that were on their way might promise what the disk does not have.
+void SimulationRun::power_cut(size_t node) {
+  ++outcome_.power_cuts;
+  ++machines_[node].power_cuts;
+  machines_[node].is_doomed = false;
+  note_failed_syncs(node);
+  world_.machine(node).cut_power();
+  if (is_cluster()) monitor_.lost_power(node);
+  const auto bears_it = [this](const TopicPartition& partition) {
+    return is_cluster() && monitor_.bears_losses(partition);
+  };
+  const Invariants::PartitionFilter is_here = on(node);
+  invariants_.process_was_killed(world_.clock().now(),
+                                 [&](const TopicPartition& one) { return is_here(one) && bears_it(one); });
+  invariants_.power_was_cut(world_.clock().now(),
+                            [&](const TopicPartition& one) { return is_here(one) && !bears_it(one); });
+  for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
+  restart(node);
+}
+
+void SimulationRun::kill(size_t node) {
+  // After a failed sync the cache shows data that the disk may never get. The process knows and would write it again.
+  // If it is killed, the next process trusts the cache, and no broker could do better; so the machine ends with it.
+  if (syncs_failed(node)) return power_cut(node);
+  ++outcome_.kills;
+  world_.machine(node).kill();
+  invariants_.process_was_killed(world_.clock().now(), on(node));
+  restart(node);
+}
+
+void SimulationRun::restart(size_t node) {
+  const int64_t longest_us = prng_.chance(1, 3) ? is_cluster() ? 4'000'000 : 2'000'000 : 20'000;
+  world_.clock().after(Duration::from_us(prng_.between(1, longest_us)), [this, node] {
+    SimMachine& machine = world_.machine(node);
+    // What a single node's file says of it has no effect on a cluster.
+    if (is_cluster()) machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
+    if (!machine.running() && !machine.start())
+      invariants_.report_violation("the broker does not start: " + machine.trouble());
+  });
+}
+
+void SimulationRun::suffer(Fault fault, size_t node) {
+  SimMachine& machine = world_.machine(node);
+  const uint64_t& cuts = machines_[node].power_cuts;
+  const uint64_t cuts_before = cuts;
+  switch (fault) {
+    case Fault::power_cut: return power_cut(node);
+    case Fault::power_cut_in_a_change:
+      machines_[node].is_doomed = true;
+      machine.cut_power_after(prng_.below(60), prng_.below(machine.disk_count()));
+      world_.run_until([&] { return cuts > cuts_before; }, Duration::from_s(1));
+      if (cuts == cuts_before) power_cut(node);
+      return;
+    case Fault::kill: return kill(node);
+    case Fault::stop:
+      ++outcome_.stops;
+      machine.stop(Duration::from_ms(prng_.between(0, 500)));
+      if (!wait([&] { return !machine.running(); }, "the broker does not stop")) return;
+      if (cuts > cuts_before) return;  // it gave up instead, and was started again
+      // A stop does not save a log whose disk failed twice. The machine must start again too.
+      if (syncs_failed(node)) return power_cut(node);
+      return restart(node);
+  }
+}
+
+// --- Cluster faults: they hit any machine or link at any moment, and wait for nothing
+
+// Called after every turn of a node.
+void SimulationRun::look(size_t node) {
+  const bool is_new_epoch = monitor_.look(node);
+  const BrokerId leader = monitor_.take_tested_leader();
+  SimMachine& machine = world_.machine(node);
+  if (machines_[node].has_new_disk && machine.ready() && !machine.broker().quorum().is_voter) {
+    invariants_.report_violation("node " + std::to_string(node + 1) + " serves with a new disk before it votes again");
+  }
+  if (!accidents_.has_value()) return;
+  if (replaces_disks_ && lost_disk() && node == last_wiped_) {
+    world_.clock().after(Duration(), [this] { lose_next_disk(); });
+  }
+  const auto later = [&](size_t victim, int64_t longest_us, void (SimulationRun::*end)(size_t)) {
+    world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, victim, end] {
+      const bool can_end = world_.machine(victim).running() && !machines_[victim].is_doomed;
+      if (accidents_.has_value() && can_end) (this->*end)(victim);
+    });
+  };
+  // What a node has just promised in an election is what it may forget.
+  if (is_new_epoch && prng_.chance(1, 4)) later(node, 2'000, &SimulationRun::power_cut);
+  // What a new leader has just got from producers, they send to the next one. And a copy that has just joined may be
+  // the next leader.
+  if (leader == kNoBroker || !prng_.chance(1, 40)) return;
+  later(static_cast<size_t>(leader.value()) - 1, prng_.chance(1, 2) ? 1'000 : 20'000, &SimulationRun::kill);
+}
+
+void SimulationRun::accident() {
+  const size_t count = world_.machine_count();
+  const size_t node = prng_.below(count);
+  const size_t other = (node + 1 + prng_.below(count - 1)) % count;
+  SimMachine& machine = world_.machine(node);
+  SimLinks& links = world_.links();
+  const BrokerId here = machine.options().node;
+  const BrokerId there = world_.machine(other).options().node;
+  const auto can_end = [&](size_t each) { return world_.machine(each).running() && !machines_[each].is_doomed; };
+  if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
+  switch (prng_.below(13)) {
+    case 0:
+    case 1: return can_end(node) ? kill(node) : void();
+    case 2:
+    case 3: return can_end(node) ? power_cut(node) : void();
+    case 4:
+      if (!prng_.chance(1, 3)) return;
+      for (size_t each = 0; each < count; ++each) {
+        if (can_end(each)) power_cut(each);
+      }
+      return;
+    case 5: return machine.running() ? machine.pause(Duration::from_ms(prng_.between(1, 3'000))) : void();
+    case 6:
+    case 7:
+      ++outcome_.done["one-way cuts"];
+      links.cut(here, there);
+      return mend_later();
+    case 8: cut_off(node); return mend_later();
+    case 9: links.refuse(here, true); return mend_later();
+    case 10: ++outcome_.done["links dropped"]; return links.drop(here, there);
+    case 11: return lose_first_disk(node);
+    default: return links.mend();
+  }
+}
+
+void SimulationRun::mend_later() {
+  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)), [this] { world_.links().mend(); });
+}
+
+void SimulationRun::cut_off(size_t node) {
+  ++outcome_.done["nodes cut off"];
+  const BrokerId here = world_.machine(node).options().node;
+  for (size_t other = 0; other < world_.machine_count(); ++other) {
+    if (other == node) continue;
+    world_.links().cut(here, world_.machine(other).options().node);
+    world_.links().cut(world_.machine(other).options().node, here);
+  }
+}
+
+// Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
+void SimulationRun::lose_first_disk(size_t node) {
+  if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (options_.replication_factor == 1 && !monitor_.disagreement().empty()) return;
+  lose_disk(node);
+}
+
+// It waits only for what an operator sees: the node with the new disk answers, and its Metadata shows full ISRs.
+void SimulationRun::lose_next_disk() {
+  SimMachine& last = world_.machine(last_wiped_);
+  if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
+  const size_t node = (last_wiped_ + 1) % world_.machine_count();
+  if (machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (!ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return;
+  ++outcome_.done["disks replaced in turn"];
+  lose_disk(node);
+}
+
+void SimulationRun::lose_disk(size_t node) {
+  ++disks_lost_;
+  last_wiped_ = node;
+  machines_[node].has_new_disk = true;
+  ++outcome_.done[invariants_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
+  power_cut(node);
+  world_.replace_disks(node);
+  note_failed_syncs(node);
 }
 
 }  // namespace ottla::sim

@@ -1,4 +1,4 @@
-#include "core/sim/world/lives.h"
+#include "core/sim/world/workloads/workloads.h"
 
 #include <algorithm>
 
@@ -18,7 +18,7 @@ std::span<const Workload> all_workloads() { return kWorkloads; }
 
 RunFunction find_workload(std::string_view name) {
   const auto found = std::ranges::find(kWorkloads, name, &Workload::name);
-  return found == std::end(kWorkloads) ? nullptr : found->live;
+  return found == std::end(kWorkloads) ? nullptr : found->run;
 }
 
 }  // namespace ottla::sim

@@ -8,7 +8,9 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "core/base/time.h"
 #include "core/sim/world/sim_trace.h"
@@ -16,8 +18,8 @@
 namespace ottla::sim {
 
 struct RunOptions {
-  size_t machine_count = 0;  // 0: one, and three or five in a life of a cluster
-  int replication_factor = 1;            // of each partition. With several, min.insync.replicas is 2
+  size_t machine_count = 0;    // 0: one, and three or five in a life of a cluster
+  int replication_factor = 1;  // of each partition. With several, min.insync.replicas is 2
   uint64_t acknowledged_min = 500;
   uint32_t fault_count = 3;   // power cuts, kills and stops; faults of networks and disks come in addition
   bool disk_trouble = true;   // full disks and failing syncs, in some lives
@@ -26,8 +28,8 @@ struct RunOptions {
 };
 
 struct RunOutcome {
-  std::string violation;       // the first broken promise, in words; empty if all were kept
-  std::string diagnostics;        // if one was broken: the broker's last log lines and the disks' last operations
+  std::string violation;    // the first broken promise, in words; empty if all were kept
+  std::string diagnostics;  // if one was broken: the broker's last log lines and the disks' last operations
   uint64_t operations = 0;  // acknowledged
   uint64_t records = 0;     // acknowledged
   uint64_t seen = 0;        // records that readers got
@@ -58,5 +60,18 @@ RunOutcome run_group_workload(uint64_t seed, const RunOptions& options = {});
 RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options = {});
 // With several nodes that share their metadata.
 RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options = {});
+
+using RunFunction = RunOutcome (*)(uint64_t seed, const RunOptions& options);
+
+struct Workload {
+  std::string_view name;
+  RunFunction run;
+};
+std::span<const Workload> all_workloads();
+// Null if there is none.
+RunFunction find_workload(std::string_view name);
+
+// How many copies partitions have in a life on so many machines, unless somebody says something else.
+constexpr int default_replication_factor(size_t machine_count) { return machine_count > 1 ? 3 : 1; }
 
 }  // namespace ottla::sim
