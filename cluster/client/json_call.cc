@@ -35,7 +35,7 @@ std::optional<ClientTarget> read_target(std::string_view to) {
 }
 
 // The answer as JSON; nothing if its bytes are malformed.
-std::optional<std::string> text_of(const wire::Message& message, const ClientAnswer& answer) {
+std::optional<std::string> text_of(const wire::Message& message, const ClientResponse& answer) {
   wire::Arena arena;
   void* response = arena.take(message.schema->size);
   message.schema->set_defaults(response);
@@ -87,7 +87,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     }
     return request;
   };
-  const auto done = [queue = std::move(queue), tag, why, row](ErrorCode error, const ClientAnswer& answer) {
+  const auto done = [queue = std::move(queue), tag, why, row](ErrorCode error, const ClientResponse& answer) {
     if (error != ErrorCode::none) return queue->add(tag, error, *why);
     auto text = text_of(row->response(), answer);
     queue->add(tag, text ? ErrorCode::none : ErrorCode::malformed, text ? std::move(*text) : std::string());

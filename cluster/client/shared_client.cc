@@ -150,7 +150,7 @@ std::string SharedClient::why_not_connected() {
               (is_controller ? "is a port for nodes and administrators; the node's log names the one for clients"
                              : trouble(endpoint));
     }
-    if (client_->network().nonsense_count() > 0) text += "; what answers there does not speak Kafka's protocol";
+    if (client_->network().malformed_count() > 0) text += "; what answers there does not speak Kafka's protocol";
     if (host_->troubles().empty() && !client_->network().encryption())
       text += "; a secure cluster answers only with TLS and a login (security.protocol)";
     return text;

@@ -71,7 +71,7 @@ void ClientAdmin::ask(std::optional<TopicPartition> partition, Duration timeout,
     wire::Arena arena;
     Request request;
     build(request, arena, *version);
-    return network_.send(broker, request, *version, [this, task, read, done](const ClientAnswer& answer) {
+    return network_.send(broker, request, *version, [this, task, read, done](const ClientResponse& answer) {
       wire::Arena memory;
       Response response;
       Outcome outcome;
@@ -135,7 +135,7 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
   return network_.ready(broker) ? broker : kNoBroker;
 }
 
-void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer build, AnswerDone done,
+void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer build, ResponseHandler done,
                        wire::Version highest, ClientTarget to) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) metadata_.want(partition->topic);
   auto send = [this, &message, build = std::move(build), done, highest](BrokerId broker, TaskAt task) {
@@ -144,8 +144,8 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer 
     wire::Arena arena;
     const void* request = build(*version, arena);
     const bool question = std::holds_alternative<std::monostate>(task->to) && any_broker_answers(message);
-    task->answer_by = question ? network_.now() + kSilentAfter : Instant::never();
-    const auto answered = [this, task, done](const ClientAnswer& answer) {
+    task->answer_by = question ? network_.now() + kUnresponsiveAfter : Instant::never();
+    const auto answered = [this, task, done](const ClientResponse& answer) {
       const bool last = --task->asked == 0;
       const bool counts = !task->answered && (last || answer.error == ErrorCode::none);
       task->answered |= counts;
@@ -162,7 +162,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer 
       return sent;
     }
     if (task->asked > 0) return true;  // another broker, which knows a newer version, may still answer
-    const AnswerDone refused = done;   // a copy, because the task owns it
+    const ResponseHandler refused = done;   // a copy, because the task owns it
     tasks_.erase(task);
     refused(ErrorCode::invalid_argument, {.error = ErrorCode::invalid_argument, .frame = {}, .body = {}});
     return true;

@@ -86,8 +86,8 @@ class ClientAdmin {
   // The same for a message that only the running program knows. build returns the request, which lies in the arena, or
   // null if it cannot be expressed in this version. Then the error is invalid_argument.
   using Composer = std::function<const void*(wire::Version, wire::Arena&)>;
-  using AnswerDone = std::function<void(ErrorCode, const ClientAnswer&)>;
-  void call(const wire::Message& message, Duration timeout, Composer build, AnswerDone done,
+  using ResponseHandler = std::function<void(ErrorCode, const ClientResponse&)>;
+  void call(const wire::Message& message, Duration timeout, Composer build, ResponseHandler done,
             wire::Version highest = wire::kVersionLast, ClientTarget to = {});
   // An answer to call() had an error for which it may be worth to ask another broker. Looks for leaders and
   // coordinators again.
@@ -143,7 +143,7 @@ void ClientAdmin::call(Duration timeout, std::function<void(Request&, wire::Aren
         build(*request, arena, version);
         return request;
       },
-      [done = std::move(done)](ErrorCode error, const ClientAnswer& answer) {
+      [done = std::move(done)](ErrorCode error, const ClientResponse& answer) {
         wire::Arena memory;
         Response response;
         const bool read = answer.read(memory, response);

@@ -26,9 +26,9 @@ void Client::tick(Instant now) {
   for (const auto& producer : producers_) producer->tick();
   for (const auto& consumer : consumers_) consumer->tick();
   admin_.tick();
-  std::erase_if(ended_producers_, [](const auto& one) { return !one->awaits_answer(); });
-  std::erase_if(ended_fetchers_, [](const auto& one) { return !one->awaits_answer(); });
-  std::erase_if(ended_consumers_, [](const auto& one) { return !one->awaits_answer(); });
+  std::erase_if(ended_producers_, [](const auto& one) { return !one->awaits_response(); });
+  std::erase_if(ended_fetchers_, [](const auto& one) { return !one->awaits_response(); });
+  std::erase_if(ended_consumers_, [](const auto& one) { return !one->awaits_response(); });
   metadata_.tick();  // last, so that it asks in this turn for what the others lack
 }
 

@@ -76,7 +76,7 @@ void ClientConnection::take_frame(Bytes frame, Instant now) {
   const auto body = wire::decode_response_header(asked.api_key, asked.version, frame.view(), correlation_id);
   if (!body.ok() || correlation_id != asked.correlation_id) return fail(ErrorCode::malformed, ErrorCode::transport);
   in_flight_.pop_front();
-  ClientAnswer answer{.error = ErrorCode::none,
+  ClientResponse answer{.error = ErrorCode::none,
                       .api_key = asked.api_key,
                       .version = asked.version,
                       .frame = std::move(frame),
@@ -89,7 +89,7 @@ void ClientConnection::take_frame(Bytes frame, Instant now) {
 }
 
 // A broker that does not know our version of ApiVersions answers in version 0, and says which versions it knows.
-void ClientConnection::take_versions(const ClientAnswer& answer, Instant now) {
+void ClientConnection::take_versions(const ClientResponse& answer, Instant now) {
   if (answer.body.size() < sizeof(int16_t)) return fail(ErrorCode::malformed, ErrorCode::transport);
   const auto error = load_be<int16_t>(answer.body.data());
   const bool unknown = error == kUnsupportedVersion;
@@ -119,7 +119,7 @@ void ClientConnection::take_versions(const ClientAnswer& answer, Instant now) {
 
 // --- The login
 
-void ClientConnection::take_own(const ClientAnswer& answer, Instant now) {
+void ClientConnection::take_own(const ClientResponse& answer, Instant now) {
   if (answer.api_key == wire::SaslHandshakeRequest::kApi.key) return take_mechanisms(answer, now);
   if (answer.api_key == wire::SaslAuthenticateRequest::kApi.key) return take_login_step(answer, now);
   take_versions(answer, now);
@@ -132,7 +132,7 @@ void ClientConnection::ask_own(const Request& request, Instant now) {
   if (send(request, *version, now)) in_flight_.back().own = true;
 }
 
-void ClientConnection::take_mechanisms(const ClientAnswer& answer, Instant now) {
+void ClientConnection::take_mechanisms(const ClientResponse& answer, Instant now) {
   wire::Arena arena;
   wire::SaslHandshakeResponse response;
   if (!answer.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
@@ -153,7 +153,7 @@ void ClientConnection::say(const std::string& message, Instant now) {
   ask_own(request, now);
 }
 
-void ClientConnection::take_login_step(const ClientAnswer& answer, Instant now) {
+void ClientConnection::take_login_step(const ClientResponse& answer, Instant now) {
   wire::Arena arena;
   wire::SaslAuthenticateResponse response;
   if (!answer.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
@@ -183,7 +183,7 @@ std::optional<wire::Version> ClientConnection::version_for(const wire::Message& 
   return version;
 }
 
-bool ClientConnection::take_answer(ClientAnswer& answer) {
+bool ClientConnection::take_response(ClientResponse& answer) {
   if (answers_.empty()) return false;
   answer = std::move(answers_.front());
   answers_.pop_front();

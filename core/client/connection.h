@@ -8,7 +8,7 @@
 //     connection.send(request, *version, now);
 //   }
 //   connection.received(bytes, now);
-//   while (connection.take_answer(answer)) ...                       // one for each request, in the order of sending
+//   while (connection.take_response(answer)) ...                       // one for each request, in the order of sending
 //
 // Every request gets an answer, if only an error. An answer that is late or malformed breaks the connection, because
 // later answers could not be matched with their requests. Then broken() is true, the other requests in flight get the
@@ -35,9 +35,9 @@ namespace ottla {
 
 // A broker whose answer is overdue for so long is taken for silent: its process may be stopped, or its machine lost.
 // What any broker can answer is then asked of another one, long before the connection is given up.
-inline constexpr Duration kSilentAfter = Duration::from_s(1);
+inline constexpr Duration kUnresponsiveAfter = Duration::from_s(1);
 
-struct ClientAnswer {
+struct ClientResponse {
   ErrorCode error = ErrorCode::none;  // with transport, timed_out or malformed there is no body
   int16_t api_key = 0;
   wire::Version version = 0;
@@ -98,7 +98,7 @@ class ClientConnection {
   }
   // For Produce with acks=0.
   template <wire::WireMessage M>
-  bool send_without_answer(const M& request, wire::Version version, Instant now) {
+  bool send_without_response(const M& request, wire::Version version, Instant now) {
     return send(wire::message_of<M>(), &request, version, now, Duration(), false);
   }
   bool send(const wire::Message& message, const void* request, wire::Version version, Instant now, Duration timeout,
@@ -106,12 +106,12 @@ class ClientConnection {
 
   // The bytes to send, if any.
   [[nodiscard]] Bytes take_output() { return output_.empty() ? Bytes() : output_.freeze(); }
-  bool take_answer(ClientAnswer& answer);
+  bool take_response(ClientResponse& answer);
   [[nodiscard]] size_t in_flight_count() const { return in_flight_.size(); }
   // When the broker is taken for silent; never if it owes no answer.
   [[nodiscard]] Instant silent_at() const {
     return in_flight_.empty() ? Instant::never()
-                              : in_flight_.front().deadline - options_.request_timeout + kSilentAfter;
+                              : in_flight_.front().deadline - options_.request_timeout + kUnresponsiveAfter;
   }
 
  private:
@@ -124,13 +124,13 @@ class ClientConnection {
   };
 
   void ask_versions(wire::Version version, Instant now);
-  void take_own(const ClientAnswer& answer, Instant now);
-  void take_versions(const ClientAnswer& answer, Instant now);
+  void take_own(const ClientResponse& answer, Instant now);
+  void take_versions(const ClientResponse& answer, Instant now);
   template <class Request>
   void ask_own(const Request& request, Instant now);
   void say(const std::string& message, Instant now);
-  void take_mechanisms(const ClientAnswer& answer, Instant now);
-  void take_login_step(const ClientAnswer& answer, Instant now);
+  void take_mechanisms(const ClientResponse& answer, Instant now);
+  void take_login_step(const ClientResponse& answer, Instant now);
   void refuse(std::string why);
   void take_frame(Bytes frame, Instant now);
   void fail(ErrorCode first, ErrorCode others);
@@ -139,7 +139,7 @@ class ClientConnection {
   BytesBuffer input_;
   BytesBuffer output_;
   std::deque<InFlight> in_flight_;
-  std::deque<ClientAnswer> answers_;
+  std::deque<ClientResponse> answers_;
   std::map<int16_t, wire::Versions> versions_;  // that the broker knows
   std::map<std::string, int16_t, std::less<>> features_;
   std::unique_ptr<SaslClient> login_;

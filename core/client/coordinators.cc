@@ -30,7 +30,7 @@ void ClientCoordinators::ask(const CoordinatorKey& key) {
   wire::FindCoordinatorRequest request;
   request.key = std::string_view(key.name);
   request.key_type = key.type;
-  const bool sent = network_.send(broker, request, *version, [this, key](const ClientAnswer& answer) {
+  const bool sent = network_.send(broker, request, *version, [this, key](const ClientResponse& answer) {
     answer_by_ = Instant();
     wire::Arena arena;
     wire::FindCoordinatorResponse response;
@@ -45,7 +45,7 @@ void ClientCoordinators::ask(const CoordinatorKey& key) {
     network_.add_broker(found, {std::string(response.host.view()), static_cast<uint16_t>(response.port)});
     known_.try_emplace(key, found);  // a silent broker that wakes up may tell what was true before
   });
-  answer_by_ = sent ? network_.now() + kSilentAfter : Instant();
+  answer_by_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
 }
 
 }  // namespace ottla

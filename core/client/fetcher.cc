@@ -65,7 +65,7 @@ std::optional<Offset> Fetcher::position(const TopicPartition& partition) const {
   return found == cursors_.end() ? std::nullopt : found->second.position;
 }
 
-bool Fetcher::awaits_answer() const {
+bool Fetcher::awaits_response() const {
   return searches_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
 }
 
@@ -209,12 +209,12 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   request.forgotten_topics_data = forgotten;
   if (*version >= kRackSince && !has_end) request.rack_id = std::string_view(options_.rack);
   session.in_flight = network_.send(
-      broker, request, *version, [this, broker, asked](const ClientAnswer& answer) { answered(broker, answer, asked); },
+      broker, request, *version, [this, broker, asked](const ClientResponse& answer) { answered(broker, answer, asked); },
       Duration::from_ms(request.max_wait_ms));
   session.told = std::move(wanted);
 }
 
-void Fetcher::answered(BrokerId broker, const ClientAnswer& answer, const AskedMap& asked) {
+void Fetcher::answered(BrokerId broker, const ClientResponse& answer, const AskedMap& asked) {
   Session& session = sessions_[broker];
   session.in_flight = false;
   wire::Arena arena;

@@ -96,7 +96,7 @@ class Fetcher {
   void put_back(Fetched fetched);
   [[nodiscard]] bool has_some() const { return !inbox_.empty(); }
   // Whether a broker's answer will still come here.
-  [[nodiscard]] bool awaits_answer() const;
+  [[nodiscard]] bool awaits_response() const;
   // The number of errors in answers, of partitions and of whole requests.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
@@ -134,7 +134,7 @@ class Fetcher {
   [[nodiscard]] BrokerId source_of(const Cursor& cursor, const ClientPartition& known) const;
   void search(const TopicPartition& partition, Cursor& cursor);
   void fetch(BrokerId broker, Session& session);
-  void answered(BrokerId broker, const ClientAnswer& answer, const AskedMap& asked);
+  void answered(BrokerId broker, const ClientResponse& answer, const AskedMap& asked);
   void refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
   void take_partition(const TopicPartition& partition, Fetched&& fetched, const AskedMap& asked);

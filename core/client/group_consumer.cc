@@ -59,8 +59,8 @@ Instant GroupConsumer::next_deadline() const {
   return next;
 }
 
-bool GroupConsumer::awaits_answer() const {
-  return searches_ > 0 || member_.awaits_answer() || fetcher_.awaits_answer();
+bool GroupConsumer::awaits_response() const {
+  return searches_ > 0 || member_.awaits_response() || fetcher_.awaits_response();
 }
 
 // A classic group gives no partitions of a topic that the member may not describe, and no error either.

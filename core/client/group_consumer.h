@@ -109,7 +109,7 @@ class GroupConsumer {
   void leave();
   [[nodiscard]] bool is_leaving() const { return leaves_for_good_; }
   [[nodiscard]] bool has_left() const { return presence_ == Presence::out; }
-  [[nodiscard]] bool awaits_answer() const;
+  [[nodiscard]] bool awaits_response() const;
 
   // --- For callers that steer
 

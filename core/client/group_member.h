@@ -55,7 +55,7 @@ class GroupMember {
   // Joins again after it has left.
   void join();
   // Whether a broker's answer will still come here.
-  [[nodiscard]] bool awaits_answer() const { return talk_.awaited > 0; }
+  [[nodiscard]] bool awaits_response() const { return talk_.awaited > 0; }
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;

@@ -56,7 +56,7 @@ void ClientMetadata::tick() {
   if (std::exchange(failed_seen_, network_.failed_count()) != network_.failed_count()) stale_ = true;
   if (expires_ <= network_.now()) stale_ = true;
   // The cluster soon replaces a silent leader. So it is asked every second, and need not wait for the old one's answer.
-  if (not_before_ + kSilentAfter <= network_.now() && network_.anyone_silent()) stale_ = true;
+  if (not_before_ + kUnresponsiveAfter <= network_.now() && network_.any_unresponsive()) stale_ = true;
   if (answer_by_ > network_.now()) return;
   if (std::exchange(answer_by_, Instant()) != Instant()) stale_ = true;
   if (!stale_ || not_before_ > network_.now()) return;
@@ -65,7 +65,7 @@ void ClientMetadata::tick() {
 
 Instant ClientMetadata::next_deadline() const {
   if (answer_by_ > network_.now()) return answer_by_;
-  if (!stale_ && network_.anyone_silent()) return std::min(expires_, not_before_ + kSilentAfter);
+  if (!stale_ && network_.any_unresponsive()) return std::min(expires_, not_before_ + kUnresponsiveAfter);
   if (!stale_) return expires_;
   return not_before_ > network_.now() ? not_before_ : Instant::never();  // never: it waits for a connection
 }
@@ -80,13 +80,13 @@ void ClientMetadata::ask(BrokerId broker) {
   for (const std::string& topic : wanted_) topics[index++].name = std::string_view(topic);
   request.topics = topics;
   request.allow_auto_topic_creation = options_.create_topics;
-  const bool sent = network_.send(broker, request, *version, [this](const ClientAnswer& answer) { take(answer); });
-  answer_by_ = sent ? network_.now() + kSilentAfter : Instant();
+  const bool sent = network_.send(broker, request, *version, [this](const ClientResponse& answer) { take(answer); });
+  answer_by_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
   stale_ = false;
   not_before_ = network_.now() + options_.pause;
 }
 
-void ClientMetadata::take(const ClientAnswer& answer) {
+void ClientMetadata::take(const ClientResponse& answer) {
   answer_by_ = Instant();
   wire::Arena arena;
   wire::MetadataResponse response;

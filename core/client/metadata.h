@@ -61,7 +61,7 @@ class ClientMetadata {
 
  private:
   void ask(BrokerId broker);
-  void take(const ClientAnswer& answer);
+  void take(const ClientResponse& answer);
 
   ClientNetwork& network_;
   Options options_;

@@ -148,7 +148,7 @@ bool ClientNetwork::ready(BrokerId broker) {
 
 Instant ClientNetwork::silent_at(const Node& node) {
   if (node.state == State::idle) return Instant::never();
-  return node.state == State::connecting ? node.begun + kSilentAfter : node.connection->silent_at();
+  return node.state == State::connecting ? node.begun + kUnresponsiveAfter : node.connection->silent_at();
 }
 
 bool ClientNetwork::is_silent(BrokerId broker) const {
@@ -156,7 +156,7 @@ bool ClientNetwork::is_silent(BrokerId broker) const {
   return found != nullptr && silent_at(*found) <= now_;
 }
 
-bool ClientNetwork::anyone_silent() const {
+bool ClientNetwork::any_unresponsive() const {
   return std::ranges::any_of(nodes_, [&](const auto& entry) { return silent_at(entry.second) <= now_; });
 }
 
@@ -224,9 +224,9 @@ bool ClientNetwork::send(BrokerId broker, const wire::Message& message, const vo
     return false;
   broker = without_lane(broker);
   if (options_.on_request) options_.on_request(broker, message, request, version);
-  if (answered && options_.on_answer) {
-    handler = [this, broker, then = std::move(handler)](const ClientAnswer& answer) {
-      options_.on_answer(broker, answer);
+  if (answered && options_.on_response) {
+    handler = [this, broker, then = std::move(handler)](const ClientResponse& answer) {
+      options_.on_response(broker, answer);
       then(answer);
     };
   }
@@ -243,8 +243,8 @@ void ClientNetwork::begin(Node& node) {
 }
 
 void ClientNetwork::hand_out(Node& node) {
-  ClientAnswer answer;
-  while (node.connection != nullptr && node.connection->take_answer(answer)) {
+  ClientResponse answer;
+  while (node.connection != nullptr && node.connection->take_response(answer)) {
     if (answer.error == ErrorCode::none) node.backoff = Duration();
     if (answer.error == ErrorCode::malformed) ++nonsense_;
     const Handler handler = std::move(node.handlers.front());

@@ -5,7 +5,7 @@
 // Brokers are named by their ids. The addresses of the bootstrap list have negative ids, because their real ones are
 // not known yet.
 //
-//   if (network.ready(broker)) network.send(broker, request, version, [&](const ClientAnswer& answer) { ... });
+//   if (network.ready(broker)) network.send(broker, request, version, [&](const ClientResponse& answer) { ... });
 //
 // A handler is called exactly once, from inside received(), disconnected() or tick(). It may send requests.
 #pragma once
@@ -55,7 +55,7 @@ struct ClientEffects {
 
 class ClientNetwork {
  public:
-  using Handler = std::function<void(const ClientAnswer&)>;
+  using Handler = std::function<void(const ClientResponse&)>;
 
   // How the host encrypts connections. Here everything is plain text.
   struct Encryption {
@@ -82,7 +82,7 @@ class ClientNetwork {
     Duration backoff_most = Duration::from_s(1);
     // For people who want to see what is said.
     std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request{};
-    std::function<void(BrokerId, const ClientAnswer&)> on_answer{};
+    std::function<void(BrokerId, const ClientResponse&)> on_response{};
   };
 
   explicit ClientNetwork(Options options);
@@ -116,7 +116,7 @@ class ClientNetwork {
   // connects to one and returns kNoBroker.
   BrokerId any();
   [[nodiscard]] bool is_silent(BrokerId broker) const;
-  [[nodiscard]] bool anyone_silent() const;
+  [[nodiscard]] bool any_unresponsive() const;
   [[nodiscard]] size_t in_flight_count(BrokerId broker) const;
   [[nodiscard]] std::optional<wire::Version> version_for(BrokerId broker, const wire::Message& request,
                                                          wire::Version highest = wire::kVersionLast) const;
@@ -135,7 +135,7 @@ class ClientNetwork {
   // How many connections have failed. Whoever was asked there may not lead any more.
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
   // The number of malformed answers.
-  [[nodiscard]] uint64_t nonsense_count() const { return nonsense_; }
+  [[nodiscard]] uint64_t malformed_count() const { return nonsense_; }
 
   // Sends a request to a broker that is ready. Returns false, and does not call the handler, if the request cannot be
   // encoded in this version. Without a handler no answer is expected. `patience` is how much longer than usual the

@@ -164,7 +164,7 @@ void Producer::ask_identity() {
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::null;
   request.transaction_timeout_ms = std::numeric_limits<int32_t>::max();
-  asking_identity_ = network_.send(broker, request, *version, [this](const ClientAnswer& answer) {
+  asking_identity_ = network_.send(broker, request, *version, [this](const ClientResponse& answer) {
     asking_identity_ = false;
     --awaited_;
     wire::Arena arena;

@@ -108,8 +108,8 @@ class Producer {
   // Whether a record or a flush since the last tick() has moved the next deadline. A host that sleeps must wake then.
   [[nodiscard]] bool wants_tick() const { return wants_tick_; }
   // Whether a broker's answer will still come here.
-  [[nodiscard]] bool awaits_answer() const {
-    return awaited_ > 0 || (transactions_ != nullptr && transactions_->awaits_answer());
+  [[nodiscard]] bool awaits_response() const {
+    return awaited_ > 0 || (transactions_ != nullptr && transactions_->awaits_response());
   }
 
   // Replaces the vector's content by the new deliveries, in the order in which they became known.
@@ -145,7 +145,7 @@ class Producer {
   bool send_some(BrokerId broker);
   void ask_identity();
   void stamp(Lane& lane, Batch& batch) const;
-  void answered(const ClientAnswer& answer, const Sent& sent);
+  void answered(const ClientResponse& answer, const Sent& sent);
   void answered(Lane& lane, uint64_t number, ErrorCode error, Offset offset);
   void finish(Lane& lane, size_t index, ErrorCode error, Offset offset);
   void start_over(Lane& lane);

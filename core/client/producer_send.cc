@@ -56,7 +56,7 @@ bool Producer::send_some(BrokerId broker) {
   request.topic_data = topics;
   const bool answers = options_.acks != 0;  // the broker does
   ClientNetwork::Handler handler;
-  if (answers) handler = [this, sent](const ClientAnswer& answer) { answered(answer, sent); };
+  if (answers) handler = [this, sent](const ClientResponse& answer) { answered(answer, sent); };
   if (!network_.send(broker, request, *version, std::move(handler))) return false;
   if (answers) ++awaited_;
   for (const Part& part : parts) {
@@ -71,7 +71,7 @@ bool Producer::send_some(BrokerId broker) {
 }
 
 // Every batch of the request gets a result. If the answer lacks one, that is `malformed`.
-void Producer::answered(const ClientAnswer& answer, const Sent& sent) {
+void Producer::answered(const ClientResponse& answer, const Sent& sent) {
   --awaited_;
   wire::Arena arena;
   wire::ProduceResponse response;

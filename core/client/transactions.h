@@ -73,7 +73,7 @@ class ClientTransactions {
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
-  [[nodiscard]] bool awaits_answer() const { return awaited_ > 0; }
+  [[nodiscard]] bool awaits_response() const { return awaited_ > 0; }
 
  private:
   template <class Request, class Response>

@@ -181,10 +181,10 @@ std::set<int32_t> ClusterClient::find_reachable(const std::map<int32_t, ClientEn
   return reachable;
 }
 
-ClientAnswer ClusterClient::call(const ClientTarget& to, const wire::Message& request,
+ClientResponse ClusterClient::call(const ClientTarget& to, const wire::Message& request,
                                  const ClientAdmin::Composer& build, wire::Version highest) {
-  const auto answer = std::make_shared<std::optional<ClientAnswer>>();  // which may come too late
-  const auto done = [answer](ErrorCode error, const ClientAnswer& came) {
+  const auto answer = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
+  const auto done = [answer](ErrorCode error, const ClientResponse& came) {
     *answer = came;
     (*answer)->error = error;
   };

@@ -66,8 +66,8 @@ class ClusterClient {
   std::optional<Response> ask(const Request& request, Duration patience = kPatience) {
     const auto version = client_.network().version_for<Request>(node_);
     if (!version.has_value()) complain_of_unknown(Request::kApi.key);
-    const auto answer = std::make_shared<std::optional<ClientAnswer>>();  // which may come too late
-    client_.network().send(node_, request, *version, [answer](const ClientAnswer& came) { *answer = came; });
+    const auto answer = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
+    client_.network().send(node_, request, *version, [answer](const ClientResponse& came) { *answer = came; });
     if (!host_.run_until([&] { return answer->has_value(); }, patience)) return std::nullopt;
     Response response;
     if (!answers_.emplace_back(std::move(**answer)).read(arena_, response)) complain_of(answers_.back().error);
@@ -102,12 +102,12 @@ class ClusterClient {
   // are missing. What the answers point to lives as long as this object.
   template <wire::WireMessage Response, wire::WireMessage Request>
   std::map<int32_t, Response> ask_each(const std::map<int32_t, Request>& requests) {
-    const auto came = std::make_shared<std::map<int32_t, ClientAnswer>>();
+    const auto came = std::make_shared<std::map<int32_t, ClientResponse>>();
     size_t asked = 0;
     for (const auto& [id, request] : requests) {
       const auto version = client_.network().version_for<Request>(BrokerId(id));
       if (!version.has_value()) continue;
-      const auto keep = [came, id = id](const ClientAnswer& answer) { came->emplace(id, answer); };
+      const auto keep = [came, id = id](const ClientResponse& answer) { came->emplace(id, answer); };
       if (client_.network().send(BrokerId(id), request, *version, keep)) ++asked;
     }
     host_.run_until([&] { return came->size() == asked; }, kPatience);
@@ -125,7 +125,7 @@ class ClusterClient {
  private:
   [[noreturn]] void complain_of(ErrorCode error) const;
   [[noreturn]] void complain_of_unknown(int16_t api_key) const;
-  ClientAnswer call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::Composer& build,
+  ClientResponse call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::Composer& build,
                     wire::Version highest);
   // Waits a moment if the error is one that passes. False if it does not, or has not passed for a long time.
   bool wants_again(ErrorCode error);
@@ -136,7 +136,7 @@ class ClusterClient {
   Client client_;
   ClientHost host_;
   wire::Arena arena_;
-  std::deque<ClientAnswer> answers_;
+  std::deque<ClientResponse> answers_;
 };
 
 }  // namespace ottla::cli

@@ -39,8 +39,8 @@ class Connection : public testing::Test {
   }
   std::vector<ErrorCode> errors() {
     std::vector<ErrorCode> found;
-    ClientAnswer answer;
-    while (connection_.take_answer(answer)) found.push_back(answer.error);
+    ClientResponse answer;
+    while (connection_.take_response(answer)) found.push_back(answer.error);
     return found;
   }
 

@@ -49,7 +49,7 @@ void SimTrace::asked(const std::string& client, BrokerId node, const wire::Messa
   tell(client + " > " + name(node), wire::find_api(message.key)->name + (" " + json_of(message, request, version)));
 }
 
-void SimTrace::answered(const std::string& client, BrokerId node, const ClientAnswer& answer) const {
+void SimTrace::answered(const std::string& client, BrokerId node, const ClientResponse& answer) const {
   const wire::ApiRow* api = wire::find_api(answer.api_key);
   std::string what = api->name + std::string(" ");
   wire::Arena arena;

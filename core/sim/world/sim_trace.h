@@ -41,7 +41,7 @@ class SimTrace {
   void tell(BrokerId from, BrokerId to, std::string_view what) const { tell(name(from) + " > " + name(to), what); }
   void asked(const std::string& client, BrokerId node, const wire::Message& message, const void* request,
              wire::Version version) const;
-  void answered(const std::string& client, BrokerId node, const ClientAnswer& answer) const;
+  void answered(const std::string& client, BrokerId node, const ClientResponse& answer) const;
 
   static std::string name(BrokerId node);
 

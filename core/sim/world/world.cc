@@ -22,7 +22,7 @@ Client::Options options_of(const std::string& name, std::vector<ClientEndpoint> 
     if (trace.on()) trace.asked(name, node, message, request, version);
   };
   if (!trace.on()) return options;
-  options.network.on_answer = [&trace, name](BrokerId node, const ClientAnswer& answer) {
+  options.network.on_response = [&trace, name](BrokerId node, const ClientResponse& answer) {
     trace.answered(name, node, answer);
   };
   return options;

@@ -307,7 +307,7 @@ void SimulationRun::finish() {
 
 void SimulationRun::check_answers() {
   for (SimClient& each : world_.clients()) {
-    if (each.client().network().nonsense_count() > 0)
+    if (each.client().network().malformed_count() > 0)
       invariants_.report_violation("a client got an answer that it had not asked for");
   }
 }
