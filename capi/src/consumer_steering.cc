@@ -57,7 +57,7 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
   if (!own.ok()) return fail(own.error());
   GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
   options.steers = true;
-  options.commits_by_itself = commits;
+  options.auto_commit = commits;
   options.on_absence = ottla::capi::warn_of_absence(client->log, options.group);
   *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
   return nullptr;

@@ -21,8 +21,8 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   made.member.topics = options.topics;
   made.follows = options.follows;
   made.wall_clock = wall_now;
-  made.member.chooses = made.tells_changes = options.steers;
-  made.commits_by_itself &= options.commits_by_itself && !options.group.empty();
+  made.member.chooses = made.reports_rebalances = options.steers;
+  made.auto_commit &= options.auto_commit && !options.group.empty();
   return made;
 }
 
@@ -36,7 +36,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
     : client_(std::move(client)),
       group_(options.group),
       follows_(options.follows),
-      commits_by_itself_(consumer_options(options, settings).commits_by_itself),
+      auto_commit_(consumer_options(options, settings).auto_commit),
       on_absence_(std::move(options.on_absence)),
       poll_records_max_(settings.poll_records_max()) {
   SharedClient::Locked locked = client_->lock();
@@ -149,7 +149,7 @@ Result<void, ClientError> GroupReader::commit(Instant deadline) {
 }
 
 Result<void, ClientError> GroupReader::close(Instant deadline) {
-  auto committed = commits_by_itself_ ? commit(deadline) : Result<void, ClientError>();
+  auto committed = auto_commit_ ? commit(deadline) : Result<void, ClientError>();
   if (!committed.ok() && committed.error().code == ErrorCode::unknown_member_id) committed = {};  // others go on
   SharedClient::Locked client = client_->lock();
   consumer_->leave();
@@ -209,7 +209,7 @@ void GroupReader::commit(Herald herald) {
 void GroupReader::close(Herald herald) {
   const SharedClient::Locked client = client_->lock();
   last_commit_ = std::make_shared<ErrorCode>(ErrorCode::none);
-  if (commits_by_itself_) {
+  if (auto_commit_) {
     consumer_->commit(kCommitMin, [outcome = last_commit_](ErrorCode error) {
       if (error != ErrorCode::unknown_member_id) *outcome = error;  // as above
     });

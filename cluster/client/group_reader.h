@@ -28,7 +28,7 @@ class GroupReader final : SharedClient::Member {
     std::function<void(const GroupConsumer::Absence&)> on_absence{};
     // The caller subscribes later or chooses partitions itself, and hears of changes. Without a group it cannot commit.
     bool steers = false;
-    bool commits_by_itself = true;  // unless the settings say otherwise
+    bool auto_commit = true;  // unless the settings say otherwise
   };
 
   // Brokers may let the client's requests wait until there are records.
@@ -91,7 +91,7 @@ class GroupReader final : SharedClient::Member {
   const std::shared_ptr<SharedClient> client_;
   const std::string group_;
   const bool follows_;
-  const bool commits_by_itself_;
+  const bool auto_commit_;
   const std::function<void(const GroupConsumer::Absence&)> on_absence_;
   DecompressionScratch scratch_;
   size_t poll_records_max_ = 0;

@@ -220,9 +220,9 @@ Client::Options ClientSettings::client() const {
   const std::string_view id = producer_.get(settings::kClientId);
   if (!id.empty()) options.network.connection.client_id = id;
   options.network.connection.request_timeout = milliseconds(producer_, settings::kRequestTimeoutMs);
-  options.network.backoff_least = milliseconds(producer_, settings::kReconnectBackoffMs);
-  options.network.backoff_most =
-      std::max(options.network.backoff_least, milliseconds(producer_, settings::kReconnectBackoffMaxMs));
+  options.network.backoff_min = milliseconds(producer_, settings::kReconnectBackoffMs);
+  options.network.backoff_max =
+      std::max(options.network.backoff_min, milliseconds(producer_, settings::kReconnectBackoffMaxMs));
   secure(options);
   options.metadata.age_max = milliseconds(producer_, settings::kMetadataMaxAgeMs);
   options.metadata.pause = std::min(milliseconds(producer_, settings::kRetryBackoffMs), Duration::from_ms(50));
@@ -243,7 +243,7 @@ ProducerOptions ClientSettings::producer() const {
   options.compression = compression_of(producer_.get(settings::kProducerCompressionType));
   options.batches_in_flight_max =
       static_cast<size_t>(std::clamp<int64_t>(producer_.get(settings::kMaxInFlightRequests), 1, 5));
-  options.outbox_size_max = static_cast<size_t>(producer_.get(settings::kBufferMemory));
+  options.buffer_size_max = static_cast<size_t>(producer_.get(settings::kBufferMemory));
   options.request_size_max = static_cast<size_t>(producer_.get(settings::kMaxRequestSize));
   options.pause = milliseconds(producer_, settings::kRetryBackoffMs);
   options.request_timeout = milliseconds(producer_, settings::kRequestTimeoutMs);
@@ -261,7 +261,7 @@ FetcherOptions ClientSettings::fetcher() const {
   options.bytes_min = bytes(settings::kFetchMinBytes);
   options.bytes_max = bytes(settings::kConsumerFetchMaxBytes);
   options.partition_bytes_max = bytes(settings::kMaxPartitionFetchBytes);
-  options.committed_only = consumer_.get(settings::kIsolationLevel) == "read_committed";
+  options.read_committed = consumer_.get(settings::kIsolationLevel) == "read_committed";
   options.checks_crcs = consumer_.get(settings::kCheckCrcs);
   options.rack = consumer_.get(settings::kClientRack);
   return options;
@@ -277,13 +277,13 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
                                       [](char c) { return c | 0x20; });  // in any case
   member.assignors = assignors_of(consumer_.get(settings::kPartitionAssignmentStrategy));
   member.session_timeout = milliseconds(consumer_, settings::kSessionTimeoutMs);
-  member.look_interval = milliseconds(producer_, settings::kMetadataMaxAgeMs);
+  member.pattern_refresh_interval = milliseconds(producer_, settings::kMetadataMaxAgeMs);
   member.heartbeat_interval = milliseconds(consumer_, settings::kHeartbeatIntervalMs);
   options.fetcher = fetcher();
   options.reset = reset_of(trim_blanks(consumer_.get(settings::kAutoOffsetReset)));
-  options.commits_by_itself = consumer_.get(settings::kEnableAutoCommit);
+  options.auto_commit = consumer_.get(settings::kEnableAutoCommit);
   options.commit_interval = milliseconds(consumer_, settings::kAutoCommitIntervalMs);
-  options.absence_max = member.rebalance_timeout;
+  options.poll_interval_max = member.rebalance_timeout;
   return options;
 }
 

@@ -102,7 +102,7 @@ void Fetcher::tick() {
       search(partition, cursor);
     if (known != nullptr) sessions_.try_emplace(source_of(cursor, *known));
   }
-  if (inbox_size_ >= options_.inbox_size_max) return;
+  if (inbox_size_ >= options_.buffer_size_max) return;
   for (auto& [broker, session] : sessions_) {
     if (!session.in_flight && session.not_before <= network_.now() && network_.ready(broker)) fetch(broker, session);
   }
@@ -202,7 +202,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   request.max_wait_ms = waits ? static_cast<int32_t>(options_.wait_max.ms()) : 0;
   request.min_bytes = options_.bytes_min;
   request.max_bytes = options_.bytes_max;
-  request.isolation_level = options_.committed_only ? 1 : 0;
+  request.isolation_level = options_.read_committed ? 1 : 0;
   request.session_id = sessions ? session.id : 0;
   request.session_epoch = sessions ? session.epoch : -1;
   request.topics = topics;

@@ -30,10 +30,10 @@ struct FetcherOptions {
   int32_t bytes_min = 1;
   int32_t bytes_max = 50 * 1024 * 1024;
   int32_t partition_bytes_max = 1024 * 1024;
-  bool committed_only = false;  // the isolation level: without records of open and aborted transactions
+  bool read_committed = false;  // the isolation level: without records of open and aborted transactions
   bool checks_crcs = true;
   bool sessions = true;
-  size_t inbox_size_max = size_t{64} * 1024 * 1024;
+  size_t buffer_size_max = size_t{64} * 1024 * 1024;
   Duration pause = Duration::from_ms(50);  // after a failure
   std::string rack{};
   // Where a cursor outside of the log goes. Without this it stays, and the caller gets offset_out_of_range.
@@ -53,7 +53,7 @@ struct Fetched {
   Offset position{0};                 // the offset that was asked for; the first batch may begin below it
   Offset high_watermark{-1};
   Offset log_start{-1};
-  std::vector<FetchedAbort> aborted{};  // only with committed_only
+  std::vector<FetchedAbort> aborted{};  // only with read_committed
   bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the answer short
   Bytes records;
   bool checks_crcs = true;  // for_each_record() does

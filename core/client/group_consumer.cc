@@ -45,7 +45,7 @@ void GroupConsumer::tick() {
   look_for_loss();
   check_topics();
   if (presence_ == Presence::in) follow_assignment();
-  const bool is_due = options_.commits_by_itself && next_commit_ <= network_.now();
+  const bool is_due = options_.auto_commit && next_commit_ <= network_.now();
   if (!committing_ && (is_due || !wishes_.empty())) commit_next();
   look_for_caller();
 }
@@ -53,9 +53,9 @@ void GroupConsumer::tick() {
 Instant GroupConsumer::next_deadline() const {
   if (!seen_) return network_.now();
   Instant next = std::min(member_.next_deadline(), fetcher_.next_deadline());
-  if (options_.commits_by_itself && !committing_) next = std::min(next, next_commit_);
+  if (options_.auto_commit && !committing_) next = std::min(next, next_commit_);
   if (give_up_until_) next = std::min(next, *give_up_until_);
-  if (presence_ == Presence::in && !chooses() && !is_awaited_) next = std::min(next, *seen_ + options_.absence_max);
+  if (presence_ == Presence::in && !chooses() && !is_awaited_) next = std::min(next, *seen_ + options_.poll_interval_max);
   return next;
 }
 
@@ -120,7 +120,7 @@ bool GroupConsumer::take(Taken& taken) {
     return true;
   }
   // Whoever waits until the group has caught up should not have to wait for the next regular commit.
-  if (options_.commits_by_itself && !uncommitted().empty()) {
+  if (options_.auto_commit && !uncommitted().empty()) {
     next_commit_ = std::min(next_commit_, std::max(network_.now(), committed_at_ + kCommitPause));
   }
   return false;
@@ -218,10 +218,10 @@ void GroupConsumer::leave() {
 void GroupConsumer::look_for_caller() {
   if (presence_ == Presence::in) {
     if (is_awaited_) seen_ = network_.now();
-    if (chooses() || *seen_ + options_.absence_max > network_.now()) return;  // without a group it holds up nobody
+    if (chooses() || *seen_ + options_.poll_interval_max > network_.now()) return;  // without a group it holds up nobody
     note_absence();
     presence_ = Presence::commits_last;
-    if (options_.commits_by_itself && !committing_) commit_next();
+    if (options_.auto_commit && !committing_) commit_next();
   }
   if (presence_ == Presence::commits_last && !committing_) {
     expel();
@@ -246,7 +246,7 @@ void GroupConsumer::note_absence() {
 bool GroupConsumer::may_go(const MemberPartitions& lost) {
   const MemberOffsets left = uncommitted();
   const bool is_clean = std::ranges::none_of(lost, [&](const auto& one) { return left.contains(one); });
-  const bool waits = !lost.empty() && options_.commits_by_itself && (committing_ || !is_clean);
+  const bool waits = !lost.empty() && options_.auto_commit && (committing_ || !is_clean);
   if (!waits || (give_up_until_ && *give_up_until_ <= network_.now())) {
     give_up_until_.reset();
     return true;

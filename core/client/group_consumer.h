@@ -10,7 +10,7 @@
 // A partition is given up when the caller is done with all that it has got of it. So it never loses a record that it
 // works on, unless it stays away for too long: then the member leaves, and joins again when the caller comes back.
 //
-// A caller that steers hears which partitions come and go (GroupConsumerOptions::tells_changes), or chooses them
+// A caller that steers hears which partitions come and go (GroupConsumerOptions::reports_rebalances), or chooses them
 // itself. It can go to other offsets and pause partitions. group_consumer_steering.cc has that part.
 #pragma once
 
@@ -39,10 +39,10 @@ struct GroupConsumerOptions {
   FetcherOptions fetcher{};
   OffsetReset reset{};
   bool follows = true;            // goes on for ever; otherwise it ends where its partitions ended when it got them
-  bool commits_by_itself = true;  // what the caller is done with
-  bool tells_changes = false;     // a partition comes and goes only when the caller has heard of it
+  bool auto_commit = true;  // what the caller is done with
+  bool reports_rebalances = false;     // a partition comes and goes only when the caller has heard of it
   Duration commit_interval = Duration::from_s(5);
-  Duration absence_max = Duration::from_s(300);  // how long the caller may stay away
+  Duration poll_interval_max = Duration::from_s(300);  // how long the caller may stay away
   std::function<Timestamp()> wall_clock = [] { return Timestamp(); };
 };
 
@@ -118,7 +118,7 @@ class GroupConsumer {
     TopicPartition partition;
     Change change;
   };
-  // What the caller has not heard yet, with `tells_changes`. No records come before that, and the next take() says that
+  // What the caller has not heard yet, with `reports_rebalances`. No records come before that, and the next take() says that
   // the caller has dealt with it: it has committed what it wants to of `revoked` partitions, and chosen where to begin
   // in those that were `assigned`. What is `lost` belongs to others already.
   std::vector<PartitionChange> take_changes();
@@ -170,7 +170,7 @@ class GroupConsumer {
   [[nodiscard]] MemberPartitions own() const;
   [[nodiscard]] Place* find(const TopicPartition& partition, uint64_t tenure);
 
-  [[nodiscard]] bool tells_changes() const { return options_.tells_changes && !member_.chooses(); }
+  [[nodiscard]] bool reports_rebalances() const { return options_.reports_rebalances && !member_.chooses(); }
   void tell(const TopicPartition& partition, Change change);
   void deal_with(const std::vector<PartitionChange>& heard);
   Place* begin_elsewhere(const TopicPartition& partition);

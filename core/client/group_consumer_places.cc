@@ -43,9 +43,9 @@ void GroupConsumer::follow_assignment() {
   for (auto& [partition, place] : places_) {
     const bool goes = place.was_revoked || !member_.assigned().contains(partition);
     if (goes != std::exchange(place.is_going, goes)) start_or_stop(partition, place);
-    if (goes && tells_changes()) tell(partition, Change::revoked);
+    if (goes && reports_rebalances()) tell(partition, Change::revoked);
     const bool is_free =
-        tells_changes() ? place.is_free : place.hand.empty() && !(is_taking_ && taken_.partition == partition);
+        reports_rebalances() ? place.is_free : place.hand.empty() && !(is_taking_ && taken_.partition == partition);
     if (goes && is_free) lost.insert(partition);
   }
   if (!may_go(lost)) return;
@@ -112,7 +112,7 @@ void GroupConsumer::reset(const TopicPartition& partition, Place& place) {
   }
   // The end of a partition moves, and so does "an hour ago". If this member died before its first commit, the next one
   // would begin behind the records that it had in hand.
-  place.notes_start = options_.commits_by_itself && !chooses() && (reset.back || reset.at == kOffsetLatest);
+  place.notes_start = options_.auto_commit && !chooses() && (reset.back || reset.at == kOffsetLatest);
   begin_at(
       partition, place,
       reset.back ? Timestamp::from_ms(std::max<int64_t>(0, options_.wall_clock().ms() - reset.back->ms())) : *reset.at);

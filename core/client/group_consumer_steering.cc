@@ -10,7 +10,7 @@ namespace ottla {
 
 void GroupConsumer::tell(const TopicPartition& partition, Change change) {
   Place& place = places_.at(partition);
-  if (!tells_changes() || (place.was_revoked && change == Change::revoked)) return;
+  if (!reports_rebalances() || (place.was_revoked && change == Change::revoked)) return;
   if (change == Change::assigned) {
     place.step = Step::waits;
     return changes_.push_back({partition, change});

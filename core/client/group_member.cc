@@ -68,7 +68,7 @@ void GroupMember::look_for_topics() {
         --talk_.awaited;
         if (!pattern_) return;  // it has subscribed to names since
         if (error == ErrorCode::none) found(told);
-        next_look_ = talk_.now() + (error == ErrorCode::none ? options_.look_interval : GroupTalk::kPause);
+        next_look_ = talk_.now() + (error == ErrorCode::none ? options_.pattern_refresh_interval : GroupTalk::kPause);
       });
 }
 

@@ -25,7 +25,7 @@ struct MemberOptions {
   std::string id;  // a new one for each process; in the classic protocol the coordinator gives another one
   std::vector<std::string> topics;
   bool chooses = false;                            // the caller chooses its partitions itself, until it subscribes
-  Duration look_interval = Duration::from_s(300);  // between looks for topics that match a pattern
+  Duration pattern_refresh_interval = Duration::from_s(300);  // between looks for topics that match a pattern
   std::optional<std::string> instance{};           // a static member
   std::optional<std::string> rack{};
   Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to give up a partition

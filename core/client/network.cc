@@ -262,7 +262,7 @@ void ClientNetwork::drop(Node& node) {
   if (!node.connection->refusal().empty()) refusal_ = node.connection->refusal();
   node.connection->closed();
   node.state = State::idle;
-  node.backoff = std::clamp(node.backoff * 2, options_.backoff_least, options_.backoff_most);
+  node.backoff = std::clamp(node.backoff * 2, options_.backoff_min, options_.backoff_max);
   node.retry_at = now_ + node.backoff;
   hand_out(node);
 }

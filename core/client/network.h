@@ -78,8 +78,8 @@ class ClientNetwork {
     std::optional<Encryption> encryption{};
     ClientConnection::Options connection{};
     Duration connect_timeout = Duration::from_s(10);
-    Duration backoff_least = Duration::from_ms(50);
-    Duration backoff_most = Duration::from_s(1);
+    Duration backoff_min = Duration::from_ms(50);
+    Duration backoff_max = Duration::from_s(1);
     // For people who want to see what is said.
     std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request{};
     std::function<void(BrokerId, const ClientResponse&)> on_response{};

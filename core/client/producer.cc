@@ -207,7 +207,7 @@ Producer::Batch* Producer::next_to_send(Lane& lane) {
   if (lane.sent_count > 0 && lane.outbox.front().uncertain) return nullptr;
   Batch& batch = lane.outbox[lane.sent_count];  // the batches in flight are the first ones, unless the lane is draining
   if (!options_.idempotent) return &batch;
-  if (lane.sent_count > 0 && options_.first_alone && !lane.identity_is_known) return nullptr;
+  if (lane.sent_count > 0 && options_.first_batch_alone && !lane.identity_is_known) return nullptr;
   if (transactions_ != nullptr && !transactions_->has(lane.partition)) return nullptr;
   if (lane.identity.id == kNoProducer) {
     if (identity().id == kNoProducer) return nullptr;

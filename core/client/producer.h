@@ -52,7 +52,7 @@ struct ProducerOptions {
   Duration linger{};
   CompressionType compression = CompressionType::none;
   size_t batches_in_flight_max = 5;  // for each lane; brokers remember no more
-  size_t outbox_size_max = size_t{32} * 1024 * 1024;
+  size_t buffer_size_max = size_t{32} * 1024 * 1024;
   size_t request_size_max = size_t{1024} * 1024;
   Duration pause = Duration::from_ms(50);           // after a failure
   Duration request_timeout = Duration::from_s(10);  // how long the broker may wait for replicas
@@ -60,7 +60,7 @@ struct ProducerOptions {
   bool retries = true;
   // Sends the first batch alone. A broker lets an unknown producer begin with any sequence. So if the first batch got a
   // temporary error and the second was stored, the first could never be stored any more.
-  bool first_alone = true;
+  bool first_batch_alone = true;
   // The size that batches may reach while as many as possible are in flight. They must wait anyway, and a few large
   // ones cost less than many small ones.
   size_t waiting_batch_size = size_t{256} * 1024;
@@ -116,7 +116,7 @@ class Producer {
   void take_deliveries(std::vector<Delivery>& deliveries);
   [[nodiscard]] bool idle() const { return outbox_size_ == 0; }
   // Without it, append() returns queue_full.
-  [[nodiscard]] bool has_room() const { return outbox_size_ < options_.outbox_size_max; }
+  [[nodiscard]] bool has_room() const { return outbox_size_ < options_.buffer_size_max; }
   // The number of errors in answers to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 

@@ -49,8 +49,8 @@ std::unique_ptr<EmbeddedCluster> open_cluster() {
 
 Client::Options client_options(const std::string& servers) {
   return {.network = {.bootstrap = read_addresses(servers),
-                      .backoff_least = Duration::from_ms(10),
-                      .backoff_most = Duration::from_ms(200)},
+                      .backoff_min = Duration::from_ms(10),
+                      .backoff_max = Duration::from_ms(200)},
           .metadata = {.pause = Duration::from_ms(10)}};
 }
 

@@ -81,8 +81,8 @@ class Reader {
     }
     EXPECT_EQ(bootstrap.size(), size_t{kNodes});
     return {.network = {.bootstrap = bootstrap,
-                        .backoff_least = Duration::from_ms(2),
-                        .backoff_most = Duration::from_ms(20)},
+                        .backoff_min = Duration::from_ms(2),
+                        .backoff_max = Duration::from_ms(20)},
             .metadata = {.pause = Duration::from_ms(2)}};
   }
 

@@ -31,7 +31,7 @@ TEST(FreshTopic, takes_five_batches_at_once) {
     ASSERT_EQ(outcome->error, ErrorCode::none) << topic;
 
     // One producer is new to the broker, the other has written to another topic before.
-    if (number % 2 == 0) producer = &client.add_producer({.batch_size = value.size(), .first_alone = false});
+    if (number % 2 == 0) producer = &client.add_producer({.batch_size = value.size(), .first_batch_alone = false});
     for (uint64_t token = 0; token < kBatches; ++token) {
       ASSERT_EQ(producer->append({topic, PartitionIndex(0)},
                                  {.timestamp = Timestamp::from_ms(1), .value = BytesView::of(value)}, token),

@@ -19,7 +19,7 @@ constexpr const char* kTopic = "t";
 
 Client::Options client_options(uint16_t port) {
   const Duration soon = Duration::from_ms(2);
-  return {.network = {.bootstrap = {{"127.0.0.1", port}}, .backoff_least = soon, .backoff_most = soon * 4},
+  return {.network = {.bootstrap = {{"127.0.0.1", port}}, .backoff_min = soon, .backoff_max = soon * 4},
           .metadata = {.pause = soon}};
 }
 
@@ -32,7 +32,7 @@ struct KillRounds::Writer {
 
   void begin() {
     producer = &client.add_producer({.batch_size = 2048,
-                                     .outbox_size_max = size_t{64} * 1024,
+                                     .buffer_size_max = size_t{64} * 1024,
                                      .pause = Duration::from_ms(2),
                                      .delivery_timeout = Duration::from_s(60)});
   }

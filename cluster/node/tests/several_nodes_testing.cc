@@ -17,8 +17,8 @@ namespace {
 struct OneClient {
   explicit OneClient(uint16_t port)
       : client({.network = {.bootstrap = {{"127.0.0.1", port}},
-                            .backoff_least = Duration::from_ms(2),
-                            .backoff_most = Duration::from_ms(20)},
+                            .backoff_min = Duration::from_ms(2),
+                            .backoff_max = Duration::from_ms(20)},
                 .metadata = {.pause = Duration::from_ms(2)}}),
         host(client) {}
   Client client;

@@ -108,7 +108,7 @@ class Stream {
 
   static Client::Options options_for(const std::vector<std::unique_ptr<NodeProcess>>& nodes) {
     Client::Options options{
-        .network = {.bootstrap = {}, .backoff_least = Duration::from_ms(5), .backoff_most = Duration::from_ms(20)},
+        .network = {.bootstrap = {}, .backoff_min = Duration::from_ms(5), .backoff_max = Duration::from_ms(20)},
         .metadata = {.pause = Duration::from_ms(10)}};
     for (const auto& node : nodes) options.network.bootstrap.push_back({"127.0.0.1", node->port()});
     return options;

@@ -32,8 +32,8 @@ class Steering : public testing::Test {
   GroupConsumer& add(const std::string& id) {
     GroupConsumerOptions options;
     options.member = {.group = "g", .id = id, .topics = {}, .chooses = true};
-    options.commits_by_itself = false;
-    options.tells_changes = true;
+    options.auto_commit = false;
+    options.reports_rebalances = true;
     GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
     world_.run(Duration::from_ms(1));
     return consumer;
@@ -162,7 +162,7 @@ TEST_F(Steering, whoever_goes_back_commits_that) {
 
 TEST_F(Steering, a_pattern_finds_topics_that_come_later) {
   GroupConsumerOptions options;
-  options.member = {.group = "g", .id = "a", .topics = {}, .chooses = true, .look_interval = Duration::from_ms(50)};
+  options.member = {.group = "g", .id = "a", .topics = {}, .chooses = true, .pattern_refresh_interval = Duration::from_ms(50)};
   GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
   consumer.subscribe(Pattern::compile("u.*", {.text_size_max = 9, .program_size_max = 99, .depth_max = 9}).value());
   world_.run(Duration::from_ms(300));

@@ -232,7 +232,7 @@ TEST_P(GroupConsumers, commit_nothing_behind_a_record_that_is_not_done) {
 
 TEST_P(GroupConsumers, leave_when_the_caller_stays_away_and_come_back_with_it) {
   GroupConsumerOptions impatient = options();
-  impatient.absence_max = Duration::from_s(1);
+  impatient.poll_interval_max = Duration::from_s(1);
   Member member(world_, impatient);
   member.keeps = true;
   ASSERT_TRUE(member.takes(40));
@@ -259,7 +259,7 @@ TEST_P(GroupConsumers, leave_when_the_caller_stays_away_and_come_back_with_it) {
 
 TEST_P(GroupConsumers, stay_as_long_as_the_caller_waits_for_records) {
   GroupConsumerOptions impatient = options();
-  impatient.absence_max = Duration::from_ms(500);
+  impatient.poll_interval_max = Duration::from_ms(500);
   Member member(world_, impatient);
   ASSERT_TRUE(member.takes(40));
   member.consumer().set_waiting(true);

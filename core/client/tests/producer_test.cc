@@ -158,7 +158,7 @@ TEST(Producer, gives_up_after_the_delivery_timeout) {
 TEST(Producer, limits_its_outbox) {
   FakeWorld world(5);
   world.accepts = false;
-  Producer& producer = world.client().add_producer({.outbox_size_max = 1000});
+  Producer& producer = world.client().add_producer({.buffer_size_max = 1000});
   const std::string value(400, 'x');
   ErrorCode error = ErrorCode::none;
   int taken = 0;

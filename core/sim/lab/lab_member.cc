@@ -5,7 +5,7 @@ namespace ottla::sim {
 GroupConsumerOptions LabMember::next_options() {
   GroupConsumerOptions options{
       .member = {.group = membership_.group, .id = {}, .topics = {membership_.topic}},
-      .fetcher = {.committed_only = true},
+      .fetcher = {.read_committed = true},
   };
   options.member.id = name_ + "-" + std::to_string(++processes_);
   options.member.classic = membership_.classic;
@@ -13,7 +13,7 @@ GroupConsumerOptions LabMember::next_options() {
   options.member.heartbeat_interval = world_.session() / 10;
   options.member.rebalance_timeout = membership_.poll;
   options.commit_interval = membership_.commit;
-  options.absence_max = membership_.poll;
+  options.poll_interval_max = membership_.poll;
   return options;
 }
 

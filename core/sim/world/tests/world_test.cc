@@ -98,7 +98,7 @@ TEST_F(Story, a_new_topic_is_usable_at_once_in_300_seeds) {
     begin(seed);
     // The producer has its id and its connections already, so only the topic is new.
     ASSERT_EQ(create("first"), ErrorCode::none);
-    Producer& producer = client().add_producer({.batch_size = 1, .first_alone = false});
+    Producer& producer = client().add_producer({.batch_size = 1, .first_batch_alone = false});
     Fetcher& fetcher = client().add_fetcher({});
     write(producer, {"first", PartitionIndex(0)});
     ASSERT_TRUE(until([&] { return producer.idle(); }));

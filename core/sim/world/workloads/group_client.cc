@@ -95,7 +95,7 @@ bool GroupClient::live_on() {
       client_.changed();
       break;
     case 2: client_.pause(options_.member.session_timeout + Duration::from_ms(prng_.between(-500, 1'000))); break;
-    default: away_until_ = now + options_.absence_max + Duration::from_ms(prng_.between(-500, 1'000)); break;
+    default: away_until_ = now + options_.poll_interval_max + Duration::from_ms(prng_.between(-500, 1'000)); break;
   }
   return false;
 }

@@ -100,7 +100,7 @@ void GroupWorkload::add_own_group() {
   options.member.heartbeat_interval = Duration::from_ms(150);
   options.member.rebalance_timeout = kRebalance;
   options.commit_interval = Duration::from_ms(prng_.between(20, 1'000));
-  options.absence_max = Duration::from_s(prng_.between(2, 5));
+  options.poll_interval_max = Duration::from_s(prng_.between(2, 5));
   // All have the same assignors. A coordinator that starts knows only the one that was used last, and refuses members
   // that lack it, as in Kafka.
   options.member.assignors = {ClassicAssignor::cooperative_sticky};

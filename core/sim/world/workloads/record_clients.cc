@@ -249,7 +249,7 @@ void DeleteRecordsClient::answered(const TopicPartition& partition, Offset asked
 }
 
 WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
-                        Duration at_most, bool committed_only) {
+                        Duration at_most, bool read_committed) {
   WholePartition whole;
   ClientAdmin& admin = client.client().admin();
   std::optional<OffsetOutcome> first;
@@ -266,7 +266,7 @@ WholePartition read_all(World& world, SimClient& client, Invariants& invariants,
   }
   whole.start = first->offset;
   whole.end = last->offset;
-  Fetcher& fetcher = client.client().add_fetcher({.committed_only = committed_only, .reset = std::nullopt});
+  Fetcher& fetcher = client.client().add_fetcher({.read_committed = read_committed, .reset = std::nullopt});
   bool done = whole.start == whole.end;
   client.on_turn = [&] {
     Fetched fetched;

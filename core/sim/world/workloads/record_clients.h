@@ -172,9 +172,9 @@ struct WholePartition {
   Offset end;
   Invariants::Content content;
 };
-// With `committed_only` it is read as a reader of committed records gets it; not reaching the high watermark is trouble
+// With `read_committed` it is read as a reader of committed records gets it; not reaching the high watermark is trouble
 // then.
 WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
-                        Duration at_most, bool committed_only = false);
+                        Duration at_most, bool read_committed = false);
 
 }  // namespace ottla::sim

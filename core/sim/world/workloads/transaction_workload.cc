@@ -143,7 +143,7 @@ void TransactionWorkload::add_readers() {
                                                                                   const Invariants::Content& content) {
     transactions_.saw(partition, content);
   };
-  options.committed_only = true;
+  options.read_committed = true;
   options.sessions = prng_.chance(2, 3);
   readers_.emplace_back(world_, invariants_, partitions_, options).on_seen = [this](const TopicPartition& partition,
                                                                                   const Invariants::Content& content) {
