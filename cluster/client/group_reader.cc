@@ -128,7 +128,7 @@ bool GroupReader::is_kept() const {
   return consumer_->is_kept();
 }
 
-std::function<GroupIdentity()> GroupReader::who() const {
+std::function<ConsumerGroupMetadata()> GroupReader::who() const {
   const SharedClient::Locked locked = client_->lock();
   return [client = client_, who = consumer_->who()] {
     const SharedClient::Locked here = client->lock();

@@ -52,7 +52,7 @@ class GroupReader final : SharedClient::Member {
   // As GroupConsumer says.
   [[nodiscard]] bool is_kept() const;
   // Tells who this member is, from any thread and also when it has gone.
-  [[nodiscard]] std::function<GroupIdentity()> who() const;
+  [[nodiscard]] std::function<ConsumerGroupMetadata()> who() const;
   // Commits what is done.
   Result<void, ClientError> commit(Instant deadline);
   // Commits what is done, and leaves the group.

@@ -99,7 +99,7 @@ class RecordWriter final : SharedClient::Member {
   std::vector<Delivery> deliveries_;
   std::string refused_;                // the topic of the last record that was refused with queue_full
   std::vector<Herald> heralds_;        // for the moment in which it may go on
-  GroupProgress progress_;             // that the open transaction commits
+  TransactionOffsets progress_;             // that the open transaction commits
   std::optional<uint64_t> announced_;  // the tag of the event that is still to come
   Prng prng_;
 };

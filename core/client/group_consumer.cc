@@ -193,8 +193,8 @@ void GroupConsumer::done_with(const TopicPartition& partition, Offset one) {
   if (const auto at = places_.find(partition); at != places_.end()) at->second.hand.finish(one);
 }
 
-std::function<GroupIdentity()> GroupConsumer::who() const {
-  const auto now = [this]() -> GroupIdentity {
+std::function<ConsumerGroupMetadata()> GroupConsumer::who() const {
+  const auto now = [this]() -> ConsumerGroupMetadata {
     const Membership& me = member_.membership();
     return {me.id, me.epoch, options_.member.instance};
   };

@@ -99,7 +99,7 @@ class GroupConsumer {
   [[nodiscard]] int64_t stay() const { return static_cast<int64_t>(handed_in_) + 1; }
   // For a transaction that commits where the group has read up to: tells who this member is. Once the group has gone on
   // without it, this tells who it was, so that the coordinator refuses the transaction.
-  [[nodiscard]] std::function<GroupIdentity()> who() const;
+  [[nodiscard]] std::function<ConsumerGroupMetadata()> who() const;
   // A transaction has committed the offset `next` for the group, so the caller is done with everything below it.
   void was_committed(const TopicPartition& partition, Offset next);
   // Commits what is done. Fails once with unknown_member_id if the member had lost some of these records before they

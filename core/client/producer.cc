@@ -31,7 +31,7 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
   OTTLA_ASSERT(!options_.transactions || options_.idempotent);
   if (!options_.idempotent) options_.batches_in_flight_max = 1;
   if (options_.transactions) {
-    transactions_ = std::make_unique<ClientTransactions>(network, admin, *options_.transactions);
+    transactions_ = std::make_unique<TransactionManager>(network, admin, *options_.transactions);
     options_.waiting_batch_size = 0;  // a batch above the broker's limit would cost the transaction
   }
 }

@@ -64,7 +64,7 @@ struct ProducerOptions {
   // The size that batches may reach while as many as possible are in flight. They must wait anyway, and a few large
   // ones cost less than many small ones.
   size_t waiting_batch_size = size_t{256} * 1024;
-  std::optional<ClientTransactions::Options> transactions{};
+  std::optional<TransactionManager::Options> transactions{};
 };
 
 class Producer {
@@ -98,7 +98,7 @@ class Producer {
   ErrorCode begin_transaction();
   // Sends the records that wait and commits, or drops them and aborts. After a commit that failed the transaction is
   // still open, and must be aborted.
-  void end_transaction(bool commit, GroupProgress offsets, Instant deadline, ClientTransactions::Done done);
+  void end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done);
 
   // Does not wait for the end of the transaction any longer: it gets this error, and may happen all the same.
   void forget_ending(ErrorCode error);
@@ -125,9 +125,9 @@ class Producer {
   struct Lane;
   struct Ending {
     bool commit;
-    GroupProgress offsets;
+    TransactionOffsets offsets;
     Instant deadline;
-    ClientTransactions::Done done;
+    TransactionManager::Done done;
     bool is_under_way = false;
   };
   // A batch in a request. The topic's id is kept because the name may mean another topic when the answer comes.
@@ -171,7 +171,7 @@ class Producer {
   uint64_t next_number_ = 1;
   uint64_t failures_ = 0;
   size_t awaited_ = 0;  // requests without an answer
-  std::unique_ptr<ClientTransactions> transactions_;
+  std::unique_ptr<TransactionManager> transactions_;
   bool in_transaction_ = false;
   std::optional<Ending> ending_;
   DecompressionScratch scratch_;

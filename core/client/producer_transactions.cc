@@ -13,7 +13,7 @@ ErrorCode Producer::begin_transaction() {
   return ErrorCode::none;
 }
 
-void Producer::end_transaction(bool commit, GroupProgress offsets, Instant deadline, ClientTransactions::Done done) {
+void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done) {
   if (!in_transaction_ || ending_) return done(ErrorCode::invalid_state);
   if (commit) {
     flush();

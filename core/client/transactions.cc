@@ -24,15 +24,15 @@ constexpr wire::Version kAddPartitions = 3;  // only brokers use later ones
 
 }  // namespace
 
-ClientTransactions::ClientTransactions(ClientNetwork& network, ClientAdmin& admin, Options options)
+TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options)
     : network_(network), admin_(admin), options_(std::move(options)) {
   find_identity(Instant::never(), [this](ErrorCode error) { refusal_ = error; });
 }
 
-wire::Version ClientTransactions::produce_version() const { return kProduce[each_has_epoch_ ? 1 : 0]; }
+wire::Version TransactionManager::produce_version() const { return kProduce[each_has_epoch_ ? 1 : 0]; }
 
 template <class Request, class Response>
-void ClientTransactions::ask(ClientTarget to, wire::Version highest, Instant deadline,
+void TransactionManager::ask(ClientTarget to, wire::Version highest, Instant deadline,
                              std::function<void(Request&, wire::Arena&)> fill,
                              std::function<ErrorCode(const Response&)> read, Done done) {
   ++awaited_;
@@ -54,7 +54,7 @@ void ClientTransactions::ask(ClientTarget to, wire::Version highest, Instant dea
       highest, to);
 }
 
-void ClientTransactions::tick() {
+void TransactionManager::tick() {
   std::vector<Later> due;
   const auto is_due = [&](const Later& one) { return one.at <= network_.now(); };
   std::ranges::copy_if(later_, std::back_inserter(due), is_due);
@@ -63,14 +63,14 @@ void ClientTransactions::tick() {
   if (!wanted_.empty() && !is_adding_ && identity_.id != kNoProducer) add_partitions();
 }
 
-Instant ClientTransactions::next_deadline() const {
+Instant TransactionManager::next_deadline() const {
   Instant next = Instant::never();
   for (const Later& one : later_) next = std::min(next, one.at);
   return next;
 }
 
 // A producer that has an identity keeps its id and gets a higher epoch, unless a newer producer has taken over.
-void ClientTransactions::find_identity(Instant deadline, Done done) {
+void TransactionManager::find_identity(Instant deadline, Done done) {
   using Asked = wire::InitProducerIdRequest;
   using Told = wire::InitProducerIdResponse;
   const ProducerIdentity before = std::exchange(identity_, ProducerIdentity());
@@ -95,11 +95,11 @@ void ClientTransactions::find_identity(Instant deadline, Done done) {
 
 // --- The open transaction
 
-void ClientTransactions::fail(ErrorCode error) {
+void TransactionManager::fail(ErrorCode error) {
   if (failure_ == ErrorCode::none) failure_ = error;
 }
 
-bool ClientTransactions::has(const TopicPartition& partition) {
+bool TransactionManager::has(const TopicPartition& partition) {
   if (failure_ != ErrorCode::none) return false;
   if (each_has_epoch_) {
     is_known_ = true;
@@ -110,7 +110,7 @@ bool ClientTransactions::has(const TopicPartition& partition) {
   return false;
 }
 
-void ClientTransactions::add_partitions() {
+void TransactionManager::add_partitions() {
   using Asked = wire::AddPartitionsToTxnRequest;
   using Told = wire::AddPartitionsToTxnResponse;
   is_adding_ = is_known_ = true;
@@ -146,7 +146,7 @@ void ClientTransactions::add_partitions() {
       });
 }
 
-void ClientTransactions::end(bool commit, GroupProgress offsets, Instant deadline, Done done) {
+void TransactionManager::end(bool commit, TransactionOffsets offsets, Instant deadline, Done done) {
   const auto finished = [this, commit, deadline, done = std::move(done)](ErrorCode error) {
     if (error != ErrorCode::none) {
       fail(error);
@@ -160,7 +160,7 @@ void ClientTransactions::end(bool commit, GroupProgress offsets, Instant deadlin
   add_group(offsets, deadline, finished);
 }
 
-void ClientTransactions::add_group(const GroupProgress& offsets, Instant deadline, const Done& done) {
+void TransactionManager::add_group(const TransactionOffsets& offsets, Instant deadline, const Done& done) {
   using Asked = wire::AddOffsetsToTxnRequest;
   using Told = wire::AddOffsetsToTxnResponse;
   ask<Asked, Told>(
@@ -178,7 +178,7 @@ void ClientTransactions::add_group(const GroupProgress& offsets, Instant deadlin
       });
 }
 
-void ClientTransactions::commit_offsets(GroupProgress offsets, Instant deadline, Done done) {
+void TransactionManager::commit_offsets(TransactionOffsets offsets, Instant deadline, Done done) {
   using Asked = wire::TxnOffsetCommitRequest;
   using Told = wire::TxnOffsetCommitResponse;
   const CoordinatorKey group = CoordinatorKey::of_group(offsets.group);
@@ -190,7 +190,7 @@ void ClientTransactions::commit_offsets(GroupProgress offsets, Instant deadline,
         request.producer_epoch = identity_.epoch.value();
         request.group_id = arena.copy(offsets.group);
         if (offsets.who) {
-          const GroupIdentity who = offsets.who();
+          const ConsumerGroupMetadata who = offsets.who();
           request.member_id = arena.copy(who.member);
           request.generation_id_or_member_epoch = who.epoch;
           if (who.instance) request.group_instance_id = arena.copy(*who.instance);
@@ -208,7 +208,7 @@ void ClientTransactions::commit_offsets(GroupProgress offsets, Instant deadline,
       std::move(done));
 }
 
-void ClientTransactions::finish(bool commit, Instant deadline, Done done) {
+void TransactionManager::finish(bool commit, Instant deadline, Done done) {
   using Asked = wire::EndTxnRequest;
   using Told = wire::EndTxnResponse;
   const auto ended = [this, commit, deadline, done = std::move(done)](ErrorCode error) {

@@ -23,20 +23,20 @@ struct ProducerIdentity {
   friend bool operator==(const ProducerIdentity&, const ProducerIdentity&) = default;
 };
 
-struct GroupIdentity {
+struct ConsumerGroupMetadata {
   std::string member;
   int32_t epoch = -1;  // of the member, or the generation of a classic group
   std::optional<std::string> instance{};
 };
 
 // Where a group has read up to.
-struct GroupProgress {
+struct TransactionOffsets {
   std::string group;
-  std::function<GroupIdentity()> who{};  // the member that says so, as it is at the time of the request
+  std::function<ConsumerGroupMetadata()> who{};  // the member that says so, as it is at the time of the request
   std::map<TopicPartition, Offset> offsets{};
 };
 
-class ClientTransactions {
+class TransactionManager {
  public:
   struct Options {
     std::string id;
@@ -47,9 +47,9 @@ class ClientTransactions {
 
   // Gets the producer's identity in the background. That fences an older producer of the same name, and ends the
   // transaction that it had open.
-  ClientTransactions(ClientNetwork& network, ClientAdmin& admin, Options options);
-  ClientTransactions(const ClientTransactions&) = delete;
-  ClientTransactions& operator=(const ClientTransactions&) = delete;
+  TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options);
+  TransactionManager(const TransactionManager&) = delete;
+  TransactionManager& operator=(const TransactionManager&) = delete;
 
   // Without an id while it is not known.
   [[nodiscard]] const ProducerIdentity& identity() const { return identity_; }
@@ -69,7 +69,7 @@ class ClientTransactions {
   [[nodiscard]] bool is_adding() const { return is_adding_; }
   // Ends the transaction, and commits the offsets with it. Repeats what is refused for now until the deadline. After
   // `timed_out` and `transport` nobody knows how it ended.
-  void end(bool commit, GroupProgress offsets, Instant deadline, Done done);
+  void end(bool commit, TransactionOffsets offsets, Instant deadline, Done done);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
@@ -82,8 +82,8 @@ class ClientTransactions {
   [[nodiscard]] ClientTarget coordinator() const { return CoordinatorKey::of_transactions(options_.id); }
   void find_identity(Instant deadline, Done done);
   void add_partitions();
-  void add_group(const GroupProgress& offsets, Instant deadline, const Done& done);
-  void commit_offsets(GroupProgress offsets, Instant deadline, Done done);
+  void add_group(const TransactionOffsets& offsets, Instant deadline, const Done& done);
+  void commit_offsets(TransactionOffsets offsets, Instant deadline, Done done);
   void finish(bool commit, Instant deadline, Done done);
 
   ClientNetwork& network_;

@@ -336,7 +336,7 @@ TEST_P(GroupConsumers, do_not_speak_for_records_of_an_earlier_stay) {
   member.keeps = true;
   ASSERT_TRUE(member.takes(40));
   const auto who = member.consumer().who();
-  const GroupIdentity before = who();
+  const ConsumerGroupMetadata before = who();
   EXPECT_TRUE(member.consumer().is_kept());
   group().expel(0);
   ASSERT_TRUE(world_.run_until([&] { return !member.consumer().is_kept(); }));

@@ -173,7 +173,7 @@ void LabWorker::commit(Process& process) {
   const TopicPartition& partition = process.in_hand.front().partition;
   const Offset next = process.in_hand.back().offset + 1;
   if (options_.exactly_once) {
-    GroupProgress progress{.group = membership().group, .who = process.consumer->who(), .offsets = {{partition, next}}};
+    TransactionOffsets progress{.group = membership().group, .who = process.consumer->who(), .offsets = {{partition, next}}};
     return process.producer->end_transaction(true, std::move(progress), world_.world().clock().now() + kPatience, done);
   }
   process.consumer->done(partition, next);

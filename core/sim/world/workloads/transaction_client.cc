@@ -23,7 +23,7 @@ void TransactionClient::start() {
   producer_ = &client_.client().add_producer(
       {.batch_size = 512,
        .linger = Duration::from_ms(prng_.between(0, 3)),
-       .transactions = ClientTransactions::Options{.id = "transaction-client-" + std::to_string(number_),
+       .transactions = TransactionManager::Options{.id = "transaction-client-" + std::to_string(number_),
                                                    .timeout = Duration::from_s(900)}});
   client_.changed();
 }
