@@ -21,9 +21,9 @@ using ottla::capi::fail;
 using ottla::capi::missing;
 using ottla::capi::refuse_closed;
 
-std::function<void(const ottla::GroupConsumer::Absence&)> ottla::capi::warn_of_absence(
+std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::warn_of_absence(
     std::shared_ptr<CallbackSink> log, std::string group) {
-  return [log = std::move(log), group = std::move(group)](const GroupConsumer::Absence& absence) {
+  return [log = std::move(log), group = std::move(group)](const GroupConsumer::PollTimeout& absence) {
     constexpr std::string_view kWhat = "took no record for max.poll.interval.ms, so the group goes on without it";
     if (!absence.partition) return log->warn(kWhat, {{"group", group}});
     log->warn(kWhat, {{"group", group},
@@ -49,7 +49,7 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   // Fetches that wait for records must not hold up what else the program asks the brokers.
   auto own = SharedClient::start(client->settings.client());
   if (!own.ok()) return fail(own.error());
-  options.on_absence = ottla::capi::warn_of_absence(client->log, group);
+  options.on_poll_timeout = ottla::capi::warn_of_absence(client->log, group);
   *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
   return nullptr;
 }
@@ -75,7 +75,7 @@ ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* 
   *keeps = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (consumer->closed) return refuse_closed(__func__);
-  *keeps = consumer->reader.is_kept();
+  *keeps = consumer->reader.is_assignment_valid();
   return nullptr;
 }
 
@@ -93,7 +93,7 @@ ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   if (consumer->closed) return refuse_closed(__func__);
-  consumer->reader.done_with({topic, PartitionIndex(partition)}, Offset(offset));
+  consumer->reader.ack({topic, PartitionIndex(partition)}, Offset(offset));
   return nullptr;
 }
 
@@ -102,7 +102,7 @@ ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char*
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   if (consumer->closed) return refuse_closed(__func__);
-  consumer->reader.was_committed({topic, PartitionIndex(partition)}, Offset(next));
+  consumer->reader.mark_committed({topic, PartitionIndex(partition)}, Offset(next));
   return nullptr;
 }
 

@@ -45,7 +45,7 @@ ottla_error* begin(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag, c
 }
 
 // Tells the log of a caller that has kept its records for too long.
-std::function<void(const GroupConsumer::Absence&)> warn_of_absence(std::shared_ptr<CallbackSink> log,
+std::function<void(const GroupConsumer::PollTimeout&)> warn_of_absence(std::shared_ptr<CallbackSink> log,
                                                                    std::string group);
 
 }  // namespace ottla::capi

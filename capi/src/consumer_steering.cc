@@ -58,7 +58,7 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
   GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
   options.steers = true;
   options.auto_commit = commits;
-  options.on_absence = ottla::capi::warn_of_absence(client->log, options.group);
+  options.on_poll_timeout = ottla::capi::warn_of_absence(client->log, options.group);
   *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
   return nullptr;
 }

@@ -37,7 +37,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
       group_(options.group),
       follows_(options.follows),
       auto_commit_(consumer_options(options, settings).auto_commit),
-      on_absence_(std::move(options.on_absence)),
+      on_poll_timeout_(std::move(options.on_poll_timeout)),
       poll_records_max_(settings.poll_records_max()) {
   SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_consumer(consumer_options(options, settings));
@@ -68,7 +68,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::take(RecordColumns& recor
       if (!announced_) {
         if (consumer_->has_changes()) return Outcome::none_yet;
         if (trouble_.code == ErrorCode::none) return Outcome::end;
-        ClientTrouble trouble = std::exchange(trouble_, {});
+        ConsumerError trouble = std::exchange(trouble_, {});
         return Failure(ClientError{trouble.code, std::move(trouble.text)});
       }
       taken = *std::exchange(announced_, std::nullopt);
@@ -82,8 +82,8 @@ Result<GroupReader::Outcome, ClientError> GroupReader::take(RecordColumns& recor
       client.wake();
       return Failure(std::move(read).error());
     }
-    const bool is_own = read.ok() && *read ? consumer_->hand_out_first(records.offsets, std::move(taken.fetched))
-                                           : consumer_->hand_out(records.offsets, read.ok());
+    const bool is_own = read.ok() && *read ? consumer_->deliver_first(records.offsets, std::move(taken.fetched))
+                                           : consumer_->deliver(records.offsets, read.ok());
     records.stay = consumer_->stay();
     if (is_own && records.size() > 0) return Outcome::records;
   }
@@ -113,19 +113,19 @@ void GroupReader::done(const TopicPartition& partition, Offset next) {
   consumer_->done(partition, next);
 }
 
-void GroupReader::done_with(const TopicPartition& partition, Offset one) {
+void GroupReader::ack(const TopicPartition& partition, Offset one) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->done_with(partition, one);
+  consumer_->ack(partition, one);
 }
 
-void GroupReader::was_committed(const TopicPartition& partition, Offset next) {
+void GroupReader::mark_committed(const TopicPartition& partition, Offset next) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->was_committed(partition, next);
+  consumer_->mark_committed(partition, next);
 }
 
-bool GroupReader::is_kept() const {
+bool GroupReader::is_assignment_valid() const {
   const SharedClient::Locked client = client_->lock();
-  return consumer_->is_kept();
+  return consumer_->is_assignment_valid();
 }
 
 std::function<ConsumerGroupMetadata()> GroupReader::who() const {
@@ -167,7 +167,7 @@ bool GroupReader::has_news() {
     announced_ = std::move(taken);
     return true;
   }
-  trouble_ = consumer_->take_trouble();
+  trouble_ = consumer_->take_error();
   if (trouble_.code == ErrorCode::none && consumer_->is_leaving()) {
     trouble_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
   }
@@ -175,8 +175,8 @@ bool GroupReader::has_news() {
 }
 
 void GroupReader::turned() {
-  const auto absence = consumer_->take_absence();
-  if (absence && on_absence_) client_->call_later([tell = on_absence_, absence] { tell(*absence); });
+  const auto absence = consumer_->take_poll_timeout();
+  if (absence && on_poll_timeout_) client_->call_later([tell = on_poll_timeout_, absence] { tell(*absence); });
   if (!waiting_.empty() && (announced_ || trouble_.code != ErrorCode::none || consumer_->has_some())) {
     consumer_->set_waiting(false);
     for (const auto& [queue, tag] : std::exchange(waiting_, {})) queue->add(tag, ErrorCode::none, {});

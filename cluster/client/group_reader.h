@@ -25,7 +25,7 @@ class GroupReader final : SharedClient::Member {
     std::vector<std::string> topics;
     bool follows = true;  // goes on for ever; otherwise it ends where its partitions ended when it got them
     // Called on the client's thread when the caller has been away for so long that the group goes on without it.
-    std::function<void(const GroupConsumer::Absence&)> on_absence{};
+    std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout{};
     // The caller subscribes later or chooses partitions itself, and hears of changes. Without a group it cannot commit.
     bool steers = false;
     bool auto_commit = true;  // unless the settings say otherwise
@@ -45,12 +45,12 @@ class GroupReader final : SharedClient::Member {
   // The caller is done with all records of the partition below `next`.
   void done(const TopicPartition& partition, Offset next);
   // The caller is done with this record, and perhaps not with those before it.
-  void done_with(const TopicPartition& partition, Offset one);
+  void ack(const TopicPartition& partition, Offset one);
   // A transaction has committed that.
-  void was_committed(const TopicPartition& partition, Offset next);
+  void mark_committed(const TopicPartition& partition, Offset next);
   [[nodiscard]] const std::string& group() const { return group_; }
   // As GroupConsumer says.
-  [[nodiscard]] bool is_kept() const;
+  [[nodiscard]] bool is_assignment_valid() const;
   // Tells who this member is, from any thread and also when it has gone.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> who() const;
   // Commits what is done.
@@ -92,7 +92,7 @@ class GroupReader final : SharedClient::Member {
   const std::string group_;
   const bool follows_;
   const bool auto_commit_;
-  const std::function<void(const GroupConsumer::Absence&)> on_absence_;
+  const std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout_;
   DecompressionScratch scratch_;
   size_t poll_records_max_ = 0;
   // What was decoded last, so that each part of it need not be decoded again.
@@ -105,7 +105,7 @@ class GroupReader final : SharedClient::Member {
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
   std::optional<GroupConsumer::Taken> announced_;
-  ClientTrouble trouble_;
+  ConsumerError trouble_;
   std::vector<Herald> waiting_;  // for news
   std::vector<Herald> leaving_;
   std::vector<std::pair<TopicPartition, Herald>> locating_;  // for a position

@@ -105,7 +105,7 @@ void GroupReader::tell_positions() {
     const std::optional<Offset> position = consumer_->position(partition);
     if (position) queue->add({Delivery{tag, ErrorCode::none, partition.partition, *position}});
     if (position) return true;
-    const ClientTrouble failure = consumer_->take_trouble();
+    const ConsumerError failure = consumer_->take_error();
     if (failure.code != ErrorCode::none) queue->add(tag, failure.code, failure.text);
     return failure.code != ErrorCode::none;
   });

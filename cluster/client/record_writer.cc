@@ -81,7 +81,7 @@ Result<void, ClientError> RecordWriter::begin_transaction() {
 
 Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, const TopicPartition& partition,
                                                    Offset next) {
-  if (!reader.is_kept()) {
+  if (!reader.is_assignment_valid()) {
     return Failure(
         ClientError{ErrorCode::unknown_member_id, "group " + reader.group() +
                                                       " has gone on without this member, so others get these "

@@ -151,7 +151,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer 
       task->answered |= counts;
       if (last) tasks_.erase(task);
       if (!counts) return;
-      if (answer.error != ErrorCode::none) look_again();
+      if (answer.error != ErrorCode::none) refresh_metadata();
       done(answer.error, answer);
     };
     const auto* in_lane = std::get_if<CoordinatorInLane>(&task->to);
@@ -194,7 +194,7 @@ void ClientAdmin::tick() {
       if (at->send(broker, at)) continue;
       error = ErrorCode::unsupported_version;
     } else if (!at->sent) {
-      look_again();
+      refresh_metadata();
     }
     const auto fail = std::move(at->fail);
     tasks_.erase(at);

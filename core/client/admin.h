@@ -91,7 +91,7 @@ class ClientAdmin {
             wire::Version highest = wire::kVersionLast, ClientTarget to = {});
   // An answer to call() had an error for which it may be worth to ask another broker. Looks for leaders and
   // coordinators again.
-  void look_again() {
+  void refresh_metadata() {
     metadata_.refresh();
     coordinators_.forget();
   }

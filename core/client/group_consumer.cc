@@ -106,16 +106,16 @@ bool GroupConsumer::take(Taken& taken) {
   if (has_changes() || give_up_until_ || commits_start_ || !member_.is_sure()) return false;
   while (fetcher_.take(taken.fetched)) {
     const TopicPartition& partition = taken.fetched.partition;
-    const auto at = places_.find(partition);
-    if (at == places_.end() || at->second.is_going) continue;
+    const auto at = partitions_.find(partition);
+    if (at == partitions_.end() || at->second.is_going) continue;
     Place& place = at->second;
     if (taken.fetched.error == ErrorCode::offset_out_of_range && (options_.reset.at || options_.reset.back)) {
       reset(partition, place);  // retention has deleted what the group had not read yet
       continue;
     }
     taken.end = place.end;
-    taken.tenure = place.tenure;
-    taken_ = {partition, place.tenure, taken.fetched.next(), taken.fetched.is_drained};
+    taken.assignment_id = place.assignment_id;
+    taken_ = {partition, place.assignment_id, taken.fetched.next(), taken.fetched.is_drained};
     is_taking_ = true;
     return true;
   }
@@ -138,13 +138,13 @@ bool GroupConsumer::has_some() const {
 }
 
 void GroupConsumer::take_back() {
-  Place* place = find(taken_.partition, taken_.tenure);
+  Place* place = find(taken_.partition, taken_.assignment_id);
   is_taking_ = false;
   if (place != nullptr) start_or_stop(taken_.partition, *place);
 }
 
-bool GroupConsumer::hand_out(std::span<const int64_t> offsets, bool all) {
-  Place* place = find(taken_.partition, taken_.tenure);
+bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
+  Place* place = find(taken_.partition, taken_.assignment_id);
   if (!is_taking_ || place == nullptr) return is_taking_ = false;
   if (!member_.is_sure()) {
     take_back();  // the caller has slept since it took them
@@ -163,34 +163,34 @@ bool GroupConsumer::hand_out(std::span<const int64_t> offsets, bool all) {
   return true;
 }
 
-bool GroupConsumer::hand_out_first(std::span<const int64_t> offsets, Fetched fetched) {
+bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, Fetched fetched) {
   fetched.position = taken_.next = Offset(offsets.back()) + 1;
   taken_.is_drained = false;
-  if (!hand_out(offsets)) return false;
+  if (!deliver(offsets)) return false;
   fetcher_.put_back(std::move(fetched));
   return true;
 }
 
-bool GroupConsumer::holds(const TopicPartition& partition, uint64_t tenure) const {
-  const auto at = places_.find(partition);
-  return at != places_.end() && at->second.tenure == tenure;
+bool GroupConsumer::holds(const TopicPartition& partition, uint64_t assignment_id) const {
+  const auto at = partitions_.find(partition);
+  return at != partitions_.end() && at->second.assignment_id == assignment_id;
 }
 
 bool GroupConsumer::has_read_all() const {
   return presence_ == Presence::in && member_.has_assignment() && member_.assigned() == own() &&
-         std::ranges::all_of(places_, [](const auto& one) { return one.second.is_read; });
+         std::ranges::all_of(partitions_, [](const auto& one) { return one.second.is_read; });
 }
 
 void GroupConsumer::done(const TopicPartition& partition, Offset next) {
   seen_ = network_.now();
-  const auto at = places_.find(partition);
-  has_lost_work_ |= at == places_.end();
-  if (at != places_.end()) at->second.hand.finish_below(next);
+  const auto at = partitions_.find(partition);
+  has_lost_work_ |= at == partitions_.end();
+  if (at != partitions_.end()) at->second.hand.finish_below(next);
 }
 
-void GroupConsumer::done_with(const TopicPartition& partition, Offset one) {
+void GroupConsumer::ack(const TopicPartition& partition, Offset one) {
   seen_ = network_.now();
-  if (const auto at = places_.find(partition); at != places_.end()) at->second.hand.finish(one);
+  if (const auto at = partitions_.find(partition); at != partitions_.end()) at->second.hand.finish(one);
 }
 
 std::function<ConsumerGroupMetadata()> GroupConsumer::who() const {
@@ -203,10 +203,10 @@ std::function<ConsumerGroupMetadata()> GroupConsumer::who() const {
   };
 }
 
-void GroupConsumer::was_committed(const TopicPartition& partition, Offset next) {
+void GroupConsumer::mark_committed(const TopicPartition& partition, Offset next) {
   done(partition, next);
-  const auto at = places_.find(partition);
-  if (at != places_.end()) at->second.committed = std::max(at->second.committed, next);
+  const auto at = partitions_.find(partition);
+  if (at != partitions_.end()) at->second.committed = std::max(at->second.committed, next);
 }
 
 void GroupConsumer::leave() {
@@ -232,11 +232,11 @@ void GroupConsumer::look_for_caller() {
 }
 
 void GroupConsumer::note_absence() {
-  absence_ = Absence{};
+  absence_ = PollTimeout{};
   const auto has_some = [](const auto& one) { return !one.second.hand.empty(); };
-  auto at = places_.find(taken_.partition);  // it came last, so the caller is likely to be there
-  if (at == places_.end() || !has_some(*at)) at = std::ranges::find_if(places_, has_some);
-  if (at != places_.end()) absence_ = {at->first, at->second.hand.done()};
+  auto at = partitions_.find(taken_.partition);  // it came last, so the caller is likely to be there
+  if (at == partitions_.end() || !has_some(*at)) at = std::ranges::find_if(partitions_, has_some);
+  if (at != partitions_.end()) absence_ = {at->first, at->second.hand.done()};
 }
 
 // --- Commits
@@ -258,7 +258,7 @@ bool GroupConsumer::may_go(const MemberPartitions& lost) {
 
 MemberOffsets GroupConsumer::uncommitted() const {
   MemberOffsets offsets;
-  for (const auto& [partition, place] : places_) {
+  for (const auto& [partition, place] : partitions_) {
     if (place.step != Step::reads) continue;
     const Offset done = is_planted(ClientBug::fetched_counts_as_done)
                             ? fetcher_.position(partition).value_or(place.hand.done())
@@ -287,11 +287,11 @@ void GroupConsumer::commit_next() {
   // them, and this must not put the group back behind it. So the caller gets none while that is under way, and it is
   // not sent afterwards.
   const auto is_start = [&](const auto& one) {
-    const Place& place = places_.at(one.first);
+    const Place& place = partitions_.at(one.first);
     return place.committed < Offset(0) && one.second == place.start;
   };
   if (fulfilled_.empty()) {
-    std::erase_if(offsets, [&](const auto& one) { return is_start(one) && !places_.at(one.first).hand.empty(); });
+    std::erase_if(offsets, [&](const auto& one) { return is_start(one) && !partitions_.at(one.first).hand.empty(); });
   }
   commits_start_ = std::ranges::any_of(offsets, is_start);
   member_.offsets().commit(offsets, timeout, [this, offsets](ErrorCode error) { committed(offsets, error); });
@@ -301,13 +301,13 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   committing_ = commits_start_ = false;
   if (error == ErrorCode::none) {
     for (const auto& [partition, offset] : offsets) {
-      const auto at = places_.find(partition);
-      if (at != places_.end()) at->second.committed = std::max(at->second.committed, offset);
+      const auto at = partitions_.find(partition);
+      if (at != partitions_.end()) at->second.committed = std::max(at->second.committed, offset);
     }
   } else if (fulfilled_.empty() && !is_retriable(error) && !is_about_membership(error)) {
     fail(error, "cannot commit its offsets: " + std::string(error_info(error).meaning));
   }
-  for (auto& [partition, place] : places_) {
+  for (auto& [partition, place] : partitions_) {
     if (!place.notes_start || place.step != Step::reads) continue;
     place.notes_start = place.committed < Offset(0);
     if (place.notes_start && !is_refused_) next_commit_ = std::min(next_commit_, network_.now() + kCommitPause);

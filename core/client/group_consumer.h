@@ -3,7 +3,7 @@
 //
 //   while (consumer.take(taken)) {
 //     ... decodes taken.fetched ...
-//     if (consumer.hand_out(offsets)) ...    the records are the caller's now
+//     if (consumer.deliver(offsets)) ...    the records are the caller's now
 //     consumer.done(partition, next);
 //   }
 //
@@ -46,7 +46,7 @@ struct GroupConsumerOptions {
   std::function<Timestamp()> wall_clock = [] { return Timestamp(); };
 };
 
-struct ClientTrouble {
+struct ConsumerError {
   ErrorCode code = ErrorCode::none;
   std::string text;  // for a person
 };
@@ -61,15 +61,15 @@ class GroupConsumer {
     Fetched fetched;
     std::optional<Offset> end;  // records from here on are none of the caller's
     // Another number each time that the member gets the partition. Then records may come again that were not committed.
-    uint64_t tenure = 0;
+    uint64_t assignment_id = 0;
   };
   // The caller comes for more. False: there is nothing yet.
   bool take(Taken& taken);
   // The caller has got the records at these offsets, out of what it took last. False: the partition was lost meanwhile,
   // so they are not the caller's. Unless these are `all` of it, the rest comes again.
-  bool hand_out(std::span<const int64_t> offsets, bool all = true);
+  bool deliver(std::span<const int64_t> offsets, bool all = true);
   // The same for the first few of them. The next take() has the rest, which is not fetched again.
-  bool hand_out_first(std::span<const int64_t> offsets, Fetched fetched);
+  bool deliver_first(std::span<const int64_t> offsets, Fetched fetched);
   // The caller could not read what it took last, so that comes again.
   void take_back();
   // The caller waits until has_some(), or does not any more. As long as it waits, it does not stay away.
@@ -77,23 +77,23 @@ class GroupConsumer {
   // Whether take() would give something, or tell of trouble. Unlike take() this is no sign of life.
   [[nodiscard]] bool has_some() const;
   // Whether the member has had the partition ever since.
-  [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t tenure) const;
+  [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
   // Without `follows`: everything is read.
   [[nodiscard]] bool has_read_all() const;
   // Why it does not go on, once; with `none` it does.
-  ClientTrouble take_trouble() { return std::exchange(trouble_, {}); }
+  ConsumerError take_error() { return std::exchange(trouble_, {}); }
   // The caller has been away for too long, so the group goes on without it. Told once each time.
-  struct Absence {
+  struct PollTimeout {
     std::optional<TopicPartition> partition;  // of the first record that it has in hand, if there is one
     Offset offset{-1};
   };
-  std::optional<Absence> take_absence() { return std::exchange(absence_, std::nullopt); }
+  std::optional<PollTimeout> take_poll_timeout() { return std::exchange(absence_, std::nullopt); }
 
   // The caller is done with all records below `next`, or with a single one. Both are signs of life.
   void done(const TopicPartition& partition, Offset next);
-  void done_with(const TopicPartition& partition, Offset one);
+  void ack(const TopicPartition& partition, Offset one);
   // Whether the group has kept this member since the caller took records last. If not, others get what it has in hand.
-  [[nodiscard]] bool is_kept() const { return handed_in_ == times_expelled_; }
+  [[nodiscard]] bool is_assignment_valid() const { return handed_in_ == times_expelled_; }
   // The stay in the group in which the caller last took records, counted from 1. Records of earlier stays belong to
   // others now.
   [[nodiscard]] int64_t stay() const { return static_cast<int64_t>(handed_in_) + 1; }
@@ -101,7 +101,7 @@ class GroupConsumer {
   // without it, this tells who it was, so that the coordinator refuses the transaction.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> who() const;
   // A transaction has committed the offset `next` for the group, so the caller is done with everything below it.
-  void was_committed(const TopicPartition& partition, Offset next);
+  void mark_committed(const TopicPartition& partition, Offset next);
   // Commits what is done. Fails once with unknown_member_id if the member had lost some of these records before they
   // were committed. Others get them again.
   void commit(Duration timeout, std::function<void(ErrorCode)> done);
@@ -134,7 +134,7 @@ class GroupConsumer {
   bool seek(const TopicPartition& partition, Timestamp to);
   // No records of it come until it is resumed.
   bool pause(const TopicPartition& partition, bool pauses);
-  [[nodiscard]] bool has(const TopicPartition& partition) const { return places_.contains(partition); }
+  [[nodiscard]] bool has(const TopicPartition& partition) const { return partitions_.contains(partition); }
   // Where the next record comes from; nothing while that is looked up.
   std::optional<Offset> position(const TopicPartition& partition);
   // Commits these offsets, whatever the caller is done with.
@@ -147,9 +147,9 @@ class GroupConsumer {
   enum class Presence : uint8_t { in, commits_last, leaves, out };
   enum class Step : uint8_t { waits, begins, looks_up, searches, reads };  // waits until the caller has heard of it
   struct Place {
-    uint64_t tenure = 0;  // answers for earlier ones are ignored
+    uint64_t assignment_id = 0;  // answers for earlier ones are ignored
     Step step = Step::begins;
-    RecordsInHand hand{};
+    UnackedRecords hand{};
     Offset start{-1};  // where it began
     Offset committed{-1};
     std::optional<Offset> end{};
@@ -168,7 +168,7 @@ class GroupConsumer {
   bool may_go(const MemberPartitions& lost);
   void forget(const MemberPartitions& partitions);
   [[nodiscard]] MemberPartitions own() const;
-  [[nodiscard]] Place* find(const TopicPartition& partition, uint64_t tenure);
+  [[nodiscard]] Place* find(const TopicPartition& partition, uint64_t assignment_id);
 
   [[nodiscard]] bool reports_rebalances() const { return options_.reports_rebalances && !member_.chooses(); }
   void tell(const TopicPartition& partition, Change change);
@@ -198,7 +198,7 @@ class GroupConsumer {
   ClientAdmin& admin_;
   GroupMember member_;
   Fetcher fetcher_;
-  Places places_;
+  Places partitions_;
   uint64_t next_tenure_ = 1;
   uint64_t times_lost_ = 0;
   uint64_t times_expelled_ = 0;  // how often it has lost all partitions at once
@@ -206,12 +206,12 @@ class GroupConsumer {
   // What the caller took last.
   struct TakenPart {
     TopicPartition partition;
-    uint64_t tenure = 0;
+    uint64_t assignment_id = 0;
     Offset next{0};
     bool is_drained = false;
   };
   TakenPart taken_;
-  bool is_taking_ = false;  // hand_out() is still to come
+  bool is_taking_ = false;  // deliver() is still to come
 
   std::vector<PartitionChange> changes_;  // that the caller has not heard
   std::vector<PartitionChange> heard_;    // and those that it deals with
@@ -234,11 +234,11 @@ class GroupConsumer {
   Instant next_commit_;
   Instant committed_at_;  // when the last commit began
   size_t searches_ = 0;
-  ClientTrouble trouble_;
+  ConsumerError trouble_;
   bool is_refused_ =
       false;  // a request has failed for good; it is repeated when the caller has the error and comes back
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // for questions that come later
-  std::optional<Absence> absence_;
+  std::optional<PollTimeout> absence_;
 };
 
 }  // namespace ottla

@@ -13,20 +13,20 @@ constexpr Duration kLookupTimeout = Duration::from_s(30);
 
 MemberPartitions GroupConsumer::own() const {
   MemberPartitions partitions;
-  for (const auto& [partition, place] : places_) partitions.insert(partition);
+  for (const auto& [partition, place] : partitions_) partitions.insert(partition);
   return partitions;
 }
 
-GroupConsumer::Place* GroupConsumer::find(const TopicPartition& partition, uint64_t tenure) {
-  const auto at = places_.find(partition);
-  return at == places_.end() || at->second.tenure != tenure ? nullptr : &at->second;
+GroupConsumer::Place* GroupConsumer::find(const TopicPartition& partition, uint64_t assignment_id) {
+  const auto at = partitions_.find(partition);
+  return at == partitions_.end() || at->second.assignment_id != assignment_id ? nullptr : &at->second;
 }
 
 // The member has lost everything, and gets its partitions anew if it is in the group again.
 void GroupConsumer::expel() {
   ++times_expelled_;
   heard_.clear();
-  for (const auto& [partition, place] : places_) tell(partition, Change::lost);
+  for (const auto& [partition, place] : partitions_) tell(partition, Change::lost);
   forget(own());
 }
 
@@ -40,7 +40,7 @@ void GroupConsumer::look_for_loss() {
 void GroupConsumer::follow_assignment() {
   look_for_loss();
   MemberPartitions lost;
-  for (auto& [partition, place] : places_) {
+  for (auto& [partition, place] : partitions_) {
     const bool goes = place.was_revoked || !member_.assigned().contains(partition);
     if (goes != std::exchange(place.is_going, goes)) start_or_stop(partition, place);
     if (goes && reports_rebalances()) tell(partition, Change::revoked);
@@ -51,8 +51,8 @@ void GroupConsumer::follow_assignment() {
   if (!may_go(lost)) return;
   forget(lost);
   for (const TopicPartition& partition : member_.assigned()) {
-    if (places_.contains(partition)) continue;
-    places_[partition].tenure = next_tenure_++;
+    if (partitions_.contains(partition)) continue;
+    partitions_[partition].assignment_id = next_tenure_++;
     tell(partition, Change::assigned);
   }
   member_.has(own());
@@ -62,7 +62,7 @@ void GroupConsumer::follow_assignment() {
 void GroupConsumer::forget(const MemberPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
     fetcher_.remove(partition);
-    places_.erase(partition);
+    partitions_.erase(partition);
   }
 }
 
@@ -71,20 +71,20 @@ void GroupConsumer::look_up() {
   if (is_refused_) return;
   std::map<TopicPartition, uint64_t> asked;
   MemberPartitions partitions;
-  for (auto& [partition, place] : places_) {
+  for (auto& [partition, place] : partitions_) {
     if (place.step != Step::begins) continue;
     place.step = Step::looks_up;
-    asked[partition] = place.tenure;
+    asked[partition] = place.assignment_id;
     partitions.insert(partition);
   }
   if (asked.empty()) return;
   if (options_.member.group.empty()) {
-    for (const TopicPartition& partition : partitions) reset(partition, places_.at(partition));
+    for (const TopicPartition& partition : partitions) reset(partition, partitions_.at(partition));
     return;
   }
   member_.offsets().look_up(partitions, kLookupTimeout, [this, asked](ErrorCode error, const MemberOffsets& offsets) {
-    for (const auto& [partition, tenure] : asked) {
-      Place* place = find(partition, tenure);
+    for (const auto& [partition, assignment_id] : asked) {
+      Place* place = find(partition, assignment_id);
       if (place == nullptr) continue;
       const auto committed = offsets.find(partition);
       if (error != ErrorCode::none) {
@@ -102,7 +102,7 @@ void GroupConsumer::look_up() {
 
 void GroupConsumer::reset(const TopicPartition& partition, Place& place) {
   fetcher_.remove(partition);
-  place.hand = RecordsInHand();
+  place.hand = UnackedRecords();
   place.committed = Offset(-1);
   const OffsetReset& reset = options_.reset;
   if (!reset.at && !reset.back) {
@@ -130,10 +130,10 @@ void GroupConsumer::search(const TopicPartition& partition, Place& place, Timest
                            std::function<void(Place&, Offset)> found) {
   place.step = Step::searches;
   ++searches_;
-  const auto answered = [this, partition, tenure = place.tenure,
+  const auto answered = [this, partition, assignment_id = place.assignment_id,
                          found = std::move(found)](const OffsetOutcome& outcome) {
     --searches_;
-    Place* still = find(partition, tenure);
+    Place* still = find(partition, assignment_id);
     if (still == nullptr) return;
     if (outcome.error == ErrorCode::none) return found(*still, outcome.offset);
     still->step = Step::begins;

@@ -9,7 +9,7 @@ namespace ottla {
 // --- What the caller hears
 
 void GroupConsumer::tell(const TopicPartition& partition, Change change) {
-  Place& place = places_.at(partition);
+  Place& place = partitions_.at(partition);
   if (!reports_rebalances() || (place.was_revoked && change == Change::revoked)) return;
   if (change == Change::assigned) {
     place.step = Step::waits;
@@ -35,8 +35,8 @@ std::vector<GroupConsumer::PartitionChange> GroupConsumer::take_changes() {
 
 void GroupConsumer::deal_with(const std::vector<PartitionChange>& heard) {
   for (const auto& [partition, change] : heard) {
-    const auto at = places_.find(partition);
-    if (at == places_.end()) continue;
+    const auto at = partitions_.find(partition);
+    if (at == partitions_.end()) continue;
     Place& place = at->second;
     if (change == Change::assigned && place.step == Step::waits) place.step = Step::begins;
     if (change != Change::revoked) continue;
@@ -49,7 +49,7 @@ void GroupConsumer::deal_with(const std::vector<PartitionChange>& heard) {
 
 // The client's time must have begun.
 void GroupConsumer::choose(MemberPartitions partitions) {
-  for (auto& [partition, place] : places_) {
+  for (auto& [partition, place] : partitions_) {
     if (!partitions.contains(partition)) place.hand.go_to(place.hand.done());
   }
   is_taking_ = false;
@@ -59,9 +59,9 @@ void GroupConsumer::choose(MemberPartitions partitions) {
 
 // Records that were fetched, or are on their way to the caller, do not count any more.
 GroupConsumer::Place* GroupConsumer::begin_elsewhere(const TopicPartition& partition) {
-  const auto at = places_.find(partition);
-  if (at == places_.end()) return nullptr;
-  at->second.tenure = next_tenure_++;
+  const auto at = partitions_.find(partition);
+  if (at == partitions_.end()) return nullptr;
+  at->second.assignment_id = next_tenure_++;
   fetcher_.remove(partition);
   return &at->second;
 }
@@ -79,8 +79,8 @@ bool GroupConsumer::seek(const TopicPartition& partition, Timestamp to) {
 }
 
 bool GroupConsumer::pause(const TopicPartition& partition, bool pauses) {
-  const auto at = places_.find(partition);
-  if (at == places_.end()) return false;
+  const auto at = partitions_.find(partition);
+  if (at == partitions_.end()) return false;
   if (std::exchange(at->second.is_paused, pauses) == pauses) return true;
   if (at->second.step == Step::reads) begin_elsewhere(partition);
   start_or_stop(partition, at->second);
@@ -88,8 +88,8 @@ bool GroupConsumer::pause(const TopicPartition& partition, bool pauses) {
 }
 
 std::optional<Offset> GroupConsumer::position(const TopicPartition& partition) {
-  const auto at = places_.find(partition);
-  if (at == places_.end()) return std::nullopt;
+  const auto at = partitions_.find(partition);
+  if (at == partitions_.end()) return std::nullopt;
   // The caller cannot come back before it knows this.
   if (at->second.step == Step::waits) at->second.step = Step::begins;
   if (at->second.step == Step::begins) {
@@ -105,8 +105,8 @@ void GroupConsumer::commit(const MemberOffsets& offsets, Duration timeout, std::
   seen_ = network_.now();
   member_.offsets().commit(offsets, timeout, [this, offsets, done = std::move(done)](ErrorCode error) {
     for (const auto& [partition, offset] : offsets) {
-      const auto at = places_.find(partition);
-      if (error == ErrorCode::none && at != places_.end()) at->second.committed = offset;
+      const auto at = partitions_.find(partition);
+      if (error == ErrorCode::none && at != partitions_.end()) at->second.committed = offset;
     }
     done(error);
   });

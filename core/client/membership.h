@@ -83,7 +83,7 @@ class GroupTalk {
   // Whether the same request may succeed later. Looks for the coordinator again then.
   bool is_worth_a_retry(ErrorCode error) const {
     if (is_local(error) ? error == ErrorCode::unsupported_version : !is_retriable(error)) return false;
-    admin.look_again();
+    admin.refresh_metadata();
     return true;
   }
   [[nodiscard]] Instant now() const { return network.now(); }

@@ -81,7 +81,7 @@ void ClientNetwork::received(ClientConnectionId id, BytesView bytes) {
   Node* node = node_of(id);
   if (node == nullptr || node->state != State::open) return;
   node->connection->received(bytes, now_);
-  hand_out(*node);
+  deliver(*node);
   sweep();
 }
 
@@ -242,7 +242,7 @@ void ClientNetwork::begin(Node& node) {
   effects_.connect.emplace_back(node.id, node.endpoint);
 }
 
-void ClientNetwork::hand_out(Node& node) {
+void ClientNetwork::deliver(Node& node) {
   ClientResponse answer;
   while (node.connection != nullptr && node.connection->take_response(answer)) {
     if (answer.error == ErrorCode::none) node.backoff = Duration();
@@ -264,7 +264,7 @@ void ClientNetwork::drop(Node& node) {
   node.state = State::idle;
   node.backoff = std::clamp(node.backoff * 2, options_.backoff_min, options_.backoff_max);
   node.retry_at = now_ + node.backoff;
-  hand_out(node);
+  deliver(node);
 }
 
 }  // namespace ottla

@@ -164,7 +164,7 @@ class ClientNetwork {
   Node* node_of(ClientConnectionId id);
   [[nodiscard]] static Instant silent_at(const Node& node);
   void begin(Node& node);
-  void hand_out(Node& node);
+  void deliver(Node& node);
   void drop(Node& node);   // ends the connection, with a pause before the next attempt
   void fail(Node& node);   // the same, for one that nobody wanted to end
   void leave(Node& node);  // closes it, if there is one

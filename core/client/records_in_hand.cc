@@ -6,19 +6,19 @@
 
 namespace ottla {
 
-void RecordsInHand::add(std::span<const int64_t> offsets, Offset next) {
+void UnackedRecords::add(std::span<const int64_t> offsets, Offset next) {
   left_.insert(left_.end(), offsets.begin(), offsets.end());
   next_ = std::max(next_, next);
 }
 
-void RecordsInHand::finish(Offset one) {
+void UnackedRecords::finish(Offset one) {
   if (is_planted(ClientBug::earlier_count_as_done)) return finish_below(one + 1);
   if (!std::ranges::binary_search(left_, one.value())) return;
   finished_.insert(one.value());
   settle();
 }
 
-void RecordsInHand::finish_below(Offset end) {
+void UnackedRecords::finish_below(Offset end) {
   while (!left_.empty() && left_.front() < end.value()) {
     finished_.erase(left_.front());
     left_.pop_front();
@@ -26,7 +26,7 @@ void RecordsInHand::finish_below(Offset end) {
   settle();
 }
 
-void RecordsInHand::go_to(Offset next) {
+void UnackedRecords::go_to(Offset next) {
   while (!left_.empty() && left_.back() >= next.value()) {
     finished_.erase(left_.back());
     left_.pop_back();
@@ -34,7 +34,7 @@ void RecordsInHand::go_to(Offset next) {
   next_ = next;
 }
 
-void RecordsInHand::settle() {
+void UnackedRecords::settle() {
   while (!left_.empty() && finished_.erase(left_.front()) > 0) left_.pop_front();
 }
 

@@ -11,9 +11,9 @@
 
 namespace ottla {
 
-class RecordsInHand {
+class UnackedRecords {
  public:
-  explicit RecordsInHand(Offset from = Offset(0)) : next_(from) {}
+  explicit UnackedRecords(Offset from = Offset(0)) : next_(from) {}
 
   // The caller gets records at these offsets. No other ones lie below `next`.
   void add(std::span<const int64_t> offsets, Offset next);

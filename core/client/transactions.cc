@@ -43,7 +43,7 @@ void TransactionManager::ask(ClientTarget to, wire::Version highest, Instant dea
         if (error == ErrorCode::none) error = read(response);
         // The member learns its new epoch with its next heartbeat.
         if (!is_retriable(error) && error != ErrorCode::stale_member_epoch) return done(error);
-        admin_.look_again();
+        admin_.refresh_metadata();
         if (network_.now() + options_.pause >= deadline) return done(ErrorCode::timed_out);
         ++awaited_;
         later_.push_back({network_.now() + options_.pause, [=, this] {

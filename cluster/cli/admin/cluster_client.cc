@@ -205,7 +205,7 @@ bool ClusterClient::wants_again(ErrorCode error) {
   if (!is_retriable(error)) return impatient_at_ = Instant::never(), false;
   impatient_at_ = std::min(impatient_at_, monotonic_now() + kPatience);
   if (monotonic_now() >= impatient_at_) return impatient_at_ = Instant::never(), false;
-  client_.admin().look_again();
+  client_.admin().refresh_metadata();
   host_.run_until([] { return false; }, kPause);
   return true;
 }

@@ -49,7 +49,7 @@ class Steering : public testing::Test {
       EXPECT_TRUE(for_each_record(taken.fetched, scratch, [&](const BatchView&, const RecordView& record) {
                     offsets.push_back(record.offset().value());
                   }).ok());
-      if (!consumer.hand_out(offsets) || offsets.empty()) continue;
+      if (!consumer.deliver(offsets) || offsets.empty()) continue;
       const TopicPartition& partition = taken.fetched.partition;
       consumer.done(partition, Offset(offsets.back() + 1));
       seen[partition].insert(seen[partition].end(), offsets.begin(), offsets.end());
@@ -139,7 +139,7 @@ TEST_F(Steering, a_paused_partition_gives_no_records_and_misses_none) {
   GroupConsumer::Taken taken;
   ASSERT_TRUE(consumer.take(taken));
   EXPECT_TRUE(consumer.pause(taken.fetched.partition, true));
-  EXPECT_FALSE(consumer.hand_out({})) << "what was on its way to the caller comes again";
+  EXPECT_FALSE(consumer.deliver({})) << "what was on its way to the caller comes again";
   EXPECT_EQ(take(consumer).size(), 1U);
   EXPECT_TRUE(consumer.pause(taken.fetched.partition, false));
   EXPECT_THAT(take(consumer)[taken.fetched.partition], testing::SizeIs(10));

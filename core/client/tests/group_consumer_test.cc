@@ -37,7 +37,7 @@ class Member {
         if (!taken.end || record.offset() < *taken.end) offsets.push_back(record.offset().value());
       });
       ASSERT_TRUE(read.ok());
-      if (!consumer_->hand_out(offsets)) continue;
+      if (!consumer_->deliver(offsets)) continue;
       const TopicPartition& partition = taken.fetched.partition;
       auto& into = seen[partition.partition.value()];
       into.insert(into.end(), offsets.begin(), offsets.end());
@@ -216,10 +216,10 @@ TEST_P(GroupConsumers, commit_nothing_behind_a_record_that_is_not_done) {
   member.keeps = true;
   ASSERT_TRUE(member.takes(40));
   const TopicPartition partition{"t", PartitionIndex(1)};
-  for (const int64_t offset : {3, 0, 1, 9, 8}) member.consumer().done_with(partition, Offset(offset));
+  for (const int64_t offset : {3, 0, 1, 9, 8}) member.consumer().ack(partition, Offset(offset));
   world_.run(Duration::from_ms(300));
   EXPECT_EQ(group().committed.at(partition), Offset(2));
-  member.consumer().done_with(partition, Offset(2));
+  member.consumer().ack(partition, Offset(2));
   world_.run(Duration::from_ms(300));
   EXPECT_EQ(group().committed.at(partition), Offset(4));
   std::optional<ErrorCode> answer;
@@ -239,14 +239,14 @@ TEST_P(GroupConsumers, leave_when_the_caller_stays_away_and_come_back_with_it) {
   for (int32_t partition = 0; partition < kPartitions; ++partition)
     member.consumer().done({"t", PartitionIndex(partition)}, Offset(partition == 2 ? 7 : 10));
   world_.run(Duration::from_ms(900));
-  EXPECT_FALSE(member.consumer().take_absence());
+  EXPECT_FALSE(member.consumer().take_poll_timeout());
   ASSERT_TRUE(world_.run_until([&] { return group().member_count() == 0; }));
-  const auto absence = member.consumer().take_absence();
+  const auto absence = member.consumer().take_poll_timeout();
   ASSERT_TRUE(absence);
   EXPECT_EQ(absence->partition, (TopicPartition{"t", PartitionIndex(2)}));
   EXPECT_EQ(absence->offset, Offset(7));
   world_.run(Duration::from_s(5));
-  EXPECT_FALSE(member.consumer().take_absence()) << "it is told once";
+  EXPECT_FALSE(member.consumer().take_poll_timeout()) << "it is told once";
 
   member.seen.clear();
   ASSERT_TRUE(world_.run_until([&] {
@@ -264,12 +264,12 @@ TEST_P(GroupConsumers, stay_as_long_as_the_caller_waits_for_records) {
   ASSERT_TRUE(member.takes(40));
   member.consumer().set_waiting(true);
   world_.run(Duration::from_s(2));
-  EXPECT_FALSE(member.consumer().take_absence());
+  EXPECT_FALSE(member.consumer().take_poll_timeout());
   write(1);
   ASSERT_TRUE(world_.run_until([&] { return member.consumer().has_some(); }));
   member.consumer().set_waiting(false);
   world_.run(Duration::from_s(1));
-  EXPECT_TRUE(member.consumer().take_absence());
+  EXPECT_TRUE(member.consumer().take_poll_timeout());
 }
 
 TEST_P(GroupConsumers, begin_anew_when_the_group_has_gone_on_without_them) {
@@ -326,7 +326,7 @@ TEST_P(GroupConsumers, hand_out_nothing_to_a_caller_who_wakes_before_the_client)
   ASSERT_TRUE(member.consumer().take(taken));
   world_.client().notice_time(world_.now() + Duration::from_ms(1100));
   const std::vector<int64_t> offsets{taken.fetched.position.value()};
-  EXPECT_FALSE(member.consumer().hand_out(offsets)) << "they were taken before the sleep";
+  EXPECT_FALSE(member.consumer().deliver(offsets)) << "they were taken before the sleep";
   EXPECT_FALSE(member.consumer().take(taken));
 }
 
@@ -337,13 +337,13 @@ TEST_P(GroupConsumers, do_not_speak_for_records_of_an_earlier_stay) {
   ASSERT_TRUE(member.takes(40));
   const auto who = member.consumer().who();
   const ConsumerGroupMetadata before = who();
-  EXPECT_TRUE(member.consumer().is_kept());
+  EXPECT_TRUE(member.consumer().is_assignment_valid());
   group().expel(0);
-  ASSERT_TRUE(world_.run_until([&] { return !member.consumer().is_kept(); }));
+  ASSERT_TRUE(world_.run_until([&] { return !member.consumer().is_assignment_valid(); }));
   ASSERT_TRUE(world_.run_until([&] { return group().member_count() == 1; }));
-  EXPECT_FALSE(member.consumer().is_kept()) << "the caller still has the old records";
+  EXPECT_FALSE(member.consumer().is_assignment_valid()) << "the caller still has the old records";
   ASSERT_TRUE(member.takes(80));
-  EXPECT_TRUE(member.consumer().is_kept());
+  EXPECT_TRUE(member.consumer().is_assignment_valid());
   EXPECT_EQ(std::pair(who().member, who().epoch), std::pair(before.member, before.epoch));
 }
 
@@ -394,10 +394,10 @@ TEST_P(GroupConsumers, do_not_begin_where_they_must_not) {
   GroupConsumerOptions strict = options();
   strict.reset.at.reset();
   Member refused(world_, strict);
-  ClientTrouble trouble;
+  ConsumerError trouble;
   ASSERT_TRUE(world_.run_until([&] {
     refused.take();
-    if (trouble.code == ErrorCode::none) trouble = refused.consumer().take_trouble();
+    if (trouble.code == ErrorCode::none) trouble = refused.consumer().take_error();
     return trouble.code != ErrorCode::none;
   }));
   EXPECT_THAT(trouble.text, testing::HasSubstr("group g has no offset for t-"));

@@ -19,7 +19,7 @@ template <auto kMember>
 struct MemberDoor {
   friend const auto& places_of(const GroupConsumer& member) { return member.*kMember; }
 };
-template struct MemberDoor<&GroupConsumer::places_>;
+template struct MemberDoor<&GroupConsumer::partitions_>;
 const auto& places_of(const GroupConsumer& member);
 
 }  // namespace

@@ -171,14 +171,14 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
   std::string text;
   for (const TopicPartition& partition : group.partitions()) {
     const LabMember* owner = group.owner(partition);
-    const GroupHistory::Tenure tenure = group.tenure(partition);
+    const GroupHistory::Tenure assignment_id = group.assignment_id(partition);
     if (!text.empty()) text += "\n";
     if (owner != nullptr) {
-      text += owner->name() + " reads " + partition.text() + " since " + for_ms(tenure.since) + ".";
+      text += owner->name() + " reads " + partition.text() + " since " + for_ms(assignment_id.since) + ".";
       continue;
     }
-    text += "Nobody reads " + partition.text() + " since " + for_ms(tenure.since);
-    const LabMember* before = tenure.before;
+    text += "Nobody reads " + partition.text() + " since " + for_ms(assignment_id.since);
+    const LabMember* before = assignment_id.before;
     if (before == nullptr || before->state() == State::runs) {
       text += ": the group is about to share it out.";
     } else {

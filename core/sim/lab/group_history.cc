@@ -51,15 +51,15 @@ std::vector<std::string> GroupHistory::members() const {
   return found;
 }
 
-GroupHistory::Tenure GroupHistory::tenure(const TopicPartition& partition) const {
-  Tenure tenure;
+GroupHistory::Tenure GroupHistory::assignment_id(const TopicPartition& partition) const {
+  Tenure assignment_id;
   const LabMember* member = nullptr;
   for (const Row& row : rows_) {
     if (row.partition != partition || row.state.member == member) continue;
-    tenure = {row.at, member};
+    assignment_id = {row.at, member};
     member = row.state.member;
   }
-  return tenure;
+  return assignment_id;
 }
 
 std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) const {

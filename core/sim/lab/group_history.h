@@ -36,7 +36,7 @@ class GroupHistory {
     Duration since{};
     const LabMember* before = nullptr;
   };
-  [[nodiscard]] Tenure tenure(const TopicPartition& partition) const;
+  [[nodiscard]] Tenure assignment_id(const TopicPartition& partition) const;
 
  private:
   struct State {

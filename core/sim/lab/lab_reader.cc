@@ -64,7 +64,7 @@ void LabReader::look() {
       offsets.push_back(record.offset.value());
       in_hand_.push_back(std::move(record));
     }
-    if (!consumer_->hand_out(offsets)) in_hand_.clear();
+    if (!consumer_->deliver(offsets)) in_hand_.clear();
     while (!in_hand_.empty() && each_ == Duration()) finish();
   }
   if (in_hand_.empty() || std::exchange(is_at_work_, true)) return;
@@ -79,7 +79,7 @@ void LabReader::finish() {
   in_hand_.pop_front();
   is_at_work_ = false;
   done.at = world_.now();
-  consumer_->done_with(done.partition, done.offset);
+  consumer_->ack(done.partition, done.offset);
   handled_.push_back(std::move(done));
 }
 

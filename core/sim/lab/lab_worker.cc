@@ -133,7 +133,7 @@ void LabWorker::read(Process& process) {
       offsets.push_back(one.offset.value());
       waiting.push_back(std::move(one));
     }
-    if (!process.consumer->hand_out(offsets)) waiting.clear();
+    if (!process.consumer->deliver(offsets)) waiting.clear();
   }
   while (!waiting.empty() && process.in_hand.size() < options_.batch) {
     process.in_hand.push_back(std::move(waiting.front()));
@@ -191,7 +191,7 @@ void LabWorker::committed(Process& process, ErrorCode error) {
     return;
   }
   if (options_.exactly_once) {
-    process.consumer->was_committed(process.in_hand.front().partition, process.in_hand.back().offset + 1);
+    process.consumer->mark_committed(process.in_hand.front().partition, process.in_hand.back().offset + 1);
   }
   process.in_hand.clear();
   rest(process, Work::read);

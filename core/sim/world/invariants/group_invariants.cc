@@ -7,7 +7,7 @@ namespace ottla::sim {
 void GroupInvariants::given(const std::string& group, const TopicPartition& partition, const std::string& holder,
                           Instant now) {
   const Key key(group, partition);
-  Place& place = places_[key];
+  Place& place = partitions_[key];
   // The new holder may have lost its own membership since the coordinator sent this; then it says nothing about the
   // other.
   const auto is_member = [&](const std::string& one) { return members_[{group, one}] > now; };
@@ -20,12 +20,12 @@ void GroupInvariants::given(const std::string& group, const TopicPartition& part
 }
 
 void GroupInvariants::given_up(const std::string& group, const TopicPartition& partition, const std::string& holder) {
-  std::erase(places_[{group, partition}].holders, holder);
+  std::erase(partitions_[{group, partition}].holders, holder);
 }
 
 void GroupInvariants::is_out(const std::string& group, const std::string& holder) {
   members_.erase({group, holder});
-  for (auto& [key, place] : places_) {
+  for (auto& [key, place] : partitions_) {
     if (key.first == group) std::erase(place.holders, holder);
   }
 }
@@ -36,7 +36,7 @@ void GroupInvariants::is_member_until(const std::string& group, const std::strin
 }
 
 Offset GroupInvariants::acknowledged(const std::string& group, const TopicPartition& partition) {
-  return places_[{group, partition}].acknowledged;
+  return partitions_[{group, partition}].acknowledged;
 }
 
 void GroupInvariants::commit_acknowledged(const std::string& group, const TopicPartition& partition, Offset offset,
@@ -45,7 +45,7 @@ void GroupInvariants::commit_acknowledged(const std::string& group, const TopicP
   if (offset < least)
     invariants_.report_violation(text(key) + ": a zombie's commit was accepted: of " + std::to_string(offset.value()) + " behind " +
                     std::to_string(least.value()));
-  Place& place = places_[key];
+  Place& place = partitions_[key];
   place.acknowledged = std::max(place.acknowledged, offset);
 }
 
@@ -54,13 +54,13 @@ void GroupInvariants::found(const std::string& group, const TopicPartition& part
   if (offset < least)
     invariants_.report_violation(text(key) + ": the committed offset regressed to " + std::to_string(offset.value()) + " from " +
                     std::to_string(least.value()));
-  if (offset > places_[key].read)
-    invariants_.report_violation(text(key) + ": records are skipped, from " + std::to_string(places_[key].read.value()) + " to " +
+  if (offset > partitions_[key].read)
+    invariants_.report_violation(text(key) + ": records are skipped, from " + std::to_string(partitions_[key].read.value()) + " to " +
                     std::to_string(offset.value()));
 }
 
 void GroupInvariants::read(const std::string& group, const TopicPartition& partition, Offset end) {
-  Place& place = places_[{group, partition}];
+  Place& place = partitions_[{group, partition}];
   place.read = std::max(place.read, end);
 }
 

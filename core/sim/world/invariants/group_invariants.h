@@ -76,7 +76,7 @@ class GroupInvariants {
   [[nodiscard]] static std::string text(const Key& key) { return key.second.text() + " of " + key.first; }
 
   Invariants& invariants_;
-  std::map<Key, Place> places_;
+  std::map<Key, Place> partitions_;
   std::map<std::pair<std::string, std::string>, Instant> members_;  // by group and holder: a member until then
   std::vector<Credentials> over_;
   std::map<std::string, int32_t> generations_;

@@ -317,7 +317,7 @@ void ask_coordinator(World& world, SimClient& client, const CoordinatorKey& key,
 bool succeeds_elsewhere(World& world, SimClient& client, SimMachine* avoided, const std::function<bool()>& attempt) {
   for (const Instant end = world.clock().now() + Duration::from_s(60); world.clock().now() < end;) {
     if (avoided != nullptr) client.drop_connections_to(*avoided);
-    client.client().admin().look_again();
+    client.client().admin().refresh_metadata();
     if (attempt()) return true;
     world.run(Duration::from_ms(10));
   }

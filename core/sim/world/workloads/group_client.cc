@@ -10,7 +10,7 @@ namespace ottla::sim {
 void HandledRecords::given(const TopicPartition& partition, std::optional<Offset> before,
                            const std::vector<int64_t>& offsets) {
   if (offsets.empty()) return;
-  const Place& place = places_[partition];
+  const Place& place = partitions_[partition];
   const std::string where = partition.text() + " of " + group_ + ": ";
   const Offset first(offsets.front());
   const auto say = [&](const char* what, Offset than) {
@@ -25,13 +25,13 @@ void HandledRecords::given(const TopicPartition& partition, std::optional<Offset
 }
 
 void HandledRecords::handled(const TopicPartition& partition, Offset offset) {
-  Place& place = places_[partition];
+  Place& place = partitions_[partition];
   if (offset >= place.end) place.ahead.insert(offset);
   while (place.ahead.erase(place.end) > 0) place.end = place.end + 1;
 }
 
 void HandledRecords::committed(const TopicPartition& partition, Offset end) {
-  Place& place = places_[partition];
+  Place& place = partitions_[partition];
   place.committed = std::max(place.committed, end);
 }
 
@@ -82,7 +82,7 @@ bool GroupClient::live_on() {
     client_.changed();
     return false;
   }
-  if (consumer_->take_absence()) ++absences_;
+  if (consumer_->take_poll_timeout()) ++absences_;
   if (resting_ || !prng_.chance(1, 200)) return true;
   away_until_ = now + Duration::from_ms(prng_.between(0, 3'000));
   switch (prng_.below(4)) {
@@ -104,18 +104,18 @@ void GroupClient::take() {
   GroupConsumer::Taken taken;
   client_.client().notice_time(world_.clock().now());
   const bool any = consumer_->take(taken);
-  const ClientTrouble trouble = consumer_->take_trouble();
+  const ConsumerError trouble = consumer_->take_error();
   if (trouble.code != ErrorCode::none && !is_retriable(trouble.code)) {
     invariants_.report_violation("a member that made no mistake is refused: " + trouble.text);
   }
   if (!any) return;
   std::vector<int64_t> offsets;
   for (const auto& [offset, number] : invariants_.saw(taken.fetched)) offsets.push_back(offset.value());
-  if (!consumer_->hand_out(offsets)) return;
+  if (!consumer_->deliver(offsets)) return;
   const TopicPartition& partition = taken.fetched.partition;
   Work& work = work_[partition];
-  if (work.tenure != taken.tenure) work = Work();
-  work.tenure = taken.tenure;
+  if (work.assignment_id != taken.assignment_id) work = Work();
+  work.assignment_id = taken.assignment_id;
   handled_.given(partition, work.last, offsets);
   for (const int64_t offset : offsets) work.in_hand.emplace_back(offset);
   if (!offsets.empty()) work.last = Offset(offsets.back());
@@ -129,19 +129,19 @@ void GroupClient::work() {
     const Offset offset = work.in_hand[at];
     work.in_hand.erase(work.in_hand.begin() + static_cast<std::ptrdiff_t>(at));
     handled_.handled(partition, offset);
-    consumer_->done_with(partition, offset);
+    consumer_->ack(partition, offset);
   }
 }
 
 void GroupClient::commit() {
   struct Done {
-    uint64_t tenure;
+    uint64_t assignment_id;
     Offset end;
   };
   std::map<TopicPartition, Done> done;
   for (const auto& [partition, work] : work_) {
-    if (!work.last || !consumer_->holds(partition, work.tenure)) continue;
-    done[partition] = {work.tenure, work.in_hand.empty() ? *work.last + 1 : work.in_hand.front()};
+    if (!work.last || !consumer_->holds(partition, work.assignment_id)) continue;
+    done[partition] = {work.assignment_id, work.in_hand.empty() ? *work.last + 1 : work.in_hand.front()};
   }
   committing_ = true;
   consumer_->commit(Duration::from_s(10), [this, done, process = processes_](ErrorCode error) {
@@ -150,7 +150,7 @@ void GroupClient::commit() {
     if (error != ErrorCode::none) return;
     ++operations_;
     for (const auto& [partition, some] : done) {
-      if (consumer_->holds(partition, some.tenure)) handled_.committed(partition, some.end);
+      if (consumer_->holds(partition, some.assignment_id)) handled_.committed(partition, some.end);
     }
   });
 }

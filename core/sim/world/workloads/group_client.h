@@ -30,7 +30,7 @@ class HandledRecords {
   // A commit of everything below `end` was acknowledged.
   void committed(const TopicPartition& partition, Offset end);
   // Everything below it is handled.
-  [[nodiscard]] Offset end(const TopicPartition& partition) { return places_[partition].end; }
+  [[nodiscard]] Offset end(const TopicPartition& partition) { return partitions_[partition].end; }
   [[nodiscard]] const std::string& group() const { return group_; }
 
  private:
@@ -41,7 +41,7 @@ class HandledRecords {
   };
   Invariants& invariants_;
   const std::string group_;
-  std::map<TopicPartition, Place> places_;
+  std::map<TopicPartition, Place> partitions_;
 };
 
 class GroupClient {
@@ -57,7 +57,7 @@ class GroupClient {
  private:
   // What it has got of a partition since it has it.
   struct Work {
-    uint64_t tenure = 0;
+    uint64_t assignment_id = 0;
     std::optional<Offset> last;
     std::vector<Offset> in_hand;
   };

@@ -35,20 +35,20 @@ GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& 
 
 PartitionSet GroupMember::owned() const {
   PartitionSet partitions;
-  for (const auto& [partition, place] : places_) partitions.insert(partition);
+  for (const auto& [partition, place] : partitions_) partitions.insert(partition);
   return partitions;
 }
 
 std::string GroupMember::text() const {
   std::string has;
-  for (const auto& [partition, place] : places_) has += " " + partition.text();
+  for (const auto& [partition, place] : partitions_) has += " " + partition.text();
   return "member " + (id_.empty() ? "without an id" : id_) + " of " + options_.group + " in epoch " +
          std::to_string(epoch_) + (settled() ? " has" : " has not settled and has") + (has.empty() ? " nothing" : has);
 }
 
 bool GroupMember::is_worth_a_retry(ErrorCode error) {
   if (!is_local(error) && !is_retriable(error)) return false;
-  client_.client().admin().look_again();
+  client_.client().admin().refresh_metadata();
   return true;
 }
 
@@ -60,9 +60,9 @@ void GroupMember::act() {
   live_on();
   if (!there_) return;
   speak();
-  if (places_.empty()) return;
-  auto at = places_.begin();
-  std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(places_.size())));
+  if (partitions_.empty()) return;
+  auto at = partitions_.begin();
+  std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(partitions_.size())));
   const auto& [partition, place] = *at;
   if (!place.next) return look_up(partition);
   if (*place.next > place.committed && prng_.chance(2, 3)) return commit(partition, *place.next);
@@ -95,33 +95,33 @@ void GroupMember::crash() {
   ++process_;
   there_ = false;
   talking_ = reading_ = committing_ = false;
-  places_.clear();
+  partitions_.clear();
 }
 
 void GroupMember::take(const TopicPartition& partition) {
   groups_.given(options_.group, partition, holder(), now());
-  if (!places_.contains(partition)) places_[partition].taken = ++taken_;
+  if (!partitions_.contains(partition)) partitions_[partition].taken = ++taken_;
 }
 
 bool GroupMember::give_up(const PartitionSet& partitions) {
   if (partitions.empty()) return true;
   if (committing_) return false;
   for (const TopicPartition& partition : partitions) {
-    places_.erase(partition);
+    partitions_.erase(partition);
     groups_.given_up(options_.group, partition, holder());
   }
   return true;
 }
 
 void GroupMember::lose_everything() {
-  places_.clear();
+  partitions_.clear();
   groups_.is_out(options_.group, holder());
 }
 
 void GroupMember::look_up(const TopicPartition& partition) {
   if (reading_) return;
   auto least = std::make_shared<Offset>();
-  const uint64_t taken = places_.at(partition).taken;
+  const uint64_t taken = partitions_.at(partition).taken;
   ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       reading_,
       [this, partition, least](wire::OffsetFetchRequest& request, wire::Arena& arena) {
@@ -135,8 +135,8 @@ void GroupMember::look_up(const TopicPartition& partition) {
         if (refusal != ErrorCode::none) return refused("lookup", refusal);
         const Offset found = std::max(Offset(0), offset);
         groups_.found(options_.group, partition, found, *least);
-        const auto place = places_.find(partition);
-        if (place == places_.end() || place->second.taken != taken) return;
+        const auto place = partitions_.find(partition);
+        if (place == partitions_.end() || place->second.taken != taken) return;
         place->second.next = place->second.committed = found;
       },
       kOffsetsByName);
@@ -144,7 +144,7 @@ void GroupMember::look_up(const TopicPartition& partition) {
 
 void GroupMember::read(const TopicPartition& partition) {
   if (reading_) return;
-  const Offset from = *places_.at(partition).next;
+  const Offset from = *partitions_.at(partition).next;
   ask_at<wire::FetchRequest, wire::FetchResponse>(
       partition, reading_,
       [partition, from](wire::FetchRequest& request, wire::Arena& arena) {
@@ -163,8 +163,8 @@ void GroupMember::read(const TopicPartition& partition) {
         if (is_worth_a_retry(error)) return;
         if (error != ErrorCode::none) return refused("fetch", error);
         const auto& told = response.responses[0].partitions[0];
-        const auto place = places_.find(partition);
-        if (place == places_.end() || place->second.next != from) return;  // it has lost the partition meanwhile
+        const auto place = partitions_.find(partition);
+        if (place == partitions_.end() || place->second.next != from) return;  // it has lost the partition meanwhile
         Fetched fetched;
         fetched.partition = partition;
         fetched.position = from;
@@ -200,8 +200,8 @@ void GroupMember::commit(const TopicPartition& partition, Offset offset) {
         if (error != ErrorCode::none) return refused("commit", error);
         ++operations_;
         groups_.commit_acknowledged(options_.group, partition, offset, *least);
-        const auto place = places_.find(partition);
-        if (place != places_.end()) place->second.committed = std::max(place->second.committed, offset);
+        const auto place = partitions_.find(partition);
+        if (place != partitions_.end()) place->second.committed = std::max(place->second.committed, offset);
       },
       kOffsetsByName);
 }

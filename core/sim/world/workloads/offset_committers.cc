@@ -40,7 +40,7 @@ void ZombieCommitter::act() {
       [this, as](ErrorCode error, const wire::OffsetCommitResponse& response) {
         if (error != ErrorCode::none) return;
         const ErrorCode refusal = error_from_wire(response.topics[0].partitions[0].error_code);
-        if (is_retriable(refusal)) return client_.client().admin().look_again();
+        if (is_retriable(refusal)) return client_.client().admin().refresh_metadata();
         if (refusal != ErrorCode::none) {
           ++refused_;
           return;
@@ -135,7 +135,7 @@ void TxnOffsetCommitter::act() {
 
 // The coordinator aborts an open transaction first. If its commit was asked for, that may have come before the abort.
 void TxnOffsetCommitter::begin() {
-  client_.client().admin().look_again();  // something may have failed because a coordinator was looked for elsewhere
+  client_.client().admin().refresh_metadata();  // something may have failed because a coordinator was looked for elsewhere
   ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       CoordinatorKey::of_transactions(name_),
       [this](wire::InitProducerIdRequest& request, wire::Arena&) {
@@ -195,11 +195,11 @@ void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
     if (error == ErrorCode::unstable_offset_commit) {
       step_ = Step::ends;
     } else {
-      client_.client().admin().look_again();  // another broker coordinates the group by now
+      client_.client().admin().refresh_metadata();  // another broker coordinates the group by now
     }
     return;
   }
-  if (error != ErrorCode::none) return client_.client().admin().look_again();  // or some markers are to be written
+  if (error != ErrorCode::none) return client_.client().admin().refresh_metadata();  // or some markers are to be written
   if (!possible_.contains(offset))
     invariants_.report_violation(where + ": the committed offset is " + std::to_string(offset.value()) +
                     ", not what was committed, " + std::to_string(possible_.begin()->value()));

@@ -340,7 +340,7 @@ void RawTransactionalProducer::send_late(const char* what, TransactionRequestFie
         if (error != ErrorCode::none) return;  // the request or its answer was lost
         ++late_;
         const ErrorCode refusal = error_of(response);
-        if (is_retriable(refusal)) zombie_.client().admin().look_again();
+        if (is_retriable(refusal)) zombie_.client().admin().refresh_metadata();
         if (refusal == ErrorCode::none && !may_succeed) invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));

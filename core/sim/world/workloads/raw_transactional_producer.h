@@ -156,7 +156,7 @@ void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::funct
           return then();
         }
         if (!is_retriable(error)) return refused(what, error);
-        client_.client().admin().look_again();
+        client_.client().admin().refresh_metadata();
         if (is_local(error) && prng_.chance(1, 4)) return crash_for_a_while();  // what cut the connection ended it too
         if (writing_ && prng_.chance(1, 4)) return give_up();
         world_.clock().after(Duration::from_ms(prng_.between(1, 20)), [=, this] {

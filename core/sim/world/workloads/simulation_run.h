@@ -147,7 +147,7 @@ bool SimulationRun::ask_until(SimClient& client, const std::function<void(Reques
         [&](ErrorCode error, const Response& response) {
           asking = false;
           accepted = error == ErrorCode::none && accepts(response);
-          if (!accepted) client.client().admin().look_again();
+          if (!accepted) client.client().admin().refresh_metadata();
         },
         highest, to);
     client.changed();
