@@ -37,7 +37,7 @@ ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) noexcep
 ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
   return ottla::capi::promise_event(queue, tag, __func__,
-                                    [&](auto herald) { client->shared->announce(std::move(herald)); });
+                                    [&](auto waiter) { client->shared->announce(std::move(waiter)); });
 }
 
 ottla_error* ottla_client_request(ottla_client* client, const char* api, const char* body, const char* to,

@@ -50,7 +50,7 @@ template <class Start>
   if (queue->events->promise() == 0) {
     return fail(ErrorCode::queue_full, std::string(function) + ": too many results wait in the queue; take them first");
   }
-  start(Herald(queue->events, tag));
+  start(Waiter(queue->events, tag));
   return nullptr;
 }
 

@@ -121,17 +121,17 @@ ottla_error* ottla_consumer_close(ottla_consumer* consumer) noexcept {
 }
 
 ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto herald) { consumer->reader.announce(std::move(herald)); });
+  return begin(consumer, queue, tag, __func__, [&](auto waiter) { consumer->reader.announce(std::move(waiter)); });
 }
 
 ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto herald) { consumer->reader.commit(std::move(herald)); });
+  return begin(consumer, queue, tag, __func__, [&](auto waiter) { consumer->reader.commit(std::move(waiter)); });
 }
 
 ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto herald) {
+  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->closed = true;
-    consumer->reader.close(std::move(herald));
+    consumer->reader.close(std::move(waiter));
   });
 }
 

@@ -142,8 +142,8 @@ ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, 
 ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,
                                      uint64_t tag) noexcept {
   if (topic == nullptr) return missing(__func__, "the topic");
-  return begin(consumer, queue, tag, __func__, [&](auto herald) {
-    consumer->reader.find_position({topic, PartitionIndex(partition)}, std::move(herald));
+  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
+    consumer->reader.find_position({topic, PartitionIndex(partition)}, std::move(waiter));
   });
 }
 
@@ -151,7 +151,7 @@ ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* 
                                           ottla_queue* queue, uint64_t tag) noexcept {
   if (topic == nullptr) return missing(__func__, "the topic");
   if (next < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
-  return begin(consumer, queue, tag, __func__, [&](auto herald) {
-    consumer->reader.commit({topic, PartitionIndex(partition)}, Offset(next), std::move(herald));
+  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
+    consumer->reader.commit({topic, PartitionIndex(partition)}, Offset(next), std::move(waiter));
   });
 }

@@ -103,7 +103,7 @@ ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t
 ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   return ottla::capi::promise_event(queue, tag, __func__,
-                                    [&](auto herald) { producer->writer.announce_room(std::move(herald)); });
+                                    [&](auto waiter) { producer->writer.notify_writable(std::move(waiter)); });
 }
 
 ottla_error* ottla_producer_send(ottla_producer* producer, const char* topic, int32_t partition, int64_t timestamp,

@@ -65,9 +65,9 @@ ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batc
 
 ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(reader, __func__)) return error;
-  return promise_event(queue, tag, __func__, [&](const ottla::Herald& herald) {
+  return promise_event(queue, tag, __func__, [&](const ottla::Waiter& waiter) {
     const std::lock_guard lock(reader->mutex);
-    reader->reader.announce(herald.first, herald.second);
+    reader->reader.announce(waiter.first, waiter.second);
   });
 }
 

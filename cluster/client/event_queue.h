@@ -36,7 +36,7 @@ class EventQueue {
 
   // Makes room for the results of up to `wanted` operations, and returns for how many. The results must follow.
   size_t promise(size_t wanted = 1);
-  void take_back_promise(size_t count = 1) { promised_ -= count; }
+  void release(size_t count = 1) { promised_ -= count; }
 
   void add(uint64_t tag, ErrorCode code, std::string text);
   void add(const std::vector<Delivery>& deliveries);
@@ -58,6 +58,6 @@ class EventQueue {
 };
 
 // Who waits for an event: a queue that has promised room for it, and the event's tag.
-using Herald = std::pair<std::shared_ptr<EventQueue>, uint64_t>;
+using Waiter = std::pair<std::shared_ptr<EventQueue>, uint64_t>;
 
 }  // namespace ottla

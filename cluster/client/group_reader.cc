@@ -50,7 +50,7 @@ GroupReader::~GroupReader() {
   client.leave(*this);
   for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::closed, {});
   for (const auto& [queue, tag] : leaving_) queue->add(tag, ErrorCode::closed, {});
-  for (const auto& [partition, herald] : locating_) herald.first->add(herald.second, ErrorCode::closed, {});
+  for (const auto& [partition, waiter] : locating_) waiter.first->add(waiter.second, ErrorCode::closed, {});
   client->remove(*consumer_);
 }
 
@@ -190,23 +190,23 @@ void GroupReader::turned() {
   }
 }
 
-void GroupReader::announce(Herald herald) {
+void GroupReader::announce(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  if (has_news()) return herald.first->add(herald.second, ErrorCode::none, {});
-  waiting_.push_back(std::move(herald));
+  if (has_news()) return waiter.first->add(waiter.second, ErrorCode::none, {});
+  waiting_.push_back(std::move(waiter));
   consumer_->set_waiting(true);
   client.wake();
 }
 
-void GroupReader::commit(Herald herald) {
+void GroupReader::commit(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit(kCommitMin, [herald = std::move(herald), group = group_](ErrorCode error) {
-    herald.first->add(herald.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
+  consumer_->commit(kCommitMin, [waiter = std::move(waiter), group = group_](ErrorCode error) {
+    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
   });
   client.wake();
 }
 
-void GroupReader::close(Herald herald) {
+void GroupReader::close(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   last_commit_ = std::make_shared<ErrorCode>(ErrorCode::none);
   if (auto_commit_) {
@@ -215,7 +215,7 @@ void GroupReader::close(Herald herald) {
     });
   }
   consumer_->leave();
-  leaving_.push_back(std::move(herald));
+  leaving_.push_back(std::move(waiter));
   client.wake();
 }
 

@@ -70,12 +70,12 @@ class GroupReader final : SharedClient::Member {
   Result<void, ClientError> pause(const TopicPartition& partition, bool pauses);
 
   // The same for callers that do not wait. An event tells the outcome.
-  void announce(Herald herald);  // there is a reason to call take() again
-  void commit(Herald herald);
-  void close(Herald herald);
+  void announce(Waiter waiter);  // there is a reason to call take() again
+  void commit(Waiter waiter);
+  void close(Waiter waiter);
   // The event tells the offset of the next record, once that is known.
-  void find_position(const TopicPartition& partition, Herald herald);
-  void commit(const TopicPartition& partition, Offset next, Herald herald);
+  void find_position(const TopicPartition& partition, Waiter waiter);
+  void commit(const TopicPartition& partition, Offset next, Waiter waiter);
 
  private:
   Result<void, ClientError> begin_to(bool subscribe);
@@ -106,9 +106,9 @@ class GroupReader final : SharedClient::Member {
   GroupConsumer* consumer_;
   std::optional<GroupConsumer::Taken> announced_;
   ConsumerError trouble_;
-  std::vector<Herald> waiting_;  // for news
-  std::vector<Herald> leaving_;
-  std::vector<std::pair<TopicPartition, Herald>> locating_;  // for a position
+  std::vector<Waiter> waiting_;  // for news
+  std::vector<Waiter> leaving_;
+  std::vector<std::pair<TopicPartition, Waiter>> locating_;  // for a position
   std::optional<bool> subscribes_;                           // or chooses its partitions itself
   std::shared_ptr<ErrorCode> last_commit_;
 };

@@ -86,17 +86,17 @@ Result<void, ClientError> GroupReader::pause(const TopicPartition& partition, bo
 
 // --- For callers that do not wait
 
-void GroupReader::find_position(const TopicPartition& partition, Herald herald) {
+void GroupReader::find_position(const TopicPartition& partition, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  locating_.emplace_back(partition, std::move(herald));
+  locating_.emplace_back(partition, std::move(waiter));
   tell_positions();
   client.wake();
 }
 
 void GroupReader::tell_positions() {
   std::erase_if(locating_, [this](const auto& one) {
-    const auto& [partition, herald] = one;
-    const auto& [queue, tag] = herald;
+    const auto& [partition, waiter] = one;
+    const auto& [queue, tag] = waiter;
     if (!consumer_->has(partition)) {
       const ClientError error = not_here(partition);
       queue->add(tag, error.code, error.text);
@@ -111,10 +111,10 @@ void GroupReader::tell_positions() {
   });
 }
 
-void GroupReader::commit(const TopicPartition& partition, Offset next, Herald herald) {
+void GroupReader::commit(const TopicPartition& partition, Offset next, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit({{partition, next}}, kCommitTimeout, [herald = std::move(herald), group = group_](ErrorCode error) {
-    herald.first->add(herald.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
+  consumer_->commit({{partition, next}}, kCommitTimeout, [waiter = std::move(waiter), group = group_](ErrorCode error) {
+    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
   });
   client.wake();
 }

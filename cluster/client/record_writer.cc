@@ -44,7 +44,7 @@ RecordWriter::~RecordWriter() {
   producer_->abandon(ErrorCode::closed);
   producer_->forget_ending(ErrorCode::closed);
   if (announced_) queue_->add(*std::exchange(announced_, std::nullopt), ErrorCode::closed, {});
-  for (const auto& [queue, tag] : std::exchange(heralds_, {})) queue->add(tag, ErrorCode::closed, {});
+  for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::closed, {});
   turned();
   locked->remove(*producer_);
 }
@@ -55,8 +55,8 @@ void RecordWriter::turned() {
   if (announced_ && (producer_->is_ready() || producer_->refusal() != ErrorCode::none)) {
     queue_->add(*std::exchange(announced_, std::nullopt), producer_->refusal(), {});
   }
-  if (!heralds_.empty() && may_go_on()) {
-    for (const auto& [queue, tag] : std::exchange(heralds_, {})) queue->add(tag, ErrorCode::none, {});
+  if (!waiters_.empty() && may_go_on()) {
+    for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
   }
 }
 
@@ -136,7 +136,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
     if (!sent.ok()) break;
     taken += run.records.size();
   }
-  queue_->take_back_promise(granted - taken);
+  queue_->release(granted - taken);
   if (!sent.ok() && sent.error().code == ErrorCode::queue_full) refused_ = topic;
   if (producer_->wants_tick()) client.wake();
   if (taken == granted && granted < records.size()) {
@@ -191,9 +191,9 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
   }
 }
 
-void RecordWriter::announce_room(Herald herald) {
+void RecordWriter::notify_writable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  heralds_.push_back(std::move(herald));
+  waiters_.push_back(std::move(waiter));
   turned();
 }
 

@@ -37,7 +37,7 @@ class RecordWriter final : SharedClient::Member {
     return send(topic, partition, {&record, 1}, tag, wait, taken);
   }
   // An event tells when it is worth sending again what was refused with queue_full.
-  void announce_room(Herald herald);
+  void notify_writable(Waiter waiter);
   // Sends everything without waiting for linger.ms.
   void flush();
 
@@ -98,7 +98,7 @@ class RecordWriter final : SharedClient::Member {
   std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // for answers that come later
   std::vector<Delivery> deliveries_;
   std::string refused_;                // the topic of the last record that was refused with queue_full
-  std::vector<Herald> heralds_;        // for the moment in which it may go on
+  std::vector<Waiter> waiters_;        // for the moment in which it may go on
   TransactionOffsets progress_;             // that the open transaction commits
   std::optional<uint64_t> announced_;  // the tag of the event that is still to come
   Prng prng_;

@@ -54,7 +54,7 @@ SharedClient::~SharedClient() {
     wake();
   }
   thread_.join();
-  for (const auto& [queue, tag] : heralds_) queue->add(tag, ErrorCode::closed, {});
+  for (const auto& [queue, tag] : waiters_) queue->add(tag, ErrorCode::closed, {});
 }
 
 void SharedClient::run() {
@@ -62,7 +62,7 @@ void SharedClient::run() {
   host_->run_until(
       [this] {
         for (Member* member : members_) member->turned();
-        if (!heralds_.empty()) tell_of_connection();
+        if (!waiters_.empty()) tell_of_connection();
         ++turns_;
         if (waiting_ > 0) turned_.notify_all();
         return stopping_;
@@ -119,15 +119,15 @@ bool SharedClient::is_connected() {
                              [this](const auto& one) { return client_->network().ready(one.first); });
 }
 
-void SharedClient::announce(Herald herald) {
+void SharedClient::announce(Waiter waiter) {
   const Locked client = lock();
-  heralds_.push_back(std::move(herald));
+  waiters_.push_back(std::move(waiter));
   tell_of_connection();
 }
 
 void SharedClient::tell_of_connection() {
   if (!is_connected()) return;
-  for (const auto& [queue, tag] : std::exchange(heralds_, {})) queue->add(tag, ErrorCode::none, {});
+  for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
 }
 
 std::string SharedClient::why_not_connected() {

@@ -71,7 +71,7 @@ class SharedClient final : ClientHost::Sharing {
   // the step that failed.
   Result<void, ClientError> connect(Instant deadline);
   // An event tells when it has one.
-  void announce(Herald herald);
+  void announce(Waiter waiter);
 
  private:
   SharedClient(Client::Options options, FileDescriptor bell);
@@ -92,7 +92,7 @@ class SharedClient final : ClientHost::Sharing {
   std::optional<ClientHost> host_;
   std::vector<Member*> members_;
   std::vector<std::function<void()>> calls_;
-  std::vector<Herald> heralds_;  // for a connection
+  std::vector<Waiter> waiters_;  // for a connection
   std::condition_variable turned_;
   uint64_t turns_ = 0;
   int waiting_ = 0;  // for a turn
