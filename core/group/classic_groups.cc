@@ -85,7 +85,7 @@ void ClassicGroups::loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   soft_ = Soft();
-  hard_.classic.for_each([&](const std::string& id, const ClassicGroupPtr& written) {
+  hard_.classic.for_each([&](const std::string& id, const ClassicGroupRecordPtr& written) {
     schedule(soft_.groups.try_emplace(id, id, *written, now_).first->second);
     return true;
   });

@@ -129,25 +129,25 @@ Partitions ConsumerGroups::make_target(Visit& visit) {
 
 void ConsumerGroups::reconcile(Visit& visit, const Partitions& target, int32_t target_epoch,
                                const std::optional<Partitions>& owned) const {
-  const ConsumerCurrent& current = visit.current;
-  if (current.state == ConsumerCurrent::State::stable && current.epoch == target_epoch) return;
+  const CurrentAssignment& current = visit.current;
+  if (current.state == CurrentAssignment::State::stable && current.epoch == target_epoch) return;
   // The member has yet to say that it gave up what it has to.
   const bool revokes =
-      current.state == ConsumerCurrent::State::unrevoked && (!owned || !intersection(*owned, current.revoking).empty());
+      current.state == CurrentAssignment::State::unrevoked && (!owned || !intersection(*owned, current.revoking).empty());
   if (revokes && current.epoch != 0) return;
-  ConsumerCurrent after = next(visit, target, target_epoch, owned);
+  CurrentAssignment after = next(visit, target, target_epoch, owned);
   if (after.epoch != current.epoch) after.previous_epoch = current.epoch;
   visit.current = std::move(after);
 }
 
 // One step towards the target. First the member gives up what it is not to have, then it gets what no other member has.
-ConsumerCurrent ConsumerGroups::next(const Visit& visit, const Partitions& target, int32_t target_epoch,
+CurrentAssignment ConsumerGroups::next(const Visit& visit, const Partitions& target, int32_t target_epoch,
                                      const std::optional<Partitions>& owned) const {
-  ConsumerCurrent after = visit.current;
+  CurrentAssignment after = visit.current;
   after.assigned = intersection(visit.current.assigned, target);
   const Partitions to_revoke = difference(visit.current.assigned, after.assigned);
   if (!to_revoke.empty() && (!owned || !intersection(*owned, to_revoke).empty())) {
-    after.state = ConsumerCurrent::State::unrevoked;
+    after.state = CurrentAssignment::State::unrevoked;
     after.revoking = to_revoke;
     return after;
   }
@@ -157,7 +157,7 @@ ConsumerCurrent ConsumerGroups::next(const Visit& visit, const Partitions& targe
   after.assigned = sum(after.assigned, difference(wanted, held));
   after.revoking.clear();
   after.epoch = target_epoch;
-  after.state = held.empty() ? ConsumerCurrent::State::stable : ConsumerCurrent::State::unreleased;
+  after.state = held.empty() ? CurrentAssignment::State::stable : CurrentAssignment::State::unreleased;
   return after;
 }
 
@@ -176,7 +176,7 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
 }
 
 bool ConsumerGroups::waits_for_others(std::string_view group, std::string_view member) const {
-  const ConsumerCurrent& current = *hard_.consumer_current.find(MemberKeyView(group, member));
+  const CurrentAssignment& current = *hard_.consumer_current.find(MemberKeyView(group, member));
   const Partitions* target = hard_.consumer_target.find(MemberKeyView(group, member));
   if (target == nullptr) return false;
   const Partitions wanted = difference(*target, current.assigned);

@@ -59,7 +59,7 @@ ErrorCode ConsumerGroups::take_classic(const wire::JoinGroupRequest& asked, cons
   member.pattern.reset();
   member.assignor.reset();
   member.rebalance_timeout = rebalance_timeout_of(asked);
-  ClassicSide& classic = member.classic.emplace();
+  ClassicMemberMetadata& classic = member.classic.emplace();
   classic.session_timeout = Duration::from_ms(asked.session_timeout_ms);
   for (const auto& protocol : asked.protocols) {
     classic.protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
@@ -104,7 +104,7 @@ ErrorCode ConsumerGroups::find_classic(const wire::JoinGroupRequest& asked, std:
     return is_full ? ErrorCode::group_max_size_reached : ErrorCode::none;
   }
   visit.member = *visit.was;
-  if (const ConsumerCurrent* current = hard_.consumer_current.find(key)) visit.current = *current;
+  if (const CurrentAssignment* current = hard_.consumer_current.find(key)) visit.current = *current;
   return ErrorCode::none;
 }
 
@@ -118,7 +118,7 @@ ErrorCode ConsumerGroups::check_classic(std::string_view group, std::string_view
     if (*holder != member) return ErrorCode::fenced_instance_id;
   }
   const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
-  const ConsumerCurrent* current = hard_.consumer_current.find(MemberKeyView(group, member));
+  const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, member));
   if (known == nullptr || !known->classic || current == nullptr) return ErrorCode::unknown_member_id;
   return current->epoch == generation ? ErrorCode::none : ErrorCode::illegal_generation;
 }
@@ -151,10 +151,10 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& asked, GroupRepl
     return refuse_sync(journal_, std::move(reply), error);
   }
   const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
-  const ConsumerCurrent& current = *hard_.consumer_current.find(MemberKeyView(group, id));
+  const CurrentAssignment& current = *hard_.consumer_current.find(MemberKeyView(group, id));
   // A member that has to give up partitions has joined already. It joins again when it has given them up.
   const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
-  if (is_behind && current.state != ConsumerCurrent::State::unrevoked) {
+  if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
     ask_to_join(group, id);
     return refuse_sync(journal_, std::move(reply), ErrorCode::rebalance_in_progress);
   }
@@ -162,7 +162,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& asked, GroupRepl
   session = {.expires = now_ + member.classic->session_timeout};
   note(session);
 
-  const ClassicSide::Protocol& protocol = member.classic->protocols.front();
+  const ClassicMemberMetadata::Protocol& protocol = member.classic->protocols.front();
   const auto subscription = read_subscription(protocol.metadata, *context_.image);
   const std::string assignment =
       write_assignment(current.assigned, subscription ? subscription->version : int16_t{0}, *context_.image);
@@ -183,13 +183,13 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& asked, Grou
     return answer_heartbeat(journal_, std::move(reply), error);
   }
   const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
-  const ConsumerCurrent& current = *hard_.consumer_current.find(MemberKeyView(group, id));
+  const CurrentAssignment& current = *hard_.consumer_current.find(MemberKeyView(group, id));
   Session& session = soft_.sessions[MemberKey(MemberKeyView(group, id))];
   session.expires = now_ + member.classic->session_timeout;
   note(session);
   const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
-  const bool may_have_more = current.state == ConsumerCurrent::State::unreleased && !waits_for_others(group, id);
-  const bool has_to_join = is_behind || current.state == ConsumerCurrent::State::unrevoked || may_have_more;
+  const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_for_others(group, id);
+  const bool has_to_join = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
   if (has_to_join) ask_to_join(group, id);
   answer_heartbeat(journal_, std::move(reply), has_to_join ? ErrorCode::rebalance_in_progress : ErrorCode::none);
 }

@@ -10,13 +10,13 @@ using Described = wire::ConsumerGroupDescribeResponse;
 
 std::string_view ConsumerGroups::state(std::string_view group) const {
   if (is_empty(group)) return "Empty";
-  const ConsumerTarget* target = hard_.consumer_targets.find(group);
+  const TargetAssignmentMetadata* target = hard_.consumer_targets.find(group);
   const int32_t epoch = hard_.consumer_groups.find(group)->epoch;
   if (target == nullptr || target->epoch < epoch) return "Assigning";
   bool reconciled = true;
   hard_.consumer_current.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
     if (key.group != group) return false;
-    reconciled = current.state == ConsumerCurrent::State::stable && current.epoch == epoch;
+    reconciled = current.state == CurrentAssignment::State::stable && current.epoch == epoch;
     return reconciled;
   });
   return reconciled ? "Stable" : "Reconciling";
@@ -49,7 +49,7 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
     assignment.topic_partitions = topics.first(count);
     return assignment;
   };
-  const ConsumerTarget* target = hard_.consumer_targets.find(group);
+  const TargetAssignmentMetadata* target = hard_.consumer_targets.find(group);
   told.group_state = state(group);
   told.group_epoch = known->epoch;
   told.assignment_epoch = target == nullptr ? 0 : target->epoch;
@@ -72,7 +72,7 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
                                          one.subscribed_topic_names = names;
                                          if (member.pattern)
                                            one.subscribed_topic_regex = wire::String(std::string_view(*member.pattern));
-                                         const ConsumerCurrent* current = hard_.consumer_current.find(key);
+                                         const CurrentAssignment* current = hard_.consumer_current.find(key);
                                          if (current != nullptr) one.member_epoch = current->epoch;
                                          one.assignment = list(current == nullptr ? nullptr : &current->assigned);
                                          one.target_assignment = list(hard_.consumer_target.find(key));

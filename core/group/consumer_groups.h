@@ -123,8 +123,8 @@ class ConsumerGroups {
     std::optional<std::string> replaced;  // the previous id of a static member that came back
     const ConsumerMember* was = nullptr;
     ConsumerMember member;
-    ConsumerCurrent before;
-    ConsumerCurrent current;
+    CurrentAssignment before;
+    CurrentAssignment current;
     int32_t group_epoch = 0;
     TopicsByPattern patterns;  // of the whole group
     CoordinatorRecords records;
@@ -159,7 +159,7 @@ class ConsumerGroups {
   Partitions make_target(Visit& visit);
   void reconcile(Visit& visit, const Partitions& target, int32_t target_epoch,
                  const std::optional<Partitions>& owned) const;
-  [[nodiscard]] ConsumerCurrent next(const Visit& visit, const Partitions& target, int32_t target_epoch,
+  [[nodiscard]] CurrentAssignment next(const Visit& visit, const Partitions& target, int32_t target_epoch,
                                      const std::optional<Partitions>& owned) const;
   // The partitions among `wanted` that members other than `is_member` have, or have yet to give up.
   [[nodiscard]] Partitions held_by_others(const Partitions& wanted, std::string_view group,

@@ -38,7 +38,7 @@ void ConsumerGroups::heartbeat(const Asked& asked, const GroupClient& client, bo
   if (const Failure failure = check(asked, is_classic, reply->version())) return refuse(std::move(reply), failure);
   if (asked.member_epoch < 0) return leave(asked, std::move(reply));
   for (const wire::String& topic : asked.subscribed_topic_names.or_empty()) {
-    if (!reply->may_use(GroupReply::TopicUse::subscription, topic.view()))
+    if (!reply->is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
       return refuse(std::move(reply), {ErrorCode::topic_authorization_failed});
   }
   Visit visit;
@@ -60,7 +60,7 @@ void ConsumerGroups::heartbeat(const Asked& asked, const GroupClient& client, bo
 // the target, and writes everything.
 ErrorCode ConsumerGroups::settle(Visit& visit, const std::optional<Partitions>& owned) {
   raise_epoch_if_changed(visit);
-  const ConsumerTarget* made = hard_.consumer_targets.find(visit.group);
+  const TargetAssignmentMetadata* made = hard_.consumer_targets.find(visit.group);
   Partitions target;
   int32_t target_epoch = made == nullptr ? 0 : made->epoch;
   if (visit.group_epoch > target_epoch) {
@@ -104,8 +104,8 @@ ConsumerGroups::Failure ConsumerGroups::check_words(const Asked& asked, wire::Ve
   }
   if (asked.instance_id && asked.instance_id->empty()) return invalid("InstanceId can't be empty.");
   if (asked.rack_id && asked.rack_id->empty()) return invalid("RackId can't be empty.");
-  if (asked.member_epoch < kLeaveForAWhileEpoch) return invalid("MemberEpoch is invalid.");
-  if (asked.member_epoch == kLeaveForAWhileEpoch && !asked.instance_id) return invalid("InstanceId can't be null.");
+  if (asked.member_epoch < kStaticLeaveEpoch) return invalid("MemberEpoch is invalid.");
+  if (asked.member_epoch == kStaticLeaveEpoch && !asked.instance_id) return invalid("InstanceId can't be null.");
   if (asked.subscribed_topic_regex && !asked.subscribed_topic_regex->empty()) {
     const auto pattern = Pattern::compile(asked.subscribed_topic_regex->view(), kPatternBounds);
     if (!pattern.ok()) {
@@ -143,10 +143,10 @@ void ConsumerGroups::replace(Visit& visit, const std::string& holder) const {
   visit.replaced = holder;
   visit.was = hard_.consumer_members.find(key);
   visit.member = *visit.was;
-  if (const ConsumerCurrent* held = hard_.consumer_current.find(key)) visit.current = *held;
+  if (const CurrentAssignment* held = hard_.consumer_current.find(key)) visit.current = *held;
   visit.current.epoch = 0;
   visit.current.previous_epoch = 0;
-  visit.current.state = ConsumerCurrent::State::stable;
+  visit.current.state = CurrentAssignment::State::stable;
   visit.current.revoking.clear();
 }
 
@@ -161,8 +161,8 @@ ConsumerGroups::Failure ConsumerGroups::find_member(const Asked& asked, Visit& v
   }
   if (holder != nullptr && *holder != visit.id) {
     const MemberKeyView held(visit.group, *holder);
-    const ConsumerCurrent* current = hard_.consumer_current.find(held);
-    const bool released = current == nullptr || current->epoch == kLeaveForAWhileEpoch;
+    const CurrentAssignment* current = hard_.consumer_current.find(held);
+    const bool released = current == nullptr || current->epoch == kStaticLeaveEpoch;
     if (!released && !hard_.consumer_members.find(held)->classic) {
       return {ErrorCode::unreleased_instance_id, "Another member still holds this instance id."};
     }
@@ -178,7 +178,7 @@ ConsumerGroups::Failure ConsumerGroups::find_member(const Asked& asked, Visit& v
     return {};
   }
   visit.member = *visit.was;
-  if (const ConsumerCurrent* current = hard_.consumer_current.find(MemberKeyView(visit.group, visit.id))) {
+  if (const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(visit.group, visit.id))) {
     visit.current = *current;
   }
   if (joins) {  // it has given up everything, and begins anew
@@ -245,11 +245,11 @@ void ConsumerGroups::raise_epoch_if_changed(Visit& visit) {
 }
 
 Duration ConsumerGroups::interval(const Visit& visit) const {
-  const Duration usual = context_.consumer_times(visit.group).heartbeat_interval;
+  const Duration usual = context_.consumer_timeouts(visit.group).heartbeat_interval;
   const auto seen = soft_.groups.find(visit.group);
   const bool recently =
       seen != soft_.groups.end() && seen->second.changed_here && now_ - seen->second.changed < kUnsettled;
-  const bool settled = visit.current.state == ConsumerCurrent::State::stable && !recently;
+  const bool settled = visit.current.state == CurrentAssignment::State::stable && !recently;
   return settled ? usual : std::min(usual, kSoon);
 }
 

@@ -36,7 +36,7 @@ const std::string* ConsumerGroups::static_member(std::string_view group, std::st
 
 ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view member, int32_t epoch) const {
   if (epoch < 0 && is_empty(group)) return ErrorCode::none;
-  const ConsumerCurrent* current = hard_.consumer_current.find(MemberKeyView(group, member));
+  const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, member));
   const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
   if (current == nullptr || known == nullptr) return ErrorCode::unknown_member_id;
   if (current->epoch == epoch || is_planted(GroupBug::zombie_commit_accepted)) return ErrorCode::none;
@@ -65,13 +65,13 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
   }
   if (member == nullptr)
     return refuse(std::move(reply), {ErrorCode::unknown_member_id, "The group does not know this member."});
-  if (asked.member_epoch == kLeaveForAWhileEpoch) {
+  if (asked.member_epoch == kStaticLeaveEpoch) {
     // The member keeps what it had until it is back, or until its session ends.
-    ConsumerCurrent away;
-    if (const ConsumerCurrent* current = hard_.consumer_current.find(MemberKeyView(group, id))) away = *current;
-    away.epoch = kLeaveForAWhileEpoch;
+    CurrentAssignment away;
+    if (const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, id))) away = *current;
+    away.epoch = kStaticLeaveEpoch;
     away.revoking.clear();
-    away.state = ConsumerCurrent::State::stable;
+    away.state = CurrentAssignment::State::stable;
     CoordinatorRecords records;
     add_consumer_current(records, {group, id}, away);
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none)
@@ -152,8 +152,8 @@ void ConsumerGroups::loaded(Instant now, Timestamp wall) {
   next_ = Instant::never();
   hard_.consumer_members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
     Session session{.expires = now + session_timeout(key.group, member)};
-    const ConsumerCurrent* current = hard_.consumer_current.find(key);
-    if (current != nullptr && current->state == ConsumerCurrent::State::unrevoked) {
+    const CurrentAssignment* current = hard_.consumer_current.find(key);
+    if (current != nullptr && current->state == CurrentAssignment::State::unrevoked) {
       session.act_by = now + member.rebalance_timeout;
     }
     note(session);
@@ -167,7 +167,7 @@ void ConsumerGroups::heard_of(const Visit& visit) {
   session.expires = now_ + session_timeout(visit.group, visit.member);
   if (visit.member.classic) {
     session.act_by = now_ + visit.member.rebalance_timeout;  // it has to sync until then
-  } else if (visit.current.state != ConsumerCurrent::State::unrevoked) {
+  } else if (visit.current.state != CurrentAssignment::State::unrevoked) {
     session.act_by = Instant::never();
   } else if (session.act_by == Instant::never()) {
     session.act_by = now_ + visit.member.rebalance_timeout;
@@ -176,7 +176,7 @@ void ConsumerGroups::heard_of(const Visit& visit) {
 }
 
 Duration ConsumerGroups::session_timeout(std::string_view group, const ConsumerMember& member) const {
-  return member.classic ? member.classic->session_timeout : context_.consumer_times(group).session_timeout;
+  return member.classic ? member.classic->session_timeout : context_.consumer_timeouts(group).session_timeout;
 }
 
 void ConsumerGroups::tick(Instant now, Timestamp wall) {

@@ -38,7 +38,7 @@ std::vector<std::string> ConsumerGroups::matching_topics(std::string_view text, 
   const auto pattern = Pattern::compile(text, kPatternBounds);
   if (!pattern.ok()) return topics;
   context_.image->for_each_topic([&](const TopicImage& topic) {
-    if (pattern->matches(topic.name) && client.may_use(GroupReply::TopicUse::pattern, topic.name))
+    if (pattern->matches(topic.name) && client.is_topic_authorized(GroupReply::TopicUse::pattern, topic.name))
       topics.push_back(topic.name);
     return true;
   });

@@ -65,7 +65,7 @@ void add_consumer_group(CoordinatorRecords& records, std::string_view group, con
   add_record(records, group_key<wire::ConsumerGroupMetadataKey>(group), record, 0);
 }
 
-void add_consumer_target(CoordinatorRecords& records, std::string_view group, const ConsumerTarget& value) {
+void add_consumer_target(CoordinatorRecords& records, std::string_view group, const TargetAssignmentMetadata& value) {
   wire::ConsumerGroupTargetAssignmentMetadataValue record;
   record.assignment_epoch = value.epoch;
   record.assignment_timestamp = value.made_at.ms();
@@ -88,7 +88,7 @@ void add_consumer_member(CoordinatorRecords& records, const MemberKeyView& key, 
   std::vector<Value::ClassicProtocol> protocols;
   Value::ClassicMemberMetadata classic;
   if (value.classic) {
-    for (const ClassicSide::Protocol& protocol : value.classic->protocols) {
+    for (const ClassicMemberMetadata::Protocol& protocol : value.classic->protocols) {
       protocols.push_back({std::string_view(protocol.name), BytesView::of(protocol.metadata)});
     }
     classic.session_timeout_ms = static_cast<int32_t>(value.classic->session_timeout.ms());
@@ -106,7 +106,7 @@ void add_consumer_target_member(CoordinatorRecords& records, const MemberKeyView
   add_record(records, member_key<wire::ConsumerGroupTargetAssignmentMemberKey>(key), record, 0);
 }
 
-void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerCurrent& value) {
+void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const CurrentAssignment& value) {
   using Value = wire::ConsumerGroupCurrentMemberAssignmentValue;
   const ByTopic<Value::TopicPartitions> assigned(value.assigned);
   const ByTopic<Value::TopicPartitions> revoking(value.revoking);

@@ -32,7 +32,7 @@ ConsumerMember member_in(const wire::ConsumerGroupMemberMetadataValue& value) {
   std::sort(member.topics.begin(), member.topics.end());
   if (member.pattern == "") member.pattern.reset();
   if (value.classic_member_metadata) {
-    ClassicSide& classic = member.classic.emplace();
+    ClassicMemberMetadata& classic = member.classic.emplace();
     classic.session_timeout = Duration::from_ms(value.classic_member_metadata->session_timeout_ms);
     for (const auto& protocol : value.classic_member_metadata->supported_protocols) {
       classic.protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
@@ -48,10 +48,10 @@ ConsumerPattern pattern_in(const wire::ConsumerGroupRegularExpressionValue& valu
   return pattern;
 }
 
-ConsumerCurrent current_in(const wire::ConsumerGroupCurrentMemberAssignmentValue& value) {
+CurrentAssignment current_in(const wire::ConsumerGroupCurrentMemberAssignmentValue& value) {
   return {.epoch = value.member_epoch,
           .previous_epoch = value.previous_member_epoch,
-          .state = static_cast<ConsumerCurrent::State>(value.state),
+          .state = static_cast<CurrentAssignment::State>(value.state),
           .assigned = partitions_in(value.assigned_partitions),
           .revoking = partitions_in(value.partitions_pending_revocation)};
 }
@@ -87,7 +87,7 @@ bool GroupState::replay_consumer(const wire::OpenRecord& key, const ReplayedReco
   if (const auto done =
           replay_kind<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(
               key, record, arena, consumer_targets, by_group, [](const auto& value) {
-                return ConsumerTarget{.epoch = value.assignment_epoch,
+                return TargetAssignmentMetadata{.epoch = value.assignment_epoch,
                                       .made_at = Timestamp::from_ms(value.assignment_timestamp)};
               })) {
     return *done;

@@ -63,7 +63,7 @@ struct ConsumerGroup {
   int32_t epoch = 0;
   int64_t metadata_hash = 0;  // of the subscribed topics, as they were when the epoch began
 };
-struct ConsumerTarget {
+struct TargetAssignmentMetadata {
   int32_t epoch = 0;  // for which it was made
   Timestamp made_at;
 };
@@ -94,7 +94,7 @@ struct PatternKeyLess {
 };
 
 // What a member of the classic protocol has said, in a group that is changing from one protocol to the other.
-struct ClassicSide {
+struct ClassicMemberMetadata {
   struct Protocol {
     std::string name;
     std::string metadata;
@@ -102,7 +102,7 @@ struct ClassicSide {
   };
   Duration session_timeout;
   std::vector<Protocol> protocols;  // most wanted first
-  friend bool operator==(const ClassicSide&, const ClassicSide&) = default;
+  friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
 };
 
 struct ConsumerMember {
@@ -114,14 +114,14 @@ struct ConsumerMember {
   std::optional<std::string> pattern;  // subscribes to further topics by expression
   Duration rebalance_timeout;
   std::optional<std::string> assignor;
-  std::optional<ClassicSide> classic;
+  std::optional<ClassicMemberMetadata> classic;
   friend bool operator==(const ConsumerMember&, const ConsumerMember&) = default;
 };
 
 inline constexpr int32_t kLeaveEpoch = -1;
-inline constexpr int32_t kLeaveForAWhileEpoch = -2;  // a static member that means to come back
+inline constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that means to come back
 
-struct ConsumerCurrent {
+struct CurrentAssignment {
   enum class State : int8_t { stable = 0, unrevoked = 1, unreleased = 2 };
 
   int32_t epoch = 0;
@@ -129,7 +129,7 @@ struct ConsumerCurrent {
   State state = State::stable;
   Partitions assigned;
   Partitions revoking;  // to be given up before the member goes on
-  friend bool operator==(const ConsumerCurrent&, const ConsumerCurrent&) = default;
+  friend bool operator==(const CurrentAssignment&, const CurrentAssignment&) = default;
 };
 
 }  // namespace ottla

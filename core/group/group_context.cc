@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-ConsumerTimes GroupContext::consumer_times(std::string_view group) const {
+ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
   const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);
   if (configs == nullptr) return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval};
   SettingValues values(SettingScope::group, node->profile(), node);

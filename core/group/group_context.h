@@ -9,7 +9,7 @@
 namespace ottla {
 
 // How often a member of a consumer group sends a heartbeat, and after which silence it is removed.
-struct ConsumerTimes {
+struct ConsumerTimeouts {
   Duration session_timeout;
   Duration heartbeat_interval;
 };
@@ -24,7 +24,7 @@ struct GroupContext {
   LogSink* sink = nullptr;
 
   // As the group's own settings say; the node's where it has none.
-  [[nodiscard]] ConsumerTimes consumer_times(std::string_view group) const;
+  [[nodiscard]] ConsumerTimeouts consumer_timeouts(std::string_view group) const;
 };
 
 }  // namespace ottla

@@ -31,10 +31,10 @@ void add_classic_tombstone(CoordinatorRecords& records, std::string_view id);
 
 // --- Consumer groups
 void add_consumer_group(CoordinatorRecords& records, std::string_view group, const ConsumerGroup& value);
-void add_consumer_target(CoordinatorRecords& records, std::string_view group, const ConsumerTarget& value);
+void add_consumer_target(CoordinatorRecords& records, std::string_view group, const TargetAssignmentMetadata& value);
 void add_consumer_member(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerMember& value);
 void add_consumer_target_member(CoordinatorRecords& records, const MemberKeyView& key, const Partitions& partitions);
-void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerCurrent& value);
+void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const CurrentAssignment& value);
 void add_consumer_pattern(CoordinatorRecords& records, const PatternKeyView& key, const ConsumerPattern& value);
 void add_consumer_group_tombstone(CoordinatorRecords& records, std::string_view group);
 void add_consumer_target_tombstone(CoordinatorRecords& records, std::string_view group);

@@ -18,7 +18,7 @@ class GroupReply : public Reply {
   virtual wire::Arena& arena() = 0;
   // What a client wants to do with a topic: change its offsets, subscribe to it by name, or find it by a pattern.
   enum class TopicUse : uint8_t { offsets, subscription, pattern };
-  [[nodiscard]] virtual bool may_use(TopicUse use, std::string_view topic) const = 0;
+  [[nodiscard]] virtual bool is_topic_authorized(TopicUse use, std::string_view topic) const = 0;
 
   template <wire::WireMessage M>
   void prepare(const M& response) {

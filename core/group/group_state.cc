@@ -20,7 +20,7 @@ CommittedOffset offset_of(const wire::OffsetCommitValue& value, Offset written_a
   return offset;
 }
 
-ClassicGroupPtr group_of(const wire::GroupMetadataValue& value) {
+ClassicGroupRecordPtr group_of(const wire::GroupMetadataValue& value) {
   auto group = std::make_shared<ClassicGroup>();
   group->protocol_type = value.protocol_type.view();
   group->generation = value.generation;

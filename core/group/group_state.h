@@ -97,7 +97,7 @@ struct ClassicGroup {
   Timestamp since = Timestamp::none();  // when the group came into its state
   std::vector<ClassicMember> members;
 };
-using ClassicGroupPtr = std::shared_ptr<const ClassicGroup>;
+using ClassicGroupRecordPtr = std::shared_ptr<const ClassicGroup>;
 
 struct GroupState {
   explicit GroupState(Timeline& timeline)
@@ -127,12 +127,12 @@ struct GroupState {
   TimelineMap<PendingKey, CommittedOffset, PendingKeyLess> pending;
   // Producers with a pending offset at the key.
   TimelineMap<OffsetKey, std::vector<ProducerId>, OffsetKeyLess> unstable;
-  TimelineMap<std::string, ClassicGroupPtr> classic;
+  TimelineMap<std::string, ClassicGroupRecordPtr> classic;
   TimelineMap<std::string, ConsumerGroup> consumer_groups;
-  TimelineMap<std::string, ConsumerTarget> consumer_targets;
+  TimelineMap<std::string, TargetAssignmentMetadata> consumer_targets;
   TimelineMap<MemberKey, ConsumerMember, MemberKeyLess> consumer_members;
   TimelineMap<MemberKey, Partitions, MemberKeyLess> consumer_target;  // for each member
-  TimelineMap<MemberKey, ConsumerCurrent, MemberKeyLess> consumer_current;
+  TimelineMap<MemberKey, CurrentAssignment, MemberKeyLess> consumer_current;
   TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess> consumer_patterns;
 
  private:

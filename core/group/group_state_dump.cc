@@ -22,7 +22,7 @@ class Dump {
   void add(const std::vector<std::string>& texts) {
     for (const std::string& text : texts) add(text);
   }
-  void add(ConsumerCurrent::State state) { text_ += std::to_string(static_cast<int>(state)); }
+  void add(CurrentAssignment::State state) { text_ += std::to_string(static_cast<int>(state)); }
   void add(const Partitions& partitions) {
     for (const AssignedPartition& one : partitions) {
       const auto& [topic, partition] = one;
@@ -85,7 +85,7 @@ std::string GroupState::dump() const {
     out.line("unstable ", group, topic, partition, " by ", producers);
     return true;
   });
-  all_classic.for_each([&](const std::string& id, const ClassicGroupPtr& group) {
+  all_classic.for_each([&](const std::string& id, const ClassicGroupRecordPtr& group) {
     ottla::dump(out, id, *group);
     return true;
   });
@@ -94,7 +94,7 @@ std::string GroupState::dump() const {
     out.line("consumer ", id, " epoch ", epoch, " metadata ", metadata_hash);
     return true;
   });
-  targets.for_each([&](const std::string& id, const ConsumerTarget& target) {
+  targets.for_each([&](const std::string& id, const TargetAssignmentMetadata& target) {
     const auto& [epoch, made_at] = target;
     out.line("target of ", id, " epoch ", epoch, " at ", made_at);
     return true;
@@ -107,7 +107,7 @@ std::string GroupState::dump() const {
     if (!classic_side) return true;
     const auto& [session_timeout, protocols] = *classic_side;
     out.line("  speaks classic, session ", session_timeout);
-    for (const ClassicSide::Protocol& protocol : protocols) {
+    for (const ClassicMemberMetadata::Protocol& protocol : protocols) {
       const auto& [name, metadata] = protocol;
       out.line("  protocol ", name, metadata);
     }
@@ -118,7 +118,7 @@ std::string GroupState::dump() const {
     out.line("target ", group, id, " ", partitions);
     return true;
   });
-  currents.for_each([&](const MemberKey& key, const ConsumerCurrent& current) {
+  currents.for_each([&](const MemberKey& key, const CurrentAssignment& current) {
     const auto& [group, id] = key;
     const auto& [epoch, previous_epoch, state, assigned, revoking] = current;
     out.line("current ", group, id, " epoch ", epoch, " before ", previous_epoch, " state ", state, " has ", assigned,

@@ -25,7 +25,7 @@ enum class LiveState : uint8_t { empty, preparing, completing, stable };
 std::string_view text(LiveState state);  // as Kafka's tools print it: "PreparingRebalance"
 
 struct LiveMember {
-  using Protocol = ClassicSide::Protocol;
+  using Protocol = ClassicMemberMetadata::Protocol;
 
   std::string id;
   std::optional<std::string> instance;

@@ -49,11 +49,11 @@ bool GroupCoordinator::upgrade(const LiveGroup& group) {
                          .pattern = std::nullopt,
                          .rebalance_timeout = member.rebalance_timeout,
                          .assignor = std::nullopt,
-                         .classic = ClassicSide{member.session_timeout, member.protocols}});
+                         .classic = ClassicMemberMetadata{member.session_timeout, member.protocols}});
     add_consumer_target_member(records, key, *assignment);
     // A cooperative member gives up partitions only when it has heard its new assignment, and then it joins again.
     const Partitions revoking = difference(subscription->owned, *assignment);
-    using State = ConsumerCurrent::State;
+    using State = CurrentAssignment::State;
     add_consumer_current(records, key,
                          {.epoch = group.generation,
                           .previous_epoch = group.generation,
@@ -90,7 +90,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     member.protocols = was.classic->protocols;
     member.expires = now_ + member.session_timeout;
     // Its target may lack partitions that it still reads. If the group soon changes back, nobody else may get those.
-    const ConsumerCurrent* current = hard_.consumer_current.find(key);
+    const CurrentAssignment* current = hard_.consumer_current.find(key);
     const auto subscription =
         member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
     if (current != nullptr) {

@@ -37,7 +37,7 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Produ
   for (const auto& topic : asked.topics) {
     const TopicImage* image = find_topic(*context_.image, topic);
     const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
-    const bool may_read = name.empty() || reply->may_use(GroupReply::TopicUse::offsets, name);
+    const bool may_read = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
     for (const auto& partition : topic.partitions) {
       const PartitionIndex index(partition.partition_index);
       const std::string_view metadata = partition.committed_metadata.or_empty().view();
@@ -70,7 +70,7 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Produ
   }
   const ErrorCode written =
       client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
-  const auto answered = answer_offsets<Answered>(
+  const auto answered = make_offset_commit_response<Answered>(
       reply->arena(), asked, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
   if (is_planted(GroupBug::commit_answered_at_once)) {
     reply->prepare(answered);

@@ -19,7 +19,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode 
     const auto& topic = asked.topics[t];
     const TopicImage* image = context_.image->find_topic(topic.name.view());
     const bool is_read = use.reads(topic.name.view());
-    const bool may_read = reply->may_use(GroupReply::TopicUse::offsets, topic.name.view());
+    const bool may_read = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
     const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
       const PartitionIndex index(topic.partitions[p].partition_index);

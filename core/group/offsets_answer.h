@@ -11,7 +11,7 @@ namespace ottla {
 
 // `error_of` gets the place of the partition in the request. The answer points into `arena` and into the request.
 template <class Answered, class Asked, class ErrorOf>
-Answered answer_offsets(wire::Arena& arena, const Asked& asked, ErrorOf&& error_of) {
+Answered make_offset_commit_response(wire::Arena& arena, const Asked& asked, ErrorOf&& error_of) {
   const auto topics = arena.array<typename Answered::Topic>(asked.topics.size());
   size_t at = 0;
   for (size_t t = 0; t < topics.size(); ++t) {

@@ -11,7 +11,7 @@ using Asked = wire::OffsetCommitRequest;
 using Response = wire::OffsetCommitResponse;
 
 void refuse(Request& request, const Asked& asked, ErrorCode error) {
-  request.answer(answer_offsets<Response>(request.arena(), asked, [&](size_t) { return error; }));
+  request.answer(make_offset_commit_response<Response>(request.arena(), asked, [&](size_t) { return error; }));
 }
 
 void act(GroupCoordinator& coordinator, const Asked& asked, Request&, GroupReplyPtr reply) {

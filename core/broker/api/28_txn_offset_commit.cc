@@ -27,7 +27,7 @@ constexpr wire::Version kAbortableSince = 4;
 constexpr wire::Version kAddsSince = 5;
 
 void refuse(Request& request, const Asked& asked, ErrorCode error) {
-  request.answer(answer_offsets<Response>(request.arena(), asked, [&](size_t) { return error; }));
+  request.answer(make_offset_commit_response<Response>(request.arena(), asked, [&](size_t) { return error; }));
 }
 
 ProducerIdAndEpoch producer_of(const Asked& asked) {

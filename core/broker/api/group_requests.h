@@ -30,7 +30,7 @@ class RequestReply final : public GroupReply {
 
   [[nodiscard]] wire::Version version() const override { return request_->version(); }
   wire::Arena& arena() override { return request_->arena(); }
-  [[nodiscard]] bool may_use(TopicUse use, std::string_view topic) const override {
+  [[nodiscard]] bool is_topic_authorized(TopicUse use, std::string_view topic) const override {
     const Rights rights(services_, *request_);
     if (use == TopicUse::pattern) return rights.sees(ResourceType::topic, topic);
     return rights.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);

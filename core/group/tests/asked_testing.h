@@ -19,7 +19,7 @@ class TestReply final : public GroupReply {
   TestReply& operator=(const TestReply&) = delete;
   [[nodiscard]] wire::Version version() const override { return question_->version; }
   wire::Arena& arena() override { return question_->of_request; }
-  [[nodiscard]] bool may_use(TopicUse, std::string_view) const override { return true; }
+  [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer out;

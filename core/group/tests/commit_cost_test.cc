@@ -15,7 +15,7 @@ class Silent final : public GroupReply {
   explicit Silent(wire::Arena& arena) : arena_(arena) {}
   [[nodiscard]] wire::Version version() const override { return 9; }
   wire::Arena& arena() override { return arena_; }
-  [[nodiscard]] bool may_use(TopicUse, std::string_view) const override { return true; }
+  [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
   using GroupReply::prepare;
   void prepare(const wire::Message&, const void*) override {}
   void send() override {}

@@ -178,7 +178,7 @@ TEST(ConsumerGroup, a_static_member_that_leaves_for_a_while_gets_back_its_partit
   ASSERT_EQ(had.size(), 2U);
   Consumer twin(fixture, "twin", {kTopicA}, "one");
   EXPECT_EQ(twin.join(), ErrorCode::unreleased_instance_id);
-  EXPECT_EQ(a.leave(kLeaveForAWhileEpoch), ErrorCode::none);
+  EXPECT_EQ(a.leave(kStaticLeaveEpoch), ErrorCode::none);
   b.beat();
   EXPECT_EQ(b.owned().size(), 2U) << "the absent member keeps its partitions";
   EXPECT_EQ(twin.join(), ErrorCode::none);

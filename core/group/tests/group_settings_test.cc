@@ -27,12 +27,12 @@ TEST(GroupSettings, a_groups_own_settings_apply_within_the_limits_of_the_node) {
   GroupContext context;
   context.node = &node;
   context.image = image_with("slow", {{"consumer.session.timeout.ms", "60000"}});
-  EXPECT_EQ(context.consumer_times("slow").session_timeout, Duration::from_s(60));
-  EXPECT_EQ(context.consumer_times("slow").heartbeat_interval, Duration::from_s(5)) << "the node's";
-  EXPECT_EQ(context.consumer_times("other").session_timeout, Duration::from_s(45));
+  EXPECT_EQ(context.consumer_timeouts("slow").session_timeout, Duration::from_s(60));
+  EXPECT_EQ(context.consumer_timeouts("slow").heartbeat_interval, Duration::from_s(5)) << "the node's";
+  EXPECT_EQ(context.consumer_timeouts("other").session_timeout, Duration::from_s(45));
   // The limit was higher when this was set.
   context.image = image_with("slow", {{"consumer.session.timeout.ms", "60001"}});
-  EXPECT_EQ(context.consumer_times("slow").session_timeout, Duration::from_s(45));
+  EXPECT_EQ(context.consumer_timeouts("slow").session_timeout, Duration::from_s(45));
 }
 
 TEST(GroupSettings, members_can_use_only_the_assignors_of_the_node) {
