@@ -6,7 +6,7 @@
 //      own part in the answer to its SyncGroup.
 //   3. Heartbeats keep a member's session alive. When a member comes or goes, they tell the others to join again.
 //
-// A group is written when it is stable and when it becomes empty (ClassicGroup in group_state.h). Members, sessions and
+// A group is written when it is stable and when it becomes empty (ClassicGroupRecord in group_state.h). Members, sessions and
 // waiting requests are soft state, one LiveGroup for each group, and are made from what was written.
 //
 //   classic_groups.cc      soft state, and time

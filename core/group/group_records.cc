@@ -39,12 +39,12 @@ void add_offset(CoordinatorRecords& records, const OffsetKeyView& key, const Com
 
 void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key) { add_tombstone(records, key_of(key)); }
 
-void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroup& group) {
+void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroupRecord& group) {
   wire::GroupMetadataKey key;
   key.group = id;
   std::vector<wire::GroupMetadataValue::MemberMetadata> members;
   members.reserve(group.members.size());
-  for (const ClassicMember& member : group.members) {
+  for (const ClassicMemberRecord& member : group.members) {
     auto& told = members.emplace_back();
     told.member_id = std::string_view(member.id);
     told.group_instance_id = nullable(member.instance);

@@ -26,7 +26,7 @@ void add_tombstone(CoordinatorRecords& records, const K& key) {
 
 void add_offset(CoordinatorRecords& records, const OffsetKeyView& key, const CommittedOffset& offset);
 void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key);
-void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroup& group);
+void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroupRecord& group);
 void add_classic_tombstone(CoordinatorRecords& records, std::string_view id);
 
 // --- Consumer groups

@@ -21,7 +21,7 @@ CommittedOffset offset_of(const wire::OffsetCommitValue& value, Offset written_a
 }
 
 ClassicGroupRecordPtr group_of(const wire::GroupMetadataValue& value) {
-  auto group = std::make_shared<ClassicGroup>();
+  auto group = std::make_shared<ClassicGroupRecord>();
   group->protocol_type = value.protocol_type.view();
   group->generation = value.generation;
   group->protocol = owned(value.protocol);

@@ -78,7 +78,7 @@ struct PendingKeyLess {
   bool operator()(ProducerId a, const PendingKey& b) const { return a < b.producer; }
 };
 
-struct ClassicMember {
+struct ClassicMemberRecord {
   std::string id;
   std::optional<std::string> instance;  // a static member has one
   std::string client_id;
@@ -89,15 +89,15 @@ struct ClassicMember {
   std::string assignment;    // the bytes that the leader sent for it
 };
 
-struct ClassicGroup {
+struct ClassicGroupRecord {
   std::string protocol_type;
   int32_t generation = 0;
   std::optional<std::string> protocol;  // nothing while there are no members
   std::optional<std::string> leader;
   Timestamp since = Timestamp::none();  // when the group came into its state
-  std::vector<ClassicMember> members;
+  std::vector<ClassicMemberRecord> members;
 };
-using ClassicGroupRecordPtr = std::shared_ptr<const ClassicGroup>;
+using ClassicGroupRecordPtr = std::shared_ptr<const ClassicGroupRecord>;
 
 struct GroupState {
   explicit GroupState(Timeline& timeline)

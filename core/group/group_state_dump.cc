@@ -51,17 +51,17 @@ void dump(Dump& out, const char* kind, const OffsetKey& key, const CommittedOffs
            committed_at, " expires ", expires_at, " record ", written_at);
 }
 
-void dump(Dump& out, const ClassicMember& member) {
+void dump(Dump& out, const ClassicMemberRecord& member) {
   const auto& [id, instance, client_id, client_host, rebalance, session, subscription, assignment] = member;
   out.line("  member ", id, " instance ", instance, " client ", client_id, client_host, " rebalance ", rebalance,
            " session ", session, " subscription ", subscription, " assignment ", assignment);
 }
 
-void dump(Dump& out, const std::string& id, const ClassicGroup& group) {
+void dump(Dump& out, const std::string& id, const ClassicGroupRecord& group) {
   const auto& [type, generation, protocol, leader, since, members] = group;
   out.line("classic ", id, " type ", type, " generation ", generation, " protocol ", protocol, " leader ", leader,
            " since ", since);
-  for (const ClassicMember& member : members) dump(out, member);
+  for (const ClassicMemberRecord& member : members) dump(out, member);
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ bool LiveMember::offers(std::string_view protocol) const {
   return std::any_of(protocols.begin(), protocols.end(), [&](const Protocol& one) { return one.name == protocol; });
 }
 
-LiveGroup::LiveGroup(std::string id, const ClassicGroup& group, Instant now) : id_(std::move(id)) {
+LiveGroup::LiveGroup(std::string id, const ClassicGroupRecord& group, Instant now) : id_(std::move(id)) {
   state = group.members.empty() ? LiveState::empty : LiveState::stable;
   generation = group.generation;
   if (!group.protocol_type.empty()) protocol_type = group.protocol_type;
@@ -36,7 +36,7 @@ LiveGroup::LiveGroup(std::string id, const ClassicGroup& group, Instant now) : i
   if (!protocol && !group.members.empty())
     protocol = "";  // no coordinator writes such a record, but one must not end the process
   since = group.since;
-  for (const ClassicMember& written : group.members) {
+  for (const ClassicMemberRecord& written : group.members) {
     LiveMember member;
     member.id = written.id;
     member.instance = written.instance;
@@ -201,8 +201,8 @@ void LiveGroup::note_topics() {
   }
 }
 
-ClassicGroup LiveGroup::record() const {
-  ClassicGroup group{.protocol_type = protocol_type.value_or(""),
+ClassicGroupRecord LiveGroup::record() const {
+  ClassicGroupRecord group{.protocol_type = protocol_type.value_or(""),
                      .generation = generation,
                      .protocol = protocol,
                      .leader = leader,

@@ -1,5 +1,5 @@
 // A classic group as it is now, while members come and go: soft state. The lasting part is written when a generation is
-// complete (ClassicGroup in group_state.h), and a load makes the group from that again. If a rebalance was under way,
+// complete (ClassicGroupRecord in group_state.h), and a load makes the group from that again. If a rebalance was under way,
 // its members begin it anew.
 //
 //   empty        no members
@@ -49,7 +49,7 @@ class LiveGroup {
  public:
   explicit LiveGroup(std::string id) : id_(std::move(id)) {}
   // As it was written. Every member has a session from `now` on.
-  LiveGroup(std::string id, const ClassicGroup& group, Instant now);
+  LiveGroup(std::string id, const ClassicGroupRecord& group, Instant now);
   // A stable group of type "consumer". Nothing: the members have no protocol in common.
   static std::optional<LiveGroup> of_members(std::string id, int32_t generation, std::vector<LiveMember> members,
                                              Timestamp wall);
@@ -107,7 +107,7 @@ class LiveGroup {
   [[nodiscard]] std::string choose_protocol() const;
 
   // The group's record as it would be written now.
-  [[nodiscard]] ClassicGroup record() const;
+  [[nodiscard]] ClassicGroupRecord record() const;
   // When something about the group is due next.
   [[nodiscard]] Instant next_deadline() const;
 

@@ -10,7 +10,7 @@ using namespace group_testing;
 
 // Members come, leave, fall silent and come back, and the coordinator moves. Every request is answered once, and at
 // every batch the log says exactly what the coordinator knew.
-TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
+TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state) {
   int stable_seen = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);

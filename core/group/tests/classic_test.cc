@@ -18,7 +18,7 @@ std::string assignment_of(const QuestionPtr& question) {
   return std::string(question->read<Synced>().assignment.view().text());
 }
 
-TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_partitions) {
+TEST(ClassicGroupRecord, members_of_a_new_group_join_together_and_the_leader_assigns_partitions) {
   GroupFixture fixture;
   const auto first = fixture.join_new({});
   const auto second = fixture.join_new({});
@@ -44,7 +44,7 @@ TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_p
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
+TEST(ClassicGroupRecord, the_first_member_alone_waits_the_initial_delay) {
   GroupFixture fixture;
   const auto question = fixture.join_new({});
   fixture.pass(kInitialDelay - Duration::from_ms(200));
@@ -53,7 +53,7 @@ TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
   EXPECT_TRUE(question->answered());
 }
 
-TEST(ClassicGroup, members_hear_an_assignment_only_when_it_is_committed) {
+TEST(ClassicGroupRecord, members_hear_an_assignment_only_when_it_is_committed) {
   GroupFixture fixture;
   const auto question = fixture.join_new({});
   fixture.pass(kInitialDelay);
@@ -66,7 +66,7 @@ TEST(ClassicGroup, members_hear_an_assignment_only_when_it_is_committed) {
   EXPECT_EQ(error_of(again), ErrorCode::member_id_required);
 }
 
-TEST(ClassicGroup, an_assignment_that_no_batch_can_hold_is_refused) {
+TEST(ClassicGroupRecord, an_assignment_that_no_batch_can_hold_is_refused) {
   GroupFixture fixture;
   const auto question = fixture.join_new({});
   fixture.pass(kInitialDelay);
@@ -76,7 +76,7 @@ TEST(ClassicGroup, an_assignment_that_no_batch_can_hold_is_refused) {
   EXPECT_EQ(fixture.heartbeat(member), ErrorCode::rebalance_in_progress);
 }
 
-TEST(ClassicGroup, a_new_member_makes_the_others_join_again) {
+TEST(ClassicGroupRecord, a_new_member_makes_the_others_join_again) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   const auto second = fixture.join_new({});
@@ -88,7 +88,7 @@ TEST(ClassicGroup, a_new_member_makes_the_others_join_again) {
   EXPECT_EQ(fixture.state_of("g"), "CompletingRebalance");
 }
 
-TEST(ClassicGroup, a_member_that_does_not_join_again_in_time_is_removed) {
+TEST(ClassicGroupRecord, a_member_that_does_not_join_again_in_time_is_removed) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 200'000});
   const auto third = fixture.join_new({.session_ms = 200'000});
@@ -102,7 +102,7 @@ TEST(ClassicGroup, a_member_that_does_not_join_again_in_time_is_removed) {
   EXPECT_EQ(again->read<Joined>().members.size() + third->read<Joined>().members.size(), 2U) << "one of them leads";
 }
 
-TEST(ClassicGroup, a_silent_member_is_removed_after_its_session) {
+TEST(ClassicGroupRecord, a_silent_member_is_removed_after_its_session) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 10'000});
   for (int i = 0; i < 4; ++i) {
@@ -115,7 +115,7 @@ TEST(ClassicGroup, a_silent_member_is_removed_after_its_session) {
   EXPECT_EQ(again->read<Joined>().members.size(), 1U);
 }
 
-TEST(ClassicGroup, leaving_makes_the_others_join_again_at_once) {
+TEST(ClassicGroupRecord, leaving_makes_the_others_join_again_at_once) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto left = fixture.leave("g", {{members[1].id, std::nullopt}, {"nobody", std::nullopt}});
@@ -127,7 +127,7 @@ TEST(ClassicGroup, leaving_makes_the_others_join_again_at_once) {
   EXPECT_TRUE(fixture.join({.member = members[0].id})->answered());
 }
 
-TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_generation) {
+TEST(ClassicGroupRecord, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_generation) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   fixture.leave("g", {{members[0].id, std::nullopt}});
@@ -140,7 +140,7 @@ TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ClassicGroup, old_clients_join_without_asking_for_an_id_first) {
+TEST(ClassicGroupRecord, old_clients_join_without_asking_for_an_id_first) {
   GroupFixture fixture;
   const auto question = fixture.join({.version = 3});
   fixture.pass(kInitialDelay);
@@ -148,7 +148,7 @@ TEST(ClassicGroup, old_clients_join_without_asking_for_an_id_first) {
   EXPECT_EQ(question->read<Joined>().generation_id, 1);
 }
 
-TEST(ClassicGroup, a_member_id_expires_when_no_client_joins_with_it) {
+TEST(ClassicGroupRecord, a_member_id_expires_when_no_client_joins_with_it) {
   GroupFixture fixture;
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
   ASSERT_NE(fixture.groups().live_group("g"), nullptr);
@@ -157,14 +157,14 @@ TEST(ClassicGroup, a_member_id_expires_when_no_client_joins_with_it) {
 }
 
 // Nothing has to be committed for this answer. So it goes out at once, and the request's memory is released.
-TEST(ClassicGroup, a_group_is_dropped_when_its_only_client_leaves_before_it_has_joined) {
+TEST(ClassicGroupRecord, a_group_is_dropped_when_its_only_client_leaves_before_it_has_joined) {
   GroupFixture fixture;
   const auto asked = fixture.join({});
   fixture.leave("g", {{std::string(asked->read<Joined>().member_id.view()), std::nullopt}});
   EXPECT_EQ(fixture.groups().live_group("g"), nullptr);
 }
 
-TEST(ClassicGroup, invalid_requests_are_refused) {
+TEST(ClassicGroupRecord, invalid_requests_are_refused) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   EXPECT_EQ(error_of(fixture.join({.group = ""})), ErrorCode::invalid_group_id);
@@ -185,7 +185,7 @@ TEST(ClassicGroup, invalid_requests_are_refused) {
   EXPECT_EQ(fixture.state_of("g"), "Stable");
 }
 
-TEST(ClassicGroup, a_full_group_refuses_new_members) {
+TEST(ClassicGroupRecord, a_full_group_refuses_new_members) {
   GroupFixture fixture;
   fixture.context.settings.size_max = 2;
   const auto members = fixture.stable_group(2);
@@ -193,7 +193,7 @@ TEST(ClassicGroup, a_full_group_refuses_new_members) {
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
 }
 
-TEST(ClassicGroup, the_protocol_is_the_one_most_wanted_among_those_that_all_members_offer) {
+TEST(ClassicGroupRecord, the_protocol_is_the_one_most_wanted_among_those_that_all_members_offer) {
   GroupFixture fixture;
   const auto a = fixture.join_new({.protocols = {{"sticky", ""}, {"range", ""}}});
   const auto b = fixture.join_new({.protocols = {{"range", ""}, {"sticky", ""}, {"robin", ""}}});
@@ -204,7 +204,7 @@ TEST(ClassicGroup, the_protocol_is_the_one_most_wanted_among_those_that_all_memb
   EXPECT_EQ(b->read<Joined>().protocol_name->view(), c->read<Joined>().protocol_name->view());
 }
 
-TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
+TEST(ClassicGroupRecord, members_that_do_not_sync_are_removed) {
   GroupFixture fixture;
   const JoinAs patient{.session_ms = 300'000};
   const auto a = fixture.join_new(patient);
@@ -217,7 +217,7 @@ TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
   EXPECT_EQ(fixture.heartbeat(member_of(patient, b)), ErrorCode::unknown_member_id);
 }
 
-TEST(ClassicGroup, a_leader_that_joins_again_starts_a_rebalance_and_a_follower_does_not) {
+TEST(ClassicGroupRecord, a_leader_that_joins_again_starts_a_rebalance_and_a_follower_does_not) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto follower = fixture.join({.member = members[1].id});
@@ -329,7 +329,7 @@ TEST(StaticMember, can_be_removed_by_an_administrator_who_names_its_instance_id)
 
 // --- A new coordinator
 
-TEST(ClassicGroup, members_stay_in_the_group_under_a_new_coordinator) {
+TEST(ClassicGroupRecord, members_stay_in_the_group_under_a_new_coordinator) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(3);
   fixture.fail_over();
@@ -341,7 +341,7 @@ TEST(ClassicGroup, members_stay_in_the_group_under_a_new_coordinator) {
       << "silence counts under the new coordinator too";
 }
 
-TEST(ClassicGroup, waiting_members_hear_not_coordinator_when_the_coordinator_moves) {
+TEST(ClassicGroupRecord, waiting_members_hear_not_coordinator_when_the_coordinator_moves) {
   GroupFixture fixture;
   const auto joining = fixture.join_new({});
   fixture.fail_over();
