@@ -4,23 +4,23 @@
 
 namespace ottla {
 
-const LiveGroup* ClassicGroups::find(std::string_view group) const {
+const ClassicGroup* ClassicGroups::find(std::string_view group) const {
   const auto found = soft_.groups.find(group);
   return found == soft_.groups.end() ? nullptr : &found->second;
 }
 
-LiveGroup* ClassicGroups::find_live(std::string_view group) {
+ClassicGroup* ClassicGroups::find_live(std::string_view group) {
   const auto found = soft_.groups.find(group);
   return found == soft_.groups.end() ? nullptr : &found->second;
 }
 
 bool ClassicGroups::is_empty(std::string_view group) const {
-  const LiveGroup* found = find(group);
-  return found == nullptr || found->state == LiveState::empty;
+  const ClassicGroup* found = find(group);
+  return found == nullptr || found->state == ClassicGroupState::empty;
 }
 
-void ClassicGroups::describe(const LiveGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told) {
-  const bool stable = group.state == LiveState::stable;
+void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told) {
+  const bool stable = group.state == ClassicGroupState::stable;
   told.group_state = text(group.state);
   if (group.protocol_type) told.protocol_type = std::string_view(*group.protocol_type);
   if (stable) told.protocol_data = std::string_view(*group.protocol);
@@ -60,21 +60,21 @@ void ClassicGroups::hand_over(std::string_view group) {
   drop(id);
 }
 
-void ClassicGroups::take_over(LiveGroup group) {
+void ClassicGroups::take_over(ClassicGroup group) {
   const std::string id = group.id();
-  LiveGroup& live = soft_.groups.insert_or_assign(id, std::move(group)).first->second;
+  ClassicGroup& live = soft_.groups.insert_or_assign(id, std::move(group)).first->second;
   prepare_rebalance(live, "the group changed to the classic protocol");
   schedule(live);
 }
 
 void ClassicGroups::drop_if_unused(const std::string& id) {
-  const LiveGroup* group = find(id);
+  const ClassicGroup* group = find(id);
   if (group == nullptr || !group->members.empty() || !group->pending.empty()) return;
   if (hard_.classic.find(id) == nullptr) drop(id);
 }
 
 void ClassicGroups::drop(const std::string& id) {
-  const LiveGroup& group = *find(id);
+  const ClassicGroup& group = *find(id);
   if (group.wake != Instant::never()) soft_.due.erase({group.wake, id});
   soft_.groups.erase(id);
 }
@@ -105,7 +105,7 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   while (!soft_.due.empty() && soft_.due.begin()->first <= now_) {
     const std::string id = soft_.due.begin()->second;
-    LiveGroup& group = *find_live(id);
+    ClassicGroup& group = *find_live(id);
     soft_.due.erase(soft_.due.begin());
     group.wake = Instant::never();
     look_after(group);
@@ -115,7 +115,7 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 }
 
 // A deadline that moved to a later time stays in the list. The group is looked at too early then, and scheduled again.
-void ClassicGroups::schedule(LiveGroup& group) {
+void ClassicGroups::schedule(ClassicGroup& group) {
   const Instant at = group.next_deadline();
   if (at >= group.wake) return;
   if (group.wake != Instant::never()) soft_.due.erase({group.wake, group.id()});

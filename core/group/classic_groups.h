@@ -7,7 +7,7 @@
 //   3. Heartbeats keep a member's session alive. When a member comes or goes, they tell the others to join again.
 //
 // A group is written when it is stable and when it becomes empty (ClassicGroupRecord in group_state.h). Members, sessions and
-// waiting requests are soft state, one LiveGroup for each group, and are made from what was written.
+// waiting requests are soft state, one ClassicGroup for each group, and are made from what was written.
 //
 //   classic_groups.cc      soft state, and time
 //   classic_join.cc        JoinGroup
@@ -43,17 +43,17 @@ class ClassicGroups {
   void leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply);
 
   // --- What the rest of the coordinator asks
-  [[nodiscard]] const LiveGroup* find(std::string_view group) const;
+  [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
   // True when the group has no members, and when there is no such group.
   [[nodiscard]] bool is_empty(std::string_view group) const;
   // In the order of their ids.
-  [[nodiscard]] const std::map<std::string, LiveGroup, std::less<>>& all() const { return soft_.groups; }
+  [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_.groups; }
   // Whether the client may commit offsets in a group that has members.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
   // A commit of offsets is a sign of life.
   void heard_commit(std::string_view group, std::string_view member);
   // `told` keeps views of the group: they are valid until the next turn.
-  static void describe(const LiveGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told);
+  static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told);
   // Removes a group without members, and its record. The error is the journal's; then nothing has happened.
   ErrorCode remove(std::string_view group);
 
@@ -61,7 +61,7 @@ class ClassicGroups {
   // The group has become a consumer group. Members whose requests wait here are told to join again.
   void hand_over(std::string_view group);
   // The group was a consumer group. It begins with a rebalance: some members may not yet have what they were assigned.
-  void take_over(LiveGroup group);
+  void take_over(ClassicGroup group);
 
   // --- Soft state
   // Every member that was written has a session from now on to say that it is alive.
@@ -74,49 +74,49 @@ class ClassicGroups {
 
  private:
   struct Soft {
-    std::map<std::string, LiveGroup, std::less<>> groups;
-    std::set<std::pair<Instant, std::string>> due;  // LiveGroup::wake of every group that has one
+    std::map<std::string, ClassicGroup, std::less<>> groups;
+    std::set<std::pair<Instant, std::string>> due;  // ClassicGroup::wake of every group that has one
   };
 
-  [[nodiscard]] LiveGroup* find_live(std::string_view group);
+  [[nodiscard]] ClassicGroup* find_live(std::string_view group);
   void drop(const std::string& id);
   // Drops a group that has no members and no record: a request merely mentioned it.
   void drop_if_unused(const std::string& id);
   // To be called when something about the group may be due earlier than before.
-  void schedule(LiveGroup& group);
+  void schedule(ClassicGroup& group);
 
   // classic_join.cc
-  void join_new(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
-  void join_again(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
+  void join_new(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
+  void join_again(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
                   GroupReplyPtr reply);
-  [[nodiscard]] bool owes_partitions(const LiveGroup& group, const LiveMember& member) const;
-  void join_replaced(LiveGroup& group, const wire::JoinGroupRequest& asked, const std::string& old_id,
+  [[nodiscard]] bool owes_partitions(const ClassicGroup& group, const ClassicMember& member) const;
+  void join_replaced(ClassicGroup& group, const wire::JoinGroupRequest& asked, const std::string& old_id,
                      const std::string& new_id, GroupReplyPtr reply);
-  void add_member(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, std::string_view id,
+  void add_member(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, std::string_view id,
                   GroupReplyPtr reply);
-  void update_member(LiveMember& member, const wire::JoinGroupRequest& asked, GroupReplyPtr reply);
-  void answer_join(const LiveGroup& group, const LiveMember& member, GroupReplyPtr reply, std::string_view leader,
+  void update_member(ClassicMember& member, const wire::JoinGroupRequest& asked, GroupReplyPtr reply);
+  void answer_join(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply, std::string_view leader,
                    bool skip_assignment);
-  [[nodiscard]] bool has_room(const LiveGroup& group, std::string_view member) const;
+  [[nodiscard]] bool has_room(const ClassicGroup& group, std::string_view member) const;
 
   // classic_rebalance.cc
-  void rebalance_or_complete(LiveGroup& group, std::string_view why);
-  void prepare_rebalance(LiveGroup& group, std::string_view why);
-  void complete_if_all_joined(LiveGroup& group);
-  void complete_join(LiveGroup& group);
-  void initial_delay_over(LiveGroup& group);
-  void sync_overdue(LiveGroup& group);
+  void rebalance_or_complete(ClassicGroup& group, std::string_view why);
+  void prepare_rebalance(ClassicGroup& group, std::string_view why);
+  void complete_if_all_joined(ClassicGroup& group);
+  void complete_join(ClassicGroup& group);
+  void initial_delay_over(ClassicGroup& group);
+  void sync_overdue(ClassicGroup& group);
 
   // classic_sync.cc
-  void take_assignment(LiveGroup& group, const wire::SyncGroupRequest& asked);
-  void answer_sync(const LiveGroup& group, const LiveMember& member, GroupReplyPtr reply);
-  void refuse_syncing(LiveGroup& group, ErrorCode error);
+  void take_assignment(ClassicGroup& group, const wire::SyncGroupRequest& asked);
+  void answer_sync(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
+  void refuse_syncing(ClassicGroup& group, ErrorCode error);
 
   // classic_session.cc
-  ErrorCode leave_one(LiveGroup& group, const wire::LeaveGroupRequest::Member& leaving);
-  void refuse_member(LiveMember& member, std::string_view told_id, ErrorCode error);
-  void look_after(LiveGroup& group);
-  void heard_of(LiveGroup& group, LiveMember& member);
+  ErrorCode leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
+  void refuse_member(ClassicMember& member, std::string_view told_id, ErrorCode error);
+  void look_after(ClassicGroup& group);
+  void heard_of(ClassicGroup& group, ClassicMember& member);
 
   GroupContext& context_;
   Journal& journal_;

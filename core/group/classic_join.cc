@@ -12,8 +12,8 @@ constexpr wire::Version kSkipAssignmentSince = 9;
 // A new member cannot send heartbeats while its first JoinGroup waits. After this time it has gone, or will ask again.
 constexpr Duration kNewMemberWait = Duration::from_s(300);
 
-std::vector<LiveMember::Protocol> protocols_of(const wire::JoinGroupRequest& asked) {
-  std::vector<LiveMember::Protocol> protocols;
+std::vector<ClassicMember::Protocol> protocols_of(const wire::JoinGroupRequest& asked) {
+  std::vector<ClassicMember::Protocol> protocols;
   protocols.reserve(asked.protocols.size());
   for (const auto& protocol : asked.protocols) {
     protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
@@ -29,7 +29,7 @@ void ClassicGroups::join(const wire::JoinGroupRequest& asked, const GroupClient&
   if (find(id) == nullptr && !member.empty()) {
     return refuse_join(journal_, std::move(reply), member, ErrorCode::unknown_member_id);
   }
-  LiveGroup& group = soft_.groups.try_emplace(id, id).first->second;
+  ClassicGroup& group = soft_.groups.try_emplace(id, id).first->second;
   if (!has_room(group, member)) {
     group.remove(member);
     refuse_join(journal_, std::move(reply), {}, ErrorCode::group_max_size_reached);
@@ -46,20 +46,20 @@ void ClassicGroups::join(const wire::JoinGroupRequest& asked, const GroupClient&
 
 // While a group prepares, only members whose JoinGroup waits count: so a limit that was lowered turns away the last to
 // join.
-bool ClassicGroups::has_room(const LiveGroup& group, std::string_view member) const {
+bool ClassicGroups::has_room(const ClassicGroup& group, std::string_view member) const {
   const auto found = group.members.find(member);
   switch (group.state) {
-    case LiveState::empty: return true;
-    case LiveState::preparing:
+    case ClassicGroupState::empty: return true;
+    case ClassicGroupState::preparing:
       return (found != group.members.end() && found->second.joining != nullptr) ||
              group.joined_count() < context_.settings.size_max;
-    case LiveState::completing:
-    case LiveState::stable: return found != group.members.end() || group.members.size() < context_.settings.size_max;
+    case ClassicGroupState::completing:
+    case ClassicGroupState::stable: return found != group.members.end() || group.members.size() < context_.settings.size_max;
   }
   OTTLA_UNREACHABLE("a state without a limit");
 }
 
-void ClassicGroups::join_new(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
+void ClassicGroups::join_new(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
                              GroupReplyPtr reply) {
   const std::string id = new_member_id(asked, client, *context_.entropy);
   if (asked.group_instance_id) {
@@ -72,7 +72,7 @@ void ClassicGroups::join_new(LiveGroup& group, const wire::JoinGroupRequest& ask
   refuse_join(journal_, std::move(reply), id, ErrorCode::member_id_required);
 }
 
-void ClassicGroups::join_again(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
+void ClassicGroups::join_again(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
                                GroupReplyPtr reply) {
   const std::string_view id = asked.member_id.view();
   if (group.pending.contains(id) && !asked.group_instance_id) {
@@ -81,13 +81,13 @@ void ClassicGroups::join_again(LiveGroup& group, const wire::JoinGroupRequest& a
   if (const ErrorCode error = group.check_member(id, asked.group_instance_id); error != ErrorCode::none) {
     return refuse_join(journal_, std::move(reply), id, error);
   }
-  LiveMember& member = *group.find(id);
+  ClassicMember& member = *group.find(id);
   heard_of(group, member);
   const bool changed = member.protocols != protocols_of(asked);
   // The member missed the answer to its last JoinGroup, or only asks what holds: it hears the present generation. But
   // the leader of a stable group joins again to have everything assigned anew, for example because topics have changed.
-  if ((group.state == LiveState::completing && !changed) ||
-      (group.state == LiveState::stable && !changed && !group.is_leader(id))) {
+  if ((group.state == ClassicGroupState::completing && !changed) ||
+      (group.state == ClassicGroupState::stable && !changed && !group.is_leader(id))) {
     return answer_join(group, member, std::move(reply), *group.leader, false);
   }
   update_member(member, asked, std::move(reply));
@@ -96,7 +96,7 @@ void ClassicGroups::join_again(LiveGroup& group, const wire::JoinGroupRequest& a
 
 // Whether a cooperative member had to give up partitions and has not joined again since, so that others get them. If
 // its process has ended before, nobody else does that, and these partitions have no reader.
-bool ClassicGroups::owes_partitions(const LiveGroup& group, const LiveMember& member) const {
+bool ClassicGroups::owes_partitions(const ClassicGroup& group, const ClassicMember& member) const {
   if (!group.uses_consumer_protocol()) return false;
   const auto said = read_subscription(member.metadata(*group.protocol), *context_.image);
   const auto assigned = read_assignment(member.assignment, *context_.image);
@@ -104,20 +104,20 @@ bool ClassicGroups::owes_partitions(const LiveGroup& group, const LiveMember& me
 }
 
 // A static member has come back, and takes the place of its former self under a new member id.
-void ClassicGroups::join_replaced(LiveGroup& group, const wire::JoinGroupRequest& asked, const std::string& old_id,
+void ClassicGroups::join_replaced(ClassicGroup& group, const wire::JoinGroupRequest& asked, const std::string& old_id,
                                   const std::string& new_id, GroupReplyPtr reply) {
   const std::string old_leader = group.leader.value_or("");
   refuse_member(*group.find(old_id), old_id, ErrorCode::fenced_instance_id);
-  LiveMember& member = group.rename(old_id, new_id);
+  ClassicMember& member = group.rename(old_id, new_id);
   heard_of(group, member);
   const auto old_protocols = member.protocols;
   const Duration old_rebalance = member.rebalance_timeout;
   const Duration old_session = member.session_timeout;
-  const bool owes = group.state == LiveState::stable && owes_partitions(group, member);
+  const bool owes = group.state == ClassicGroupState::stable && owes_partitions(group, member);
   update_member(member, asked, std::move(reply));
-  if (group.state == LiveState::preparing) return complete_if_all_joined(group);
+  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
   // The assignment that the leader is making may name the member by its old id.
-  if (group.state == LiveState::completing) return prepare_rebalance(group, "a static member came back");
+  if (group.state == ClassicGroupState::completing) return prepare_rebalance(group, "a static member came back");
   if (group.choose_protocol() != group.protocol) {
     return prepare_rebalance(group, "a static member changed its protocol");
   }
@@ -142,9 +142,9 @@ void ClassicGroups::join_replaced(LiveGroup& group, const wire::JoinGroupRequest
               can_skip && group.is_leader(new_id));
 }
 
-void ClassicGroups::add_member(LiveGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
+void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
                                std::string_view id, GroupReplyPtr reply) {
-  LiveMember member;
+  ClassicMember member;
   member.id = id;
   if (asked.group_instance_id) member.instance = std::string(asked.group_instance_id->view());
   member.client_id = client.id;
@@ -152,14 +152,14 @@ void ClassicGroups::add_member(LiveGroup& group, const wire::JoinGroupRequest& a
   member.is_new = true;
   member.expires = now_ + kNewMemberWait;
   update_member(member, asked, std::move(reply));
-  if (group.state == LiveState::preparing && group.initial) group.member_came = true;
+  if (group.state == ClassicGroupState::preparing && group.initial) group.member_came = true;
   group.add(std::move(member), asked.protocol_type.view());
   rebalance_or_complete(group, "a member joins");
 }
 
 // A JoinGroup of the member may be waiting already. The client has given up on it, probably with its connection, so it
 // is refused and the new one waits in its place.
-void ClassicGroups::update_member(LiveMember& member, const wire::JoinGroupRequest& asked, GroupReplyPtr reply) {
+void ClassicGroups::update_member(ClassicMember& member, const wire::JoinGroupRequest& asked, GroupReplyPtr reply) {
   member.rebalance_timeout = rebalance_timeout_of(asked);
   member.session_timeout = Duration::from_ms(asked.session_timeout_ms);
   member.protocols = protocols_of(asked);
@@ -169,7 +169,7 @@ void ClassicGroups::update_member(LiveMember& member, const wire::JoinGroupReque
   member.joining = std::move(reply);
 }
 
-void ClassicGroups::answer_join(const LiveGroup& group, const LiveMember& member, GroupReplyPtr reply,
+void ClassicGroups::answer_join(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply,
                                 std::string_view leader, bool skip_assignment) {
   wire::JoinGroupResponse response;
   response.generation_id = group.generation;

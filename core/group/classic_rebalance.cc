@@ -6,17 +6,17 @@
 
 namespace ottla {
 
-void ClassicGroups::rebalance_or_complete(LiveGroup& group, std::string_view why) {
-  if (group.state == LiveState::preparing) return complete_if_all_joined(group);
+void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view why) {
+  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
   prepare_rebalance(group, why);
 }
 
-void ClassicGroups::prepare_rebalance(LiveGroup& group, std::string_view why) {
-  if (group.state == LiveState::completing) refuse_syncing(group, ErrorCode::rebalance_in_progress);
+void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view why) {
+  if (group.state == ClassicGroupState::completing) refuse_syncing(group, ErrorCode::rebalance_in_progress);
   group.unsynced.clear();
   group.sync_deadline = Instant::never();
-  group.initial = group.state == LiveState::empty;
-  group.state = LiveState::preparing;
+  group.initial = group.state == ClassicGroupState::empty;
+  group.state = ClassicGroupState::preparing;
   group.since = wall_;
   context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", why}});
   if (!group.initial) {
@@ -31,7 +31,7 @@ void ClassicGroups::prepare_rebalance(LiveGroup& group, std::string_view why) {
 }
 
 // The wait goes on while new members keep coming, up to the rebalance timeout.
-void ClassicGroups::initial_delay_over(LiveGroup& group) {
+void ClassicGroups::initial_delay_over(ClassicGroup& group) {
   if (!group.member_came || group.initial_left == Duration()) return complete_join(group);
   const Duration delay = std::min(context_.settings.initial_delay, group.initial_left);
   group.member_came = false;
@@ -39,11 +39,11 @@ void ClassicGroups::initial_delay_over(LiveGroup& group) {
   group.initial_left = std::max(group.initial_left - delay, Duration());
 }
 
-void ClassicGroups::complete_if_all_joined(LiveGroup& group) {
-  if (group.state == LiveState::preparing && !group.initial && group.all_joined()) complete_join(group);
+void ClassicGroups::complete_if_all_joined(ClassicGroup& group) {
+  if (group.state == ClassicGroupState::preparing && !group.initial && group.all_joined()) complete_join(group);
 }
 
-void ClassicGroups::complete_join(LiveGroup& group) {
+void ClassicGroups::complete_join(ClassicGroup& group) {
   group.join_deadline = Instant::never();
   std::vector<std::string> missing;
   for (const auto& [id, member] : group.members) {
@@ -56,7 +56,7 @@ void ClassicGroups::complete_join(LiveGroup& group) {
     return;
   }
   group.begin_generation(wall_);
-  if (group.state == LiveState::empty) {
+  if (group.state == ClassicGroupState::empty) {
     CoordinatorRecords records;
     add_classic_group(records, group.id(), group.record());
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
@@ -76,7 +76,7 @@ void ClassicGroups::complete_join(LiveGroup& group) {
   group.sync_deadline = now_ + group.rebalance_timeout();
 }
 
-void ClassicGroups::sync_overdue(LiveGroup& group) {
+void ClassicGroups::sync_overdue(ClassicGroup& group) {
   group.sync_deadline = Instant::never();
   if (group.unsynced.empty()) return;
   for (const std::string& id : std::vector<std::string>(group.unsynced.begin(), group.unsynced.end())) group.remove(id);

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-void ClassicGroups::heard_of(LiveGroup& group, LiveMember& member) {
+void ClassicGroups::heard_of(ClassicGroup& group, ClassicMember& member) {
   member.expires = now_ + member.session_timeout;
   if (member.expires < group.wake) schedule(group);
 }
@@ -17,12 +17,12 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr
   if (is_empty(asked.group_id.view())) {
     return answer_heartbeat(journal_, std::move(reply), ErrorCode::unknown_member_id);
   }
-  LiveGroup& group = *find_live(asked.group_id.view());
+  ClassicGroup& group = *find_live(asked.group_id.view());
   ErrorCode error = group.check_member(member, asked.group_instance_id);
   if (error == ErrorCode::none && asked.generation_id != group.generation) error = ErrorCode::illegal_generation;
   if (error == ErrorCode::none) {
     heard_of(group, *group.find(member));
-    if (group.state == LiveState::preparing) error = ErrorCode::rebalance_in_progress;
+    if (group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
   }
   answer_heartbeat(journal_, std::move(reply), error);
 }
@@ -30,7 +30,7 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr
 // --- Commits of offsets
 
 ErrorCode ClassicGroups::check_commit(const Committer& by) const {
-  const LiveGroup& group = *find(by.group);
+  const ClassicGroup& group = *find(by.group);
   if (by.is_outside()) {
     if (!by.in_transaction) return ErrorCode::unknown_member_id;
   } else {
@@ -39,21 +39,21 @@ ErrorCode ClassicGroups::check_commit(const Committer& by) const {
     if (is_over) return ErrorCode::illegal_generation;
   }
   // The member knows the new generation, but not yet what it reads in it.
-  if (!by.in_transaction && group.state == LiveState::completing) return ErrorCode::rebalance_in_progress;
+  if (!by.in_transaction && group.state == ClassicGroupState::completing) return ErrorCode::rebalance_in_progress;
   return ErrorCode::none;
 }
 
 void ClassicGroups::heard_commit(std::string_view of, std::string_view id) {
-  LiveGroup* group = find_live(of);
-  if (group == nullptr || (group->state != LiveState::stable && group->state != LiveState::preparing)) return;
-  if (LiveMember* member = group->find(id)) heard_of(*group, *member);
+  ClassicGroup* group = find_live(of);
+  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing)) return;
+  if (ClassicMember* member = group->find(id)) heard_of(*group, *member);
 }
 
 // --- Leaving
 
 void ClassicGroups::leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply) {
   const std::string id(asked.group_id.view());  // an answer may go out at once, and the request with it
-  LiveGroup* group = find_live(id);
+  ClassicGroup* group = find_live(id);
   if (group == nullptr) {
     wire::LeaveGroupResponse response;
     if (id.empty()) {
@@ -69,13 +69,13 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr re
     any_left |= error == ErrorCode::none;
     return error;
   });
-  if (any_left && group->state != LiveState::empty) rebalance_or_complete(*group, "members left");
+  if (any_left && group->state != ClassicGroupState::empty) rebalance_or_complete(*group, "members left");
   schedule(*group);
   answer_with(response, journal_, std::move(reply));
   drop_if_unused(id);
 }
 
-ErrorCode ClassicGroups::leave_one(LiveGroup& group, const wire::LeaveGroupRequest::Member& leaving) {
+ErrorCode ClassicGroups::leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
   if (id.empty()) {  // an administrator removes a static member by its instance id
     const auto known = group.statics.find(leaving.group_instance_id.or_empty().view());
@@ -92,14 +92,14 @@ ErrorCode ClassicGroups::leave_one(LiveGroup& group, const wire::LeaveGroupReque
   return ErrorCode::none;
 }
 
-void ClassicGroups::refuse_member(LiveMember& member, std::string_view told_id, ErrorCode error) {
+void ClassicGroups::refuse_member(ClassicMember& member, std::string_view told_id, ErrorCode error) {
   if (member.joining != nullptr) refuse_join(journal_, std::move(member.joining), told_id, error);
   if (member.syncing != nullptr) refuse_sync(journal_, std::move(member.syncing), error);
 }
 
 // --- Silence
 
-void ClassicGroups::look_after(LiveGroup& group) {
+void ClassicGroups::look_after(ClassicGroup& group) {
   if (group.join_deadline <= now_) group.initial ? initial_delay_over(group) : complete_join(group);
   if (group.sync_deadline <= now_) sync_overdue(group);
 

@@ -17,20 +17,20 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& asked, GroupReplyPtr repl
   if (is_empty(asked.group_id.view())) {
     return refuse_sync(journal_, std::move(reply), ErrorCode::unknown_member_id);
   }
-  LiveGroup& group = *find_live(asked.group_id.view());
+  ClassicGroup& group = *find_live(asked.group_id.view());
   ErrorCode error = group.check_member(id, asked.group_instance_id);
   if (error == ErrorCode::none && asked.generation_id != group.generation) error = ErrorCode::illegal_generation;
   if (error == ErrorCode::none &&
       (differs(asked.protocol_type, group.protocol_type) || differs(asked.protocol_name, group.protocol))) {
     error = ErrorCode::inconsistent_group_protocol;
   }
-  if (error == ErrorCode::none && group.state == LiveState::preparing) error = ErrorCode::rebalance_in_progress;
+  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
   if (error != ErrorCode::none) return refuse_sync(journal_, std::move(reply), error);
 
   group.unsynced.erase(std::string(id));
-  LiveMember& member = *group.find(id);
+  ClassicMember& member = *group.find(id);
   heard_of(group, member);
-  if (group.state == LiveState::stable) {
+  if (group.state == ClassicGroupState::stable) {
     answer_sync(group, member, std::move(reply));
   } else {
     if (member.syncing != nullptr) {
@@ -42,12 +42,12 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& asked, GroupReplyPtr repl
   schedule(group);
 }
 
-void ClassicGroups::take_assignment(LiveGroup& group, const wire::SyncGroupRequest& asked) {
+void ClassicGroups::take_assignment(ClassicGroup& group, const wire::SyncGroupRequest& asked) {
   for (const auto& assigned : asked.assignments) {
-    LiveMember* member = group.find(assigned.member_id.view());
+    ClassicMember* member = group.find(assigned.member_id.view());
     if (member != nullptr) member->assignment = assigned.assignment.view().text();
   }
-  group.state = LiveState::stable;
+  group.state = ClassicGroupState::stable;
   group.since = wall_;
   CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
@@ -63,7 +63,7 @@ void ClassicGroups::take_assignment(LiveGroup& group, const wire::SyncGroupReque
   }
 }
 
-void ClassicGroups::answer_sync(const LiveGroup& group, const LiveMember& member, GroupReplyPtr reply) {
+void ClassicGroups::answer_sync(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply) {
   wire::SyncGroupResponse response;
   response.protocol_type = wire::String(std::string_view(*group.protocol_type));
   response.protocol_name = wire::String(std::string_view(*group.protocol));
@@ -71,7 +71,7 @@ void ClassicGroups::answer_sync(const LiveGroup& group, const LiveMember& member
   answer_with(response, journal_, std::move(reply));
 }
 
-void ClassicGroups::refuse_syncing(LiveGroup& group, ErrorCode error) {
+void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
   for (auto& [id, member] : group.members) {
     member.assignment.clear();
     if (member.syncing == nullptr) continue;

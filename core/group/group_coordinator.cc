@@ -57,7 +57,7 @@ void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& asked, Gr
 }
 
 OffsetUse GroupCoordinator::use_of_offsets(std::string_view id) const {
-  const LiveGroup* group = classic_.find(id);
+  const ClassicGroup* group = classic_.find(id);
   OffsetUse use;
   use.reads = [this, group, id](std::string_view topic) {
     return (group != nullptr && group->reads(topic)) || consumers_.reads(id, topic);
@@ -103,8 +103,8 @@ void GroupCoordinator::leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr
 void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& asked, const GroupClient& client,
                                           GroupReplyPtr reply) {
   const std::string id(asked.group_id.view());
-  const LiveGroup* classic = classic_.find(id);
-  bool is_classic = classic != nullptr && (classic->state != LiveState::empty || !classic->pending.empty());
+  const ClassicGroup* classic = classic_.find(id);
+  bool is_classic = classic != nullptr && (classic->state != ClassicGroupState::empty || !classic->pending.empty());
   if (classic != nullptr && asked.member_epoch == 0 && consumers_.is_sound(asked, reply->version())) {
     is_classic = !make_way_for_consumers(id);
   }
@@ -147,8 +147,8 @@ void GroupCoordinator::expire() {
   for (const std::string& id : groups) {
     if (!offsets_.expire(id, use_of_offsets(id), wall_)) return;
     if (offsets_.has(id)) continue;
-    const LiveGroup* group = classic_.find(id);
-    const bool is_unused = group != nullptr && group->state == LiveState::empty && group->pending.empty();
+    const ClassicGroup* group = classic_.find(id);
+    const bool is_unused = group != nullptr && group->state == ClassicGroupState::empty && group->pending.empty();
     if (is_unused && classic_.remove(id) != ErrorCode::none) return;
     const bool is_deserted = consumers_.has(id) && consumers_.is_empty(id);
     if (is_deserted && remove_consumer_group(id) != ErrorCode::none) return;

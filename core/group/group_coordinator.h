@@ -82,7 +82,7 @@ class GroupCoordinator final : public CoordinatorShard {
 
   [[nodiscard]] const GroupState& hard() const { return hard_; }
   [[nodiscard]] const ConsumerGroups& consumers() const { return consumers_; }
-  [[nodiscard]] const LiveGroup* live_group(std::string_view id) const { return classic_.find(id); }
+  [[nodiscard]] const ClassicGroup* classic_group(std::string_view id) const { return classic_.find(id); }
 
   // --- Tenant
   bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
@@ -108,7 +108,7 @@ class GroupCoordinator final : public CoordinatorShard {
 
   // migration.cc
   [[nodiscard]] bool make_way_for_consumers(const std::string& group);
-  bool upgrade(const LiveGroup& group);
+  bool upgrade(const ClassicGroup& group);
   bool downgrade_without(std::string_view group, std::string_view leaving);
 
   GroupContext& context_;

@@ -22,7 +22,7 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
                                 wire::DescribeGroupsResponse::Group& told) const {
   constexpr wire::Version kNotFoundSince = 6;
   told.group_id = id;
-  if (const LiveGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, told);
+  if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, told);
   // A client that commits offsets without being a member makes a group, which has only offsets.
   const bool has_only_offsets = !consumers_.has(id) && hard_.has_offsets(id, true);
   told.group_state = has_only_offsets ? "Empty" : "Dead";

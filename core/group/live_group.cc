@@ -7,29 +7,29 @@
 
 namespace ottla {
 
-std::string_view text(LiveState state) {
+std::string_view text(ClassicGroupState state) {
   switch (state) {
-    case LiveState::empty: return "Empty";
-    case LiveState::preparing: return "PreparingRebalance";
-    case LiveState::completing: return "CompletingRebalance";
-    case LiveState::stable: return "Stable";
+    case ClassicGroupState::empty: return "Empty";
+    case ClassicGroupState::preparing: return "PreparingRebalance";
+    case ClassicGroupState::completing: return "CompletingRebalance";
+    case ClassicGroupState::stable: return "Stable";
   }
   OTTLA_UNREACHABLE("a state without a text");
 }
 
-std::string_view LiveMember::metadata(std::string_view protocol) const {
+std::string_view ClassicMember::metadata(std::string_view protocol) const {
   for (const Protocol& one : protocols) {
     if (one.name == protocol) return one.metadata;
   }
   return {};
 }
 
-bool LiveMember::offers(std::string_view protocol) const {
+bool ClassicMember::offers(std::string_view protocol) const {
   return std::any_of(protocols.begin(), protocols.end(), [&](const Protocol& one) { return one.name == protocol; });
 }
 
-LiveGroup::LiveGroup(std::string id, const ClassicGroupRecord& group, Instant now) : id_(std::move(id)) {
-  state = group.members.empty() ? LiveState::empty : LiveState::stable;
+ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now) : id_(std::move(id)) {
+  state = group.members.empty() ? ClassicGroupState::empty : ClassicGroupState::stable;
   generation = group.generation;
   if (!group.protocol_type.empty()) protocol_type = group.protocol_type;
   protocol = group.protocol;
@@ -37,7 +37,7 @@ LiveGroup::LiveGroup(std::string id, const ClassicGroupRecord& group, Instant no
     protocol = "";  // no coordinator writes such a record, but one must not end the process
   since = group.since;
   for (const ClassicMemberRecord& written : group.members) {
-    LiveMember member;
+    ClassicMember member;
     member.id = written.id;
     member.instance = written.instance;
     member.client_id = written.client_id;
@@ -53,16 +53,16 @@ LiveGroup::LiveGroup(std::string id, const ClassicGroupRecord& group, Instant no
   note_topics();
 }
 
-std::optional<LiveGroup> LiveGroup::of_members(std::string id, int32_t generation, std::vector<LiveMember> members,
+std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
                                                Timestamp wall) {
   const auto& offered = members.front().protocols;
-  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const LiveMember::Protocol& one) {
-    return std::all_of(members.begin(), members.end(), [&](const LiveMember& other) { return other.offers(one.name); });
+  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& one) {
+    return std::all_of(members.begin(), members.end(), [&](const ClassicMember& other) { return other.offers(one.name); });
   });
   if (!shared) return std::nullopt;
-  LiveGroup group(std::move(id));
-  for (LiveMember& member : members) group.add(std::move(member), "consumer");
-  group.state = LiveState::stable;
+  ClassicGroup group(std::move(id));
+  for (ClassicMember& member : members) group.add(std::move(member), "consumer");
+  group.state = ClassicGroupState::stable;
   group.generation = generation;
   group.protocol = group.choose_protocol();
   group.since = wall;
@@ -70,12 +70,12 @@ std::optional<LiveGroup> LiveGroup::of_members(std::string id, int32_t generatio
   return group;
 }
 
-LiveMember* LiveGroup::find(std::string_view member) {
+ClassicMember* ClassicGroup::find(std::string_view member) {
   const auto found = members.find(member);
   return found == members.end() ? nullptr : &found->second;
 }
 
-ErrorCode LiveGroup::check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const {
+ErrorCode ClassicGroup::check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const {
   if (instance) {
     const auto known = statics.find(instance->view());
     if (known == statics.end()) return ErrorCode::unknown_member_id;
@@ -84,16 +84,16 @@ ErrorCode LiveGroup::check_member(std::string_view member, const wire::Nullable<
   return members.contains(member) ? ErrorCode::none : ErrorCode::unknown_member_id;
 }
 
-bool LiveGroup::offsets_may_expire() const {
-  if (!protocol_type || state == LiveState::empty) return true;
-  return uses_consumer_protocol() && topics.has_value() && state == LiveState::stable;
+bool ClassicGroup::offsets_may_expire() const {
+  if (!protocol_type || state == ClassicGroupState::empty) return true;
+  return uses_consumer_protocol() && topics.has_value() && state == ClassicGroupState::stable;
 }
 
-Timestamp LiveGroup::empty_since() const {
-  return protocol_type && state == LiveState::empty ? since : Timestamp::none();
+Timestamp ClassicGroup::empty_since() const {
+  return protocol_type && state == ClassicGroupState::empty ? since : Timestamp::none();
 }
 
-bool LiveGroup::can_take(std::string_view type, const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
+bool ClassicGroup::can_take(std::string_view type, const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
   if (members.empty()) return !type.empty() && !offered.empty();
   if (protocol_type != type) return false;
   return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& one) {
@@ -102,18 +102,18 @@ bool LiveGroup::can_take(std::string_view type, const wire::Array<wire::JoinGrou
   });
 }
 
-size_t LiveGroup::joined_count() const {
+size_t ClassicGroup::joined_count() const {
   return static_cast<size_t>(
       std::count_if(members.begin(), members.end(), [](const auto& entry) { return entry.second.joining != nullptr; }));
 }
 
-Duration LiveGroup::rebalance_timeout() const {
+Duration ClassicGroup::rebalance_timeout() const {
   Duration longest;
   for (const auto& [id, member] : members) longest = std::max(longest, member.rebalance_timeout);
   return longest;
 }
 
-LiveMember& LiveGroup::add(LiveMember member, std::string_view type) {
+ClassicMember& ClassicGroup::add(ClassicMember member, std::string_view type) {
   if (members.empty()) protocol_type = std::string(type);
   if (!leader) leader = member.id;
   if (member.instance) statics[*member.instance] = member.id;
@@ -122,12 +122,12 @@ LiveMember& LiveGroup::add(LiveMember member, std::string_view type) {
   return members[id] = std::move(member);
 }
 
-void LiveGroup::remove(std::string_view member) {
+void ClassicGroup::remove(std::string_view member) {
   if (const auto given = pending.find(member); given != pending.end()) pending.erase(given);
   if (const auto unheard = unsynced.find(member); unheard != unsynced.end()) unsynced.erase(unheard);
   const auto found = members.find(member);
   if (found == members.end()) return;
-  const LiveMember& gone = found->second;
+  const ClassicMember& gone = found->second;
   if (gone.instance && statics[*gone.instance] == gone.id) statics.erase(*gone.instance);
   const bool led = is_leader(member);
   members.erase(found);
@@ -136,7 +136,7 @@ void LiveGroup::remove(std::string_view member) {
   if (!members.empty()) leader = members.begin()->first;
 }
 
-LiveMember& LiveGroup::rename(const std::string& member, const std::string& to) {
+ClassicMember& ClassicGroup::rename(const std::string& member, const std::string& to) {
   auto node = members.extract(member);
   node.key() = to;
   node.mapped().id = to;
@@ -146,7 +146,7 @@ LiveMember& LiveGroup::rename(const std::string& member, const std::string& to) 
   return members.insert(std::move(node)).position->second;
 }
 
-bool LiveGroup::elect_joined_leader() {
+bool ClassicGroup::elect_joined_leader() {
   if (leader && members.at(*leader).joining != nullptr) return true;
   for (const auto& [id, member] : members) {
     if (member.joining == nullptr) continue;
@@ -158,10 +158,10 @@ bool LiveGroup::elect_joined_leader() {
 
 // Each member votes for the protocol that it wants most, among those that every member offers. When votes are equal,
 // the first name wins.
-std::string LiveGroup::choose_protocol() const {
+std::string ClassicGroup::choose_protocol() const {
   std::map<std::string, size_t, std::less<>> votes;
   for (const auto& [id, member] : members) {
-    for (const LiveMember::Protocol& protocol_offered : member.protocols) {
+    for (const ClassicMember::Protocol& protocol_offered : member.protocols) {
       const bool all = std::all_of(members.begin(), members.end(),
                                    [&](const auto& other) { return other.second.offers(protocol_offered.name); });
       if (!all) continue;
@@ -174,23 +174,23 @@ std::string LiveGroup::choose_protocol() const {
       ->first;
 }
 
-void LiveGroup::begin_generation(Timestamp wall) {
+void ClassicGroup::begin_generation(Timestamp wall) {
   generation = generation == INT32_MAX ? 1 : generation + 1;
   initial = false;
   unsynced.clear();
   since = wall;
   if (members.empty()) {
-    state = LiveState::empty;
+    state = ClassicGroupState::empty;
     protocol.reset();
     leader.reset();
   } else {
-    state = LiveState::completing;
+    state = ClassicGroupState::completing;
     protocol = choose_protocol();
   }
   note_topics();
 }
 
-void LiveGroup::note_topics() {
+void ClassicGroup::note_topics() {
   topics.reset();
   if (!uses_consumer_protocol()) return;
   topics.emplace();
@@ -201,7 +201,7 @@ void LiveGroup::note_topics() {
   }
 }
 
-ClassicGroupRecord LiveGroup::record() const {
+ClassicGroupRecord ClassicGroup::record() const {
   ClassicGroupRecord group{.protocol_type = protocol_type.value_or(""),
                      .generation = generation,
                      .protocol = protocol,
@@ -221,7 +221,7 @@ ClassicGroupRecord LiveGroup::record() const {
   return group;
 }
 
-Instant LiveGroup::next_deadline() const {
+Instant ClassicGroup::next_deadline() const {
   Instant next = std::min(join_deadline, sync_deadline);
   for (const auto& [id, member] : members) next = std::min(next, member.expires);
   for (const auto& [id, until] : pending) next = std::min(next, until);

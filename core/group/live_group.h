@@ -21,10 +21,10 @@
 
 namespace ottla {
 
-enum class LiveState : uint8_t { empty, preparing, completing, stable };
-std::string_view text(LiveState state);  // as Kafka's tools print it: "PreparingRebalance"
+enum class ClassicGroupState : uint8_t { empty, preparing, completing, stable };
+std::string_view text(ClassicGroupState state);  // as Kafka's tools print it: "PreparingRebalance"
 
-struct LiveMember {
+struct ClassicMember {
   using Protocol = ClassicMemberMetadata::Protocol;
 
   std::string id;
@@ -45,18 +45,18 @@ struct LiveMember {
   [[nodiscard]] bool offers(std::string_view protocol) const;
 };
 
-class LiveGroup {
+class ClassicGroup {
  public:
-  explicit LiveGroup(std::string id) : id_(std::move(id)) {}
+  explicit ClassicGroup(std::string id) : id_(std::move(id)) {}
   // As it was written. Every member has a session from `now` on.
-  LiveGroup(std::string id, const ClassicGroupRecord& group, Instant now);
+  ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now);
   // A stable group of type "consumer". Nothing: the members have no protocol in common.
-  static std::optional<LiveGroup> of_members(std::string id, int32_t generation, std::vector<LiveMember> members,
+  static std::optional<ClassicGroup> of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
                                              Timestamp wall);
 
   [[nodiscard]] const std::string& id() const { return id_; }
 
-  LiveState state = LiveState::empty;
+  ClassicGroupState state = ClassicGroupState::empty;
   bool initial = false;      // preparing, and was empty before: waits for more members even when all have joined
   bool member_came = false;  // during this part of the initial wait
   Duration initial_left;     // how much longer the initial wait may become
@@ -65,7 +65,7 @@ class LiveGroup {
   std::optional<std::string> protocol;
   std::optional<std::string> leader;
   Timestamp since = Timestamp::none();  // when it came into its state
-  std::map<std::string, LiveMember, std::less<>> members;
+  std::map<std::string, ClassicMember, std::less<>> members;
   std::map<std::string, std::string, std::less<>> statics;  // member id by instance id
   std::map<std::string, Instant, std::less<>> pending;  // ids given to clients that have yet to join, each with its end
   std::set<std::string, std::less<>> unsynced;          // members that have not sent SyncGroup in this generation
@@ -74,7 +74,7 @@ class LiveGroup {
   Instant sync_deadline = Instant::never();
   Instant wake = Instant::never();  // when ClassicGroups looks after it next
 
-  [[nodiscard]] LiveMember* find(std::string_view member);
+  [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }
   // none, unknown_member_id, fenced_instance_id.
   [[nodiscard]] ErrorCode check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const;
@@ -97,10 +97,10 @@ class LiveGroup {
   [[nodiscard]] bool all_joined() const { return joined_count() == members.size() && pending.empty(); }
   [[nodiscard]] Duration rebalance_timeout() const;  // the longest of any member
 
-  LiveMember& add(LiveMember member, std::string_view type);
+  ClassicMember& add(ClassicMember member, std::string_view type);
   void remove(std::string_view member);
   // A static member came back under a new id.
-  LiveMember& rename(const std::string& member, const std::string& to);
+  ClassicMember& rename(const std::string& member, const std::string& to);
   // Makes a member that has joined the leader. False: none has.
   bool elect_joined_leader();
   void begin_generation(Timestamp wall);

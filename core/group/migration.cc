@@ -14,13 +14,13 @@ namespace ottla {
 
 // A member of the consumer protocol wants to join a group that is classic. True: the group is not in its way any more.
 bool GroupCoordinator::make_way_for_consumers(const std::string& id) {
-  const LiveGroup& group = *classic_.find(id);
+  const ClassicGroup& group = *classic_.find(id);
   if (!group.members.empty()) return upgrade(group);
-  const bool is_unused = group.state == LiveState::empty && group.pending.empty();
+  const bool is_unused = group.state == ClassicGroupState::empty && group.pending.empty();
   return (context_.settings.may_upgrade || is_unused) && classic_.remove(id) == ErrorCode::none;
 }
 
-bool GroupCoordinator::upgrade(const LiveGroup& group) {
+bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   if (!context_.settings.may_upgrade || !group.uses_consumer_protocol() ||
       group.members.size() > context_.settings.consumer_size_max) {
     return false;
@@ -76,11 +76,11 @@ bool GroupCoordinator::upgrade(const LiveGroup& group) {
 
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
   if (!context_.settings.may_downgrade || !consumers_.has_only_classic_but(group, leaving)) return false;
-  std::vector<LiveMember> members;
+  std::vector<ClassicMember> members;
   hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
     if (key.group != group) return false;
     if (key.member == leaving) return true;
-    LiveMember& member = members.emplace_back();
+    ClassicMember& member = members.emplace_back();
     member.id = key.member;
     member.instance = was.instance;
     member.client_id = was.client_id;
@@ -100,7 +100,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     return true;
   });
   const int32_t epoch = hard_.consumer_groups.find(group)->epoch;
-  std::optional<LiveGroup> made = LiveGroup::of_members(std::string(group), epoch, std::move(members), wall_);
+  std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
 
   CoordinatorRecords records;

@@ -97,7 +97,7 @@ TEST(ClassicGroupRecord, a_member_that_does_not_join_again_in_time_is_removed) {
   EXPECT_FALSE(third->answered());
   fixture.pass(Duration::from_s(2));
   EXPECT_EQ(member_of({}, third).generation, members[0].generation + 1);
-  EXPECT_EQ(fixture.groups().live_group("g")->members.size(), 2U);
+  EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 2U);
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::unknown_member_id);
   EXPECT_EQ(again->read<Joined>().members.size() + third->read<Joined>().members.size(), 2U) << "one of them leads";
 }
@@ -151,9 +151,9 @@ TEST(ClassicGroupRecord, old_clients_join_without_asking_for_an_id_first) {
 TEST(ClassicGroupRecord, a_member_id_expires_when_no_client_joins_with_it) {
   GroupFixture fixture;
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
-  ASSERT_NE(fixture.groups().live_group("g"), nullptr);
+  ASSERT_NE(fixture.groups().classic_group("g"), nullptr);
   fixture.pass(Duration::from_s(11));
-  EXPECT_EQ(fixture.groups().live_group("g"), nullptr) << "the group is dropped with it";
+  EXPECT_EQ(fixture.groups().classic_group("g"), nullptr) << "the group is dropped with it";
 }
 
 // Nothing has to be committed for this answer. So it goes out at once, and the request's memory is released.
@@ -161,7 +161,7 @@ TEST(ClassicGroupRecord, a_group_is_dropped_when_its_only_client_leaves_before_i
   GroupFixture fixture;
   const auto asked = fixture.join({});
   fixture.leave("g", {{std::string(asked->read<Joined>().member_id.view()), std::nullopt}});
-  EXPECT_EQ(fixture.groups().live_group("g"), nullptr);
+  EXPECT_EQ(fixture.groups().classic_group("g"), nullptr);
 }
 
 TEST(ClassicGroupRecord, invalid_requests_are_refused) {
@@ -312,7 +312,7 @@ TEST(StaticMember, keeps_its_place_through_a_rebalance_while_its_session_lasts) 
   fixture.join({.member = follower.id, .session_ms = 300'000});
   fixture.pass(Duration::from_s(61));
   ASSERT_TRUE(third->answered());
-  EXPECT_EQ(fixture.groups().live_group("g")->members.size(), 3U);
+  EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 3U);
 }
 
 TEST(StaticMember, can_be_removed_by_an_administrator_who_names_its_instance_id) {

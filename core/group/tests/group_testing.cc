@@ -186,11 +186,11 @@ std::vector<Member> GroupFixture::stable_group(size_t count, const JoinAs& as) {
     assignments.emplace_back(members.back().id, "part of " + members.back().id);
   }
   for (const Member& member : members) {
-    const bool leads = joins[0]->answers == 1 && groups().live_group(as.group)->is_leader(member.id);
+    const bool leads = joins[0]->answers == 1 && groups().classic_group(as.group)->is_leader(member.id);
     sync(member, leads ? assignments : std::vector<std::pair<std::string, std::string>>());
   }
   std::stable_partition(members.begin(), members.end(),
-                        [&](const Member& member) { return groups().live_group(as.group)->is_leader(member.id); });
+                        [&](const Member& member) { return groups().classic_group(as.group)->is_leader(member.id); });
   EXPECT_EQ(state_of(as.group), "Stable");
   return members;
 }

@@ -45,7 +45,7 @@ std::vector<std::string> GroupHistory::members() const {
     if (key.group == group_) found.push_back(one.client_id);
     return key.group == group_;
   });
-  const LiveGroup* classic = group->live_group(group_);
+  const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
   for (const auto& [id, one] : classic->members) found.push_back(one.client_id);
   return found;
