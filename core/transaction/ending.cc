@@ -65,7 +65,7 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
   const TransactionPtr next = find(id);
   ProducerIdAndEpoch goes_on{next->producer, next->epoch};
   if (next->next_producer != kNoProducer) goes_on = {next->next_producer, ProducerEpoch(0)};
-  say(std::move(reply), TransactionAnswer{error, goes_on});
+  say(std::move(reply), TransactionResult{error, goes_on});
 }
 
 // Waits for the decision to be committed, and then has the markers sent.

@@ -69,7 +69,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
   next.started_at = Timestamp::none();
   const ErrorCode error = write(id, next);
   if (error != ErrorCode::none) return say(std::move(reply), error);
-  say(std::move(reply), TransactionAnswer{error, {next.producer, next.epoch}});
+  say(std::move(reply), TransactionResult{error, {next.producer, next.epoch}});
 }
 
 }  // namespace ottla

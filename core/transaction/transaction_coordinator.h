@@ -34,7 +34,7 @@
 
 namespace ottla {
 
-struct TransactionAnswer {
+struct TransactionResult {
   ErrorCode error = ErrorCode::none;
   // The id and epoch that the producer has from now on; unset with an error, and for add_partitions().
   ProducerIdAndEpoch producer = {};
@@ -43,7 +43,7 @@ struct TransactionAnswer {
 // Answered once: the runtime either sends what was prepared, or refuses.
 class TransactionReply : public Reply {
  public:
-  virtual void prepare(const TransactionAnswer& answer) = 0;
+  virtual void prepare(const TransactionResult& answer) = 0;
 };
 using TransactionReplyPtr = std::unique_ptr<TransactionReply>;
 
@@ -126,11 +126,11 @@ class TransactionCoordinator final : public CoordinatorShard {
   void wake_at(std::string_view id, Instant at);
   void make_soft();
 
-  void say(TransactionReplyPtr reply, const TransactionAnswer& answer) {
+  void say(TransactionReplyPtr reply, const TransactionResult& answer) {
     reply->prepare(answer);
     journal_.answer(std::move(reply));
   }
-  void say(TransactionReplyPtr reply, ErrorCode error) { say(std::move(reply), TransactionAnswer{error}); }
+  void say(TransactionReplyPtr reply, ErrorCode error) { say(std::move(reply), TransactionResult{error}); }
 
   // ending.cc
   struct Decision {

@@ -15,7 +15,7 @@ using Asked = wire::InitProducerIdRequest;
 
 constexpr wire::Version kFencedSince = 4;
 
-void say(Request& request, const Asked&, const TransactionAnswer& told) {
+void say(Request& request, const Asked&, const TransactionResult& told) {
   wire::InitProducerIdResponse answer;
   answer.error_code = static_cast<int16_t>(error_for(request, told.error, kFencedSince));
   answer.producer_id = told.producer.producer.value();

@@ -99,7 +99,7 @@ class OneAdded final : public TransactionReply {
  public:
   OneAdded(Services& services, LogNumber log, std::shared_ptr<Whole> whole, size_t transaction)
       : services_(services), log_(log), whole_(std::move(whole)), transaction_(transaction) {}
-  void prepare(const TransactionAnswer& answer) override { error_ = answer.error; }
+  void prepare(const TransactionResult& answer) override { error_ = answer.error; }
   void send() override {
     tell_when_sure(services_, log_, error_, [whole = whole_, transaction = transaction_](ErrorCode error) {
       whole->tell_all(transaction, error);

@@ -14,7 +14,7 @@ using Asked = wire::AddOffsetsToTxnRequest;
 
 constexpr wire::Version kFencedSince = 2;
 
-void say(Request& request, const Asked&, const TransactionAnswer& told) {
+void say(Request& request, const Asked&, const TransactionResult& told) {
   wire::AddOffsetsToTxnResponse answer;
   answer.error_code = static_cast<int16_t>(error_for(request, told.error, kFencedSince));
   request.answer(answer);

@@ -13,7 +13,7 @@ using Asked = wire::EndTxnRequest;
 constexpr wire::Version kFencedSince = 2;
 constexpr wire::Version kV2Since = 5;
 
-void say(Request& request, const Asked&, const TransactionAnswer& told) {
+void say(Request& request, const Asked&, const TransactionResult& told) {
   wire::EndTxnResponse answer;
   answer.error_code = static_cast<int16_t>(error_for(request, told.error, kFencedSince));
   if (request.version() >= kV2Since) {

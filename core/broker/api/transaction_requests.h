@@ -20,7 +20,7 @@ inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
 
 // Answers a request in its API's own form, with an error or without.
 template <class M>
-using SayTransaction = void (*)(Request& request, const M& asked, const TransactionAnswer& answer);
+using SayTransaction = void (*)(Request& request, const M& asked, const TransactionResult& answer);
 
 template <class M>
 class TransactionRequest final : public TransactionReply {
@@ -28,7 +28,7 @@ class TransactionRequest final : public TransactionReply {
   // `log` is the one of the coordinator's partition.
   TransactionRequest(Services& services, LogNumber log, RequestPtr request, const M& asked, SayTransaction<M> say)
       : services_(services), log_(log), request_(std::move(request)), asked_(asked), say_(say) {}
-  void prepare(const TransactionAnswer& answer) override { answer_ = answer; }
+  void prepare(const TransactionResult& answer) override { answer_ = answer; }
   void send() override {
     if (answer_.error == ErrorCode::none) return say_(*request_, asked_, answer_);
     tell_when_sure(services_, log_, answer_.error,
@@ -44,7 +44,7 @@ class TransactionRequest final : public TransactionReply {
   RequestPtr request_;
   const M& asked_;  // in the request's arena
   SayTransaction<M> say_;
-  TransactionAnswer answer_;
+  TransactionResult answer_;
 };
 
 // Parks the request until some load has ended, and then begins it again.

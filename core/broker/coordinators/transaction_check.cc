@@ -57,7 +57,7 @@ class Checking : public std::enable_shared_from_this<Checking> {
   class Added final : public TransactionReply {
    public:
     explicit Added(std::shared_ptr<Checking> asker) : asker_(std::move(asker)) {}
-    void prepare(const TransactionAnswer& answer) override { error_ = answer.error; }
+    void prepare(const TransactionResult& answer) override { error_ = answer.error; }
     void send() override { asker_->added(error_); }
     void refuse(ErrorCode error) override { asker_->added(error); }
 

@@ -9,7 +9,7 @@ namespace ottla::transaction_testing {
 class TestReply final : public TransactionReply {
  public:
   explicit TestReply(QuestionPtr question) : question_(std::move(question)) {}
-  void prepare(const TransactionAnswer& answer) override { question_->answer_ = answer; }
+  void prepare(const TransactionResult& answer) override { question_->answer_ = answer; }
   void send() override { ++question_->answers_; }
   void refuse(ErrorCode error) override {
     ++question_->answers_;

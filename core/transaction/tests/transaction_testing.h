@@ -35,7 +35,7 @@ class Question {
  private:
   friend class TestReply;
   int answers_ = 0;
-  TransactionAnswer answer_;
+  TransactionResult answer_;
 };
 using QuestionPtr = std::shared_ptr<Question>;
 
