@@ -4,7 +4,6 @@
 #include <charconv>
 #include <utility>
 
-#include "core/access/planted_bugs.h"
 #include "core/base/base64.h"
 
 namespace ottla {
@@ -117,12 +116,11 @@ SaslStep ScramServer::begin(std::string_view said) {
   if (!user || user->empty() || user->size() > kUserNameSizeMax || !nonce || nonce->empty())
     return SaslStep::refuse("a malformed first message");
   user_ = *user;
-  if (!acts_for.empty() && acts_for != "a=" + std::string(*name) && !is_planted(AccessBug::acts_for_another))
+  if (!acts_for.empty() && acts_for != "a=" + std::string(*name))
     return SaslStep::refuse("wants to act for another user");
   if (rest.find("tokenauth=true") != rest.npos) return SaslStep::refuse("delegation tokens are not supported");
 
   credential_ = find_(user_);
-  if (is_planted(AccessBug::acts_for_another) && acts_for.starts_with("a=")) user_ = acts_for.substr(2);
   const std::string salt = credential_ ? credential_->salt : sign(hash_, secret_, user_).substr(0, kScramSaltSize);
   const int32_t iterations = credential_ ? credential_->iterations : kScramIterationsMin;
   client_nonce_ = *nonce;
@@ -135,8 +133,7 @@ SaslStep ScramServer::begin(std::string_view said) {
 
 SaslStep ScramServer::check(std::string_view said) {
   const size_t proof_at = said.rfind(",p=");
-  if (nonce_.empty() || messages_.empty() || proof_at == said.npos)
-    return SaslStep::refuse("a malformed last message");
+  if (nonce_.empty() || messages_.empty() || proof_at == said.npos) return SaslStep::refuse("a malformed last message");
   const std::string_view without_proof = said.substr(0, proof_at);
   std::string_view rest = without_proof;
   const auto header = take_attribute(rest, 'c');
@@ -145,8 +142,7 @@ SaslStep ScramServer::check(std::string_view said) {
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return SaslStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
-  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_ && !is_planted(AccessBug::nonce_not_compared))
-    return SaslStep::refuse("a message of another login");
+  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return SaslStep::refuse("a message of another login");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(
@@ -188,8 +184,7 @@ SaslStep ScramClient::take(std::string_view said) {
   if (!nonce || !nonce->starts_with(nonce_) || nonce->size() == nonce_.size() || !salt ||
       iterations < kScramIterationsMin || iterations > kScramIterationsMax)
     return SaslStep::refuse("the server's answer is malformed, or asks for too few iterations or too many");
-  const std::string salted =
-      text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
+  const std::string salted = text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
   const std::string client_key = sign(hash_, salted, "Client Key");
   const std::string last = "c=" + base64_encode(BytesView::of("n,,")) + ",r=" + std::string(*nonce);
   const std::string signed_text = first_ + "," + std::string(said) + "," + last;

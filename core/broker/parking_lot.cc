@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "core/base/assert.h"
-#include "core/broker/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -217,7 +216,7 @@ void ParkingLot::answered(ControllerReply answer, Offset image_end) {
   if (waiting == nullptr) return;
   const ParkedId id = *waiting;
   asked_.erase(answer.id);
-  if (answer.response.applied_end > image_end && !is_planted(BrokerBug::answered_before_known)) {
+  if (answer.response.applied_end > image_end) {
     wait_for_image_.push_back({.end = answer.response.applied_end, .id = id, .response = std::move(answer.response)});
     return;
   }

@@ -5,7 +5,6 @@
 
 #include "core/base/crc32c.h"
 #include "core/base/endian.h"
-#include "core/cleanup/planted_bugs.h"
 #include "core/record/record_iterator.h"
 
 namespace ottla {
@@ -25,11 +24,9 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
     OTTLA_TRY(const auto type, control_type(batch));
     const CompactionTransactions::Marker marker = transactions_.meet_marker(batch, type);
     still_aborted = marker.still_aborted;
-    const bool may_go = marker.discardable || is_planted(CleanupBug::marker_dropped_early);
-    const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now >= *old_horizon) ||
-                     is_planted(CleanupBug::marker_dropped_early);
-    discards = may_go && due && batch.last_offset() < rules_.read_from;
-    wants_horizon = may_go && !due;
+    const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now >= *old_horizon);
+    discards = marker.discardable && due && batch.last_offset() < rules_.read_from;
+    wants_horizon = marker.discardable && !due;
     if (discards) forget(batch.last_offset());
   } else {
     discards = transactions_.meet_data(batch);
@@ -125,7 +122,7 @@ bool BatchFilter::keeps(const BatchView& batch, const RecordView& record) {
   if (newest.has_value() && record.offset() < *newest) return false;
   if (record.has_value()) return true;
   const std::optional<Timestamp> horizon = batch.delete_horizon();
-  const bool due = (horizon.has_value() && rules_.now >= *horizon) || is_planted(CleanupBug::tombstone_dropped_early);
+  const bool due = horizon.has_value() && rules_.now >= *horizon;
   if (!due || record.offset() >= rules_.read_from) return true;
   marks_.hit(Mark::tombstone_dropped);
   forget(record.offset());
@@ -179,7 +176,7 @@ BatchFilter::Outcome BatchFilter::pass_on(const BatchView& batch, BytesBuffer& o
 
 BytesView BatchFilter::leave_nothing(const BatchView& batch, BytesBuffer& out) {
   const size_t start = out.size();
-  if (is_last_of_producer(batch) && !is_planted(CleanupBug::producer_forgotten)) {
+  if (is_last_of_producer(batch)) {
     marks_.hit(Mark::empty_batch_kept);
     append_emptied_batch(batch, out);
   }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/cleanup/planted_bugs.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/companions.h"
 #include "core/log/files/replacement_note.h"
@@ -57,10 +56,7 @@ void CompactionPass::run_phase() {
       progress_ = Progress::finished;
       return;
     case Phase::copying: return source_ == group().end ? note(close_copy()) : copy_step();
-    case Phase::syncing:
-      phase_ = Phase::marking;
-      if constexpr (is_planted(CleanupBug::swap_without_sync)) return;
-      return note(compacted_file_->sync());
+    case Phase::syncing: phase_ = Phase::marking; return note(compacted_file_->sync());
     case Phase::marking: return note(mark_group());
     case Phase::over: break;
   }
@@ -141,7 +137,7 @@ void CompactionPass::map_batch(const BatchView& batch) {
       if (const auto read = read_control_key(*record.key()); read.ok()) type = *read;
     }
     (void)map_transactions_->meet_marker(batch, type);
-  } else if (!map_transactions_->meet_data(batch) || is_planted(CleanupBug::aborted_record_supersedes)) {
+  } else if (!map_transactions_->meet_data(batch)) {
     RecordIterator records(batch, scratch_);
     RecordView record;
     for (;;) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/client/planted_bugs.h"
 #include "core/wire/messages/12_heartbeat.h"
 #include "core/wire/messages/13_leave_group.h"
 
@@ -120,14 +119,12 @@ bool ClassicGroupProtocol::obeys(ErrorCode error) {
 
 // --- Joining
 
-bool ClassicGroupProtocol::may_join() const {
-  return cooperative_ || me_.has.empty() || is_planted(ClientBug::joins_with_partitions);
-}
+bool ClassicGroupProtocol::may_join() const { return cooperative_ || me_.has.empty(); }
 
 void ClassicGroupProtocol::join_again() {
   step_ = Step::joins;
   next_ = talk_.now();
-  if (cooperative_ || is_planted(ClientBug::joins_with_partitions)) return;
+  if (cooperative_) return;
   me_.assigned.clear();
   me_.has_assignment = false;
 }

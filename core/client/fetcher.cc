@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/client/planted_bugs.h"
 #include "core/wire/messages/01_fetch.h"
 
 namespace ottla {
@@ -52,7 +51,6 @@ void Fetcher::remove(const TopicPartition& partition) {
 }
 
 void Fetcher::drop_fetched(const TopicPartition& partition) {
-  if (is_planted(ClientBug::old_fetches_kept)) return;
   std::erase_if(inbox_, [&](const Fetched& fetched) {
     const bool drops = fetched.partition == partition;
     if (drops) inbox_size_ -= fetched.records.size();
@@ -209,7 +207,8 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   request.forgotten_topics_data = forgotten;
   if (*version >= kRackSince && !has_end) request.rack_id = std::string_view(options_.rack);
   session.in_flight = network_.send(
-      broker, request, *version, [this, broker, asked](const ClientResponse& answer) { answered(broker, answer, asked); },
+      broker, request, *version,
+      [this, broker, asked](const ClientResponse& answer) { answered(broker, answer, asked); },
       Duration::from_ms(request.max_wait_ms));
   session.told = std::move(wanted);
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/client/planted_bugs.h"
-
 namespace ottla {
 namespace {
 
@@ -55,7 +53,8 @@ Instant GroupConsumer::next_deadline() const {
   Instant next = std::min(member_.next_deadline(), fetcher_.next_deadline());
   if (options_.auto_commit && !committing_) next = std::min(next, next_commit_);
   if (give_up_until_) next = std::min(next, *give_up_until_);
-  if (presence_ == Presence::in && !chooses() && !is_awaited_) next = std::min(next, *seen_ + options_.poll_interval_max);
+  if (presence_ == Presence::in && !chooses() && !is_awaited_)
+    next = std::min(next, *seen_ + options_.poll_interval_max);
   return next;
 }
 
@@ -218,7 +217,8 @@ void GroupConsumer::leave() {
 void GroupConsumer::look_for_caller() {
   if (presence_ == Presence::in) {
     if (is_awaited_) seen_ = network_.now();
-    if (chooses() || *seen_ + options_.poll_interval_max > network_.now()) return;  // without a group it holds up nobody
+    if (chooses() || *seen_ + options_.poll_interval_max > network_.now())
+      return;  // without a group it holds up nobody
     note_absence();
     presence_ = Presence::commits_last;
     if (options_.auto_commit && !committing_) commit_next();
@@ -260,9 +260,7 @@ MemberOffsets GroupConsumer::uncommitted() const {
   MemberOffsets offsets;
   for (const auto& [partition, place] : partitions_) {
     if (place.step != Step::reads) continue;
-    const Offset done = is_planted(ClientBug::fetched_counts_as_done)
-                            ? fetcher_.position(partition).value_or(place.hand.done())
-                            : place.hand.done();
+    const Offset done = place.hand.done();
     if (done > place.committed) offsets[partition] = done;
   }
   return offsets;

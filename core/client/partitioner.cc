@@ -1,7 +1,6 @@
 #include "core/client/partitioner.h"
 
 #include "core/base/assert.h"
-#include "core/client/planted_bugs.h"
 
 namespace ottla {
 
@@ -36,11 +35,7 @@ PartitionIndex Partitioner::choose(std::span<const ClientPartition> partitions, 
                                    size_t size, Prng& prng) {
   const size_t count = partitions.size();
   const auto has_leader = [&](size_t index) { return partitions[index].leader != kNoBroker; };
-  if (key && partitioning_ == Partitioning::by_key) {
-    const PartitionIndex chosen = partition_of_key(*key, count);
-    if (!is_planted(ClientBug::keys_follow_leaders) || has_leader(static_cast<size_t>(chosen.value()))) return chosen;
-    return PartitionIndex((chosen.value() + 1) % static_cast<int32_t>(count));
-  }
+  if (key && partitioning_ == Partitioning::by_key) return partition_of_key(*key, count);
   const bool in_turn = partitioning_ == Partitioning::round_robin;
   if (sticky_ >= count || taken_ >= batch_size_ || in_turn) {
     size_t next = in_turn && sticky_ < count ? (sticky_ + 1) % count : prng.below(count);

@@ -5,7 +5,6 @@
 
 #include "core/base/crc32c.h"
 #include "core/base/endian.h"
-#include "core/client/planted_bugs.h"
 #include "core/client/producer_lane.h"
 #include "core/wire/messages/22_init_producer_id.h"
 
@@ -238,7 +237,6 @@ void Producer::answered(Lane& lane, uint64_t number, ErrorCode error, Offset off
     lane.draining = true;
     lane.not_before = network_.now() + options_.pause;
     at->uncertain |= !too_early;
-    if (is_planted(ClientBug::retry_renews_sequence)) at->sequence = kNoSequence;
     return;
   }
   if (transactions_ != nullptr) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/client/planted_bugs.h"
-
 namespace ottla {
 
 void UnackedRecords::add(std::span<const int64_t> offsets, Offset next) {
@@ -12,7 +10,6 @@ void UnackedRecords::add(std::span<const int64_t> offsets, Offset next) {
 }
 
 void UnackedRecords::finish(Offset one) {
-  if (is_planted(ClientBug::earlier_count_as_done)) return finish_below(one + 1);
   if (!std::ranges::binary_search(left_, one.value())) return;
   finished_.insert(one.value());
   settle();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/controller/planted_bugs.h"
 #include "core/metadata/snapshot.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -14,7 +13,7 @@ namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
-constexpr size_t kReadSize = limits::kMiB;             // of one read of the log
+constexpr size_t kReadSize = limits::kMiB;                  // of one read of the log
 
 ControllerResponse refusal(ErrorCode code, std::string_view why) {
   ControllerResponse response;
@@ -165,7 +164,8 @@ void ControllerRuntime::reconcile() {
   if (rebalance) {
     balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
   }
-  const Outcome outcome = reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
+  const Outcome outcome =
+      reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
   if (!outcome.records.empty()) {
     (void)append(outcome.records);  // if the log takes nothing now, the next look finds the same
     return;
@@ -248,8 +248,8 @@ void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
       const std::string name = TopicPartition{topic.after->name, index}.text();
       const auto* left =
           before == nullptr ? nullptr : sessions_.recovery().find(topic.after->id, index, before->leader_epoch);
-      const auto copy =
-          left == nullptr ? std::map<BrokerId, UncleanRecovery::Candidate>::const_iterator() : left->copies.find(now.leader);
+      const auto copy = left == nullptr ? std::map<BrokerId, UncleanRecovery::Candidate>::const_iterator()
+                                        : left->copies.find(now.leader);
       if (left == nullptr || copy == left->copies.end()) {
         options_.sink->warn("elected a leader that may lack acknowledged records, because too many copies were lost",
                             {{"partition", name}, {"leader", now.leader.value()}});
@@ -298,7 +298,7 @@ std::span<const ControllerReply> ControllerRuntime::take_answers() {
       return is_active_ && sessions_.have_read(*published_, one.security_change_end, kNoBroker);
     };
     propagating_.release(published_->end(), is_everywhere,
-                       [&](Waiting&& done) { returned_.push_back(std::move(done.answer)); });
+                         [&](Waiting&& done) { returned_.push_back(std::move(done.answer)); });
   }
   return returned_;
 }
@@ -358,7 +358,7 @@ void ControllerRuntime::publish(std::unique_ptr<MetadataDelta> delta) {
 void ControllerRuntime::begin_publishing() {
   const auto is_self = [&](const auto& each) { return each.second->incarnation == options_.incarnation; };
   const bool is_known = options_.incarnation.is_zero() || std::ranges::any_of(read_->brokers(), is_self);
-  if (!is_known && !is_planted(ControllerBug::old_image_published)) return;
+  if (!is_known) return;
   complete_ = true;
   to_publish_.push_back(MetadataDelta::between(MetadataImage::empty(), read_));
 }
@@ -404,7 +404,6 @@ void ControllerRuntime::truncated(Offset end) {
 // The log may tell of commits before it tells that another node leads. The records that were appended here may have
 // vanished then, and what is committed in their places is that node's.
 void ControllerRuntime::notice_lost_leadership() {
-  if (is_planted(ControllerBug::lost_change_published)) return;
   if (leading_ && log_.leading() != leading_) stop_leading();
 }
 

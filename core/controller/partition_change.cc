@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/controller/replica_placer.h"
-#include "core/controller/planted_bugs.h"
 #include "core/wire/records/metadata_topics.h"
 
 namespace ottla {
@@ -30,8 +29,9 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
   };
   if (!is_here || event.what == What::stops) return std::nullopt;
   if (event.what == What::serves) {
-    return partition.leader == kNoBroker && has_replica_directory(partition, event.broker) ? std::optional(led_by(broker))
-                                                                              : std::nullopt;
+    return partition.leader == kNoBroker && has_replica_directory(partition, event.broker)
+               ? std::optional(led_by(broker))
+               : std::nullopt;
   }
   if (partition.leader != broker) return std::nullopt;
   return led_by(event.what == What::restarted && has_replica_directory(partition, event.broker) ? broker : kNoBroker);
@@ -57,7 +57,7 @@ bool contains(std::span<const BrokerId> brokers, BrokerId broker) {
 }
 
 bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker) {
-  if (!partition.names_directory(broker.id) || is_planted(ControllerBug::new_disk_leads)) return true;
+  if (!partition.names_directory(broker.id)) return true;
   return std::ranges::binary_search(broker.directories, *partition.directory_of(broker.id));
 }
 
@@ -75,10 +75,11 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
   replicas_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
     const auto found = std::ranges::lower_bound(live, id, {}, &LiveBroker::id);
-    replicas_.push_back({.broker = id,
-                       .in_sync = contains(partition.isr(), id),
-                       .eligible = contains(partition.elr(), id),
-                       .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
+    replicas_.push_back(
+        {.broker = id,
+         .in_sync = contains(partition.isr(), id),
+         .eligible = contains(partition.elr(), id),
+         .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
   }
   now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
@@ -128,7 +129,7 @@ ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, co
   const auto awaits_first_heartbeat = [&](BrokerId id) { return operation.sessions.awaits_first_heartbeat(id); };
   return {.needed = effective_min_isr(policy.min_isr, partition.replicas().size(), partition.adding().size()),
           .allow_unclean = policy.unclean_election && std::ranges::none_of(partition.isr(), awaits_first_heartbeat) &&
-                      std::ranges::none_of(partition.elr(), awaits_first_heartbeat)};
+                           std::ranges::none_of(partition.elr(), awaits_first_heartbeat)};
 }
 
 std::optional<PartitionChange> change(const PartitionImage& partition, const LiveBrokers& live, ElectionPolicy policy,
@@ -143,7 +144,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   PartitionChangeBuilder decided(partition, live, policy.needed);
   LeaderAndIsr& now = decided.now();
   ReplicaStatus* replica = find_replica(now, broker);
-  if (replica != nullptr) replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
+  if (replica != nullptr)
+    replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
       // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
@@ -163,8 +165,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     case What::election: break;
     case What::preferred_election: {
       ReplicaStatus& preferred = now.replicas.front();
-      const bool has_all = preferred.in_sync || is_planted(ControllerBug::preferred_leads_early);
-      if (now.leader == preferred.broker || !has_all || !preferred.available) return std::nullopt;
+      if (now.leader == preferred.broker || !preferred.in_sync || !preferred.available) return std::nullopt;
       lead(now, preferred.broker);
       break;
     }
@@ -226,7 +227,7 @@ void change_partitions(Operation& operation, PartitionEvent event) {
 }
 
 void change_policy(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,
-                    const DurabilityPolicy& now) {
+                   const DurabilityPolicy& now) {
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;

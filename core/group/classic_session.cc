@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "core/group/classic_groups.h"
-#include "core/group/planted_bugs.h"
 
 namespace ottla {
 
@@ -35,8 +34,7 @@ ErrorCode ClassicGroups::check_commit(const Committer& by) const {
     if (!by.in_transaction) return ErrorCode::unknown_member_id;
   } else {
     if (const ErrorCode error = group.check_member(by.member, by.instance); error != ErrorCode::none) return error;
-    const bool is_over = by.generation != group.generation && !is_planted(GroupBug::zombie_commit_accepted);
-    if (is_over) return ErrorCode::illegal_generation;
+    if (by.generation != group.generation) return ErrorCode::illegal_generation;
   }
   // The member knows the new generation, but not yet what it reads in it.
   if (!by.in_transaction && group.state == ClassicGroupState::completing) return ErrorCode::rebalance_in_progress;
@@ -45,7 +43,8 @@ ErrorCode ClassicGroups::check_commit(const Committer& by) const {
 
 void ClassicGroups::heard_commit(std::string_view of, std::string_view id) {
   ClassicGroup* group = find_live(of);
-  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing)) return;
+  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing))
+    return;
   if (ClassicMember* member = group->find(id)) heard_of(*group, *member);
 }
 

@@ -4,7 +4,6 @@
 #include "core/assignor/assignor.h"
 #include "core/group/consumer_groups.h"
 #include "core/group/group_records.h"
-#include "core/group/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -132,8 +131,8 @@ void ConsumerGroups::reconcile(Visit& visit, const Partitions& target, int32_t t
   const CurrentAssignment& current = visit.current;
   if (current.state == CurrentAssignment::State::stable && current.epoch == target_epoch) return;
   // The member has yet to say that it gave up what it has to.
-  const bool revokes =
-      current.state == CurrentAssignment::State::unrevoked && (!owned || !intersection(*owned, current.revoking).empty());
+  const bool revokes = current.state == CurrentAssignment::State::unrevoked &&
+                       (!owned || !intersection(*owned, current.revoking).empty());
   if (revokes && current.epoch != 0) return;
   CurrentAssignment after = next(visit, target, target_epoch, owned);
   if (after.epoch != current.epoch) after.previous_epoch = current.epoch;
@@ -142,7 +141,7 @@ void ConsumerGroups::reconcile(Visit& visit, const Partitions& target, int32_t t
 
 // One step towards the target. First the member gives up what it is not to have, then it gets what no other member has.
 CurrentAssignment ConsumerGroups::next(const Visit& visit, const Partitions& target, int32_t target_epoch,
-                                     const std::optional<Partitions>& owned) const {
+                                       const std::optional<Partitions>& owned) const {
   CurrentAssignment after = visit.current;
   after.assigned = intersection(visit.current.assigned, target);
   const Partitions to_revoke = difference(visit.current.assigned, after.assigned);
@@ -169,7 +168,7 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
     if (key.group != group) return false;
     if (is_member(key.member)) return true;
     held = sum(held, intersection(wanted, other.assigned));
-    if (!is_planted(GroupBug::given_before_given_up)) held = sum(held, intersection(wanted, other.revoking));
+    held = sum(held, intersection(wanted, other.revoking));
     return true;
   });
   return held;

@@ -3,7 +3,6 @@
 
 #include "core/group/consumer_groups.h"
 #include "core/group/group_records.h"
-#include "core/group/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -39,7 +38,7 @@ ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view 
   const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, member));
   const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
   if (current == nullptr || known == nullptr) return ErrorCode::unknown_member_id;
-  if (current->epoch == epoch || is_planted(GroupBug::zombie_commit_accepted)) return ErrorCode::none;
+  if (current->epoch == epoch) return ErrorCode::none;
   return known->classic ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
@@ -83,7 +82,7 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
   response.member_id = wire::String(std::string_view(id));
   response.member_epoch = asked.member_epoch;
   reply->prepare(response);
-  journal_.answer(std::move(reply));
+  journal_.respond(std::move(reply));
 }
 
 void ConsumerGroups::add_member_tombstones(CoordinatorRecords& records, std::string_view group,

@@ -2,7 +2,6 @@
 #include "core/group/committed_offsets.h"
 #include "core/group/group_records.h"
 #include "core/group/offsets_answer.h"
-#include "core/group/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -72,10 +71,6 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Produ
       client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
   const auto answered = make_offset_commit_response<Answered>(
       reply->arena(), asked, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
-  if (is_planted(GroupBug::commit_answered_at_once)) {
-    reply->prepare(answered);
-    return reply->send();
-  }
   answer_with(answered, journal_, std::move(reply));
 }
 

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "core/group/committed_offsets.h"
-#include "core/group/planted_bugs.h"
 
 namespace ottla {
 namespace {
@@ -44,8 +43,7 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& asked, bool 
 
 void CommittedOffsets::tell(const OffsetKeyView& key, bool require_stable, Told::Partition& told) const {
   // An open transaction may be about to replace the offset. Its end may also be written here and not be committed yet.
-  const bool looks = require_stable && !is_planted(GroupBug::require_stable_ignored);
-  if (looks && (hard_.unstable.find(key) != nullptr || hard_.unstable.find_committed(key) != nullptr)) {
+  if (require_stable && (hard_.unstable.find(key) != nullptr || hard_.unstable.find_committed(key) != nullptr)) {
     return tell_none(key.partition.value(), told, ErrorCode::unstable_offset_commit);
   }
   const CommittedOffset* committed = hard_.offsets.find_committed(key);

@@ -3,7 +3,6 @@
 
 #include "core/base/endian.h"
 #include "core/log/log.h"
-#include "core/log/planted_bugs.h"
 #include "core/log/producer_replay.h"
 #include "core/record/batch_patch.h"
 
@@ -134,7 +133,6 @@ void Log::take_up(const BatchHeader& header, const std::optional<ProducerBatch>&
   replay(producer, producers_, segment.content());
   producers_.set_map_end(log_end_);
   if (settings_->persisted) sync_.batches().push(header, std::move(body), placed.base_offset);
-  if constexpr (is_planted(LogBug::acknowledge_before_sync)) sync_.pretend(log_end_);
 }
 
 LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {

@@ -6,7 +6,6 @@
 #include "core/log/load/load_job.h"
 #include "core/log/log.h"
 #include "core/log/offset_for_time.h"
-#include "core/log/planted_bugs.h"
 #include "core/log/seal_job.h"
 
 namespace ottla {
@@ -59,7 +58,6 @@ void Log::plan_cut(PlannedLoad plan) {
 // The exact end of a truncation is known only when it is done, because a batch that holds the offset goes whole. But it
 // is inside the segment that will be the last one, and no recovery point above that segment's base counts meanwhile.
 std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
-  if (is_planted(LogBug::recovery_point_outruns_log)) return std::nullopt;
   if (plan.restart_at.has_value()) return Offset(0);
   if (!plan.truncate_to.has_value()) return std::nullopt;
   Offset base = segments_.front()->base();
@@ -75,7 +73,7 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
 // compaction pass would leave its replacement note beside a segment that was cut since, or that is another one by then.
 void Log::begin_cut() {
   if (!cut_.is_planned() || cut_.waits_for_checkpoints() || seal_job_.has_value() || pass_unwanted_ != nullptr) return;
-  if (syncing() && !is_planted(LogBug::late_sync_believed)) return;
+  if (syncing()) return;
   const PlannedLoad& plan = cut_.plan();
   LoadJob::Input input{.disk = &host_.disk,
                        .marks = &host_.marks,
@@ -164,7 +162,7 @@ void Log::loaded(LoadJob& job) {
   if (state_ != LogState::loading) return;
   if (plan.rewrite && before.map_end() == producers_.map_end()) {
     producers_ = std::move(before);
-  } else if (plan.truncate_to.has_value() && !is_planted(LogBug::windows_lost_by_cut)) {
+  } else if (plan.truncate_to.has_value()) {
     producers_.recall_windows(before);
   }
   // The cut removed the batch that holds the log start. If the log went on from an end below its start, a crash would

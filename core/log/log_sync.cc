@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "core/log/log.h"
-#include "core/log/planted_bugs.h"
 
 namespace ottla {
 
@@ -48,14 +47,6 @@ void Log::synced(const SyncItem& item, bool succeeded) {
     segment->syncing = false;
     if (succeeded && !segment->dirty) host_.files.unpin(segment->file);
   }
-  if constexpr (is_planted(LogBug::cache_believed_after_failure)) {
-    if (!succeeded) {
-      for (const auto& segment : segments_) {
-        if (was_in_item(*segment)) mark_dirty(*segment);
-      }
-      return;
-    }
-  }
   if (!succeeded) return sync_failed();
   if (sync_.succeeded(item)) host_.noticed(*this);
 }
@@ -67,12 +58,6 @@ void Log::synced(const SyncItem& item, bool succeeded) {
 // appended after the cut could have offsets below item.end, although only the old bytes there reached the disk.
 void Log::late_sync(const SyncItem& item, bool succeeded) {
   host_.marks.hit(Mark::late_sync_dropped);
-  if constexpr (is_planted(LogBug::late_sync_believed)) {
-    if (succeeded && state_ == LogState::ready) {
-      sync_.pretend(std::max(synced_end(), std::min(item.end, log_end_)));
-    }
-    return;
-  }
   if (state_ != LogState::loading) return;
   const PlannedLoad planned = cut_.plan();
   if (succeeded || planned.restart_at.has_value()) return begin_cut();

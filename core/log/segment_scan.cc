@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/base/endian.h"
-#include "core/log/planted_bugs.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -85,9 +84,7 @@ std::optional<SegmentScan::Stop> SegmentScan::take_batch() {
       batch.last_offset() - content_.base() > INT32_MAX) {
     return Stop::damaged;
   }
-  if constexpr (!is_planted(LogBug::torn_tail_kept)) {
-    if (!batch.crc_matches()) return Stop::damaged;
-  }
+  if (!batch.crc_matches()) return Stop::damaged;
   if (batch.last_offset() >= bounds_.offset_max) return Stop::bound;
   if (batch.base_offset() < content_.end() || batch.leader_epoch() < epoch_) return Stop::back;
   if (visitor_ != nullptr) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/log/header_walk.h"
-#include "core/log/planted_bugs.h"
 
 namespace ottla {
 
@@ -16,10 +15,7 @@ struct Located {
 };
 
 // How far the bytes from `position` on are known to be good.
-int64_t readable_end(const Segment& segment, int64_t position) {
-  if constexpr (is_planted(LogBug::cold_read_unchecked)) return segment.size();
-  return segment.verified().reach(position);
-}
+int64_t readable_end(const Segment& segment, int64_t position) { return segment.verified().reach(position); }
 
 // The batch that holds `offset`, or the first after it.
 IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset, bool may_block, Located& out) {

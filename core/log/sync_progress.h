@@ -27,9 +27,6 @@ class SyncProgress {
   // they are written again or dropped.
   void set_end(Offset end);
 
-  // For planted bugs only: calls synced what is not.
-  void pretend(Offset end) { end_ = end; }
-
   // --- What the next round has to take
   [[nodiscard]] bool dirty() const { return bytes_dirty_ || names_dirty_; }
   [[nodiscard]] bool bytes_dirty() const { return bytes_dirty_; }

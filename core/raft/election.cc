@@ -8,7 +8,6 @@
 // without a winner they wait longer, and further apart.
 #include <algorithm>
 
-#include "core/raft/planted_bugs.h"
 #include "core/raft/quorum.h"
 
 namespace ottla {
@@ -128,7 +127,6 @@ void Quorum::campaign() {
 
 void Quorum::save_ballot(Saving why, LeaderEpoch epoch, const Voter& voted, BrokerId peer) {
   saving_ = {.why = why, .epoch = epoch, .voted = voted, .peer = peer};
-  if (is_planted(RaftBug::vote_not_saved)) return ballot_is_saved();
   // A node that is alone has won with its own vote.
   const bool is_known = why == Saving::follow || (why == Saving::campaign && voters().count() <= 1);
   job_ = jobs_.start(std::make_unique<VoteSave>(directory_.disk, metadata_partition().text(), folder_is_new_,

@@ -1,7 +1,6 @@
 // What a follower does: it makes its log the beginning of the leader's, and then takes what the leader sends.
 #include <algorithm>
 
-#include "core/raft/planted_bugs.h"
 #include "core/raft/quorum.h"
 #include "core/record/batch_check.h"
 
@@ -134,7 +133,7 @@ void Quorum::tell_progress() {
     return;
   }
   const Offset end = log_end();
-  const Offset synced = is_planted(RaftBug::acknowledges_unsynced) ? end : durable_end();
+  const Offset synced = durable_end();
   if (!owes_progress_ && end == told_log_end_ && synced == told_synced_end_) return;
   owes_progress_ = false;
   told_log_end_ = end;

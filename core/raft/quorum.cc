@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/model/topic_name.h"
-#include "core/raft/planted_bugs.h"
 #include "core/record/batch_view.h"
 
 namespace ottla {
@@ -140,7 +139,7 @@ void Quorum::commit() {
   if (log == nullptr || step_ != Step::running) return;
   Offset end = committed_end_;
   if (is_alone() && log->durable_end() >= history_.latest().end) {
-    end = is_planted(RaftBug::commit_before_sync) ? log->log_end() : log->durable_end();
+    end = log->durable_end();
   } else if (role_ == Role::leader && epoch_begun_ > Offset(0)) {
     end = majority_end();
   } else if (stream_ != 0) {
@@ -154,9 +153,7 @@ void Quorum::commit() {
 
 // The observer gets what is committed and also on this node's own disk. A majority may have a record before this node
 // has, and if its sync fails then, the cache shows other bytes until the log has written the record again.
-Offset Quorum::readable_end() const {
-  return is_planted(RaftBug::commit_before_sync) ? committed_end_ : std::min(committed_end_, durable_end());
-}
+Offset Quorum::readable_end() const { return std::min(committed_end_, durable_end()); }
 
 // The observer may append, read, save a snapshot, or stop observing from inside these calls.
 bool Quorum::tell() {
@@ -166,13 +163,11 @@ bool Quorum::tell() {
     told = true;
     what(*observer_);
   };
-  const auto tell_loss = [&] {
-    if (!told_epoch_.has_value() || told_epoch_ == leading()) return;
-    tell_one([&](Observer& observer) { observer.leadership_lost(*std::exchange(told_epoch_, std::nullopt)); });
-  };
   // First of all: what the observer appended in that epoch may be gone, and another leader's records be committed in
   // its place.
-  if (!is_planted(RaftBug::tells_loss_late)) tell_loss();
+  if (told_epoch_.has_value() && told_epoch_ != leading()) {
+    tell_one([&](Observer& observer) { observer.leadership_lost(*std::exchange(told_epoch_, std::nullopt)); });
+  }
   if (step_ == Step::failed) {
     if (!std::exchange(told_failure_, true)) {
       tell_one([&](Observer& observer) { observer.failed(LogError::offline); });
@@ -191,7 +186,6 @@ bool Quorum::tell() {
   if (observer_ != nullptr && readable_end() > told_committed_) {
     told_committed_ = readable_end();
     tell_one([&](Observer& observer) { observer.committed(told_committed_); });
-    if (is_planted(RaftBug::tells_loss_late)) tell_loss();
   }
   if (leading().has_value() && !told_epoch_.has_value() && observer_ != nullptr) {
     told_epoch_ = epoch_;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/raft/planted_bugs.h"
-
 namespace ottla {
 
 void QuorumSnapshots::take_found(QuorumFilesRead& files) {
@@ -73,7 +71,7 @@ bool QuorumSnapshots::completed(JobId id, Job& result, Instant now) {
 
 std::optional<Offset> QuorumSnapshots::superfluous_log_end() const {
   if (kept_.size() < 2) return std::nullopt;
-  return is_planted(RaftBug::prefix_dropped_early) ? kept_.back().end : kept_[kept_.size() - 2].end;
+  return kept_[kept_.size() - 2].end;
 }
 
 }  // namespace ottla

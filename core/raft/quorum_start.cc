@@ -3,7 +3,6 @@
 
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
-#include "core/raft/planted_bugs.h"
 #include "core/raft/quorum.h"
 
 namespace ottla {
@@ -89,7 +88,7 @@ void Quorum::files_read(QuorumFilesRead& job) {
                 ", and no good snapshot reaches that far");
   }
   voted_epoch_ = log->epochs().latest();
-  if (state.has_value() && !is_planted(RaftBug::epoch_from_log_alone) && state->epoch >= voted_epoch_) {
+  if (state.has_value() && state->epoch >= voted_epoch_) {
     voted_epoch_ = state->epoch;
     voted_ = {.id = state->voted, .directory = state->voted_directory};
   }

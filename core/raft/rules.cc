@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/raft/planted_bugs.h"
-
 namespace ottla {
 
 // --- Founding
@@ -26,11 +24,10 @@ void heard_empty(Founding& founding, const Voter& other) {
 // A node that is configured alone has nobody to ask. Once others have joined it, it is started to join, like them: it
 // may come back with an empty disk.
 bool may_found(const Founding& founding) {
-  if (founding.joins && !is_planted(RaftBug::founds_after_loss)) return false;
+  if (founding.joins) return false;
   const size_t empty = founding.said_empty.count() + 1;
-  if (is_planted(RaftBug::founds_by_majority)) return founding.is_lowest && empty > founding.configured / 2;
   if (!founding.is_lowest || empty != founding.configured) return false;
-  return is_planted(RaftBug::asks_once) || founding.said_empty_twice == founding.said_empty;
+  return founding.said_empty_twice == founding.said_empty;
 }
 
 // Two voters stop when either of them does. So of two configured ones only the founder votes: next_voters() has more.
@@ -40,9 +37,7 @@ VoterSet first_voters(const Founding& founding) {
 
 // --- Votes
 
-bool is_voter(const VoterSet& voters, const Voter& node) {
-  return is_planted(RaftBug::ignores_directory) ? voters.find(node.id) != nullptr : voters.has(node);
-}
+bool is_voter(const VoterSet& voters, const Voter& node) { return voters.has(node); }
 
 bool has_majority(const VoterSet& voters, std::span<const Voter> those) {
   const auto count = std::count_if(those.begin(), those.end(), [&](const Voter& one) { return is_voter(voters, one); });
@@ -57,13 +52,13 @@ bool may_campaign(const Standing& me, const VoterSet& voters) {
 // the first batch has gone round only the founder has it, and a founder that restarts then needs the others' votes.
 bool would_vote(const Standing& me, const Candidacy& question) {
   if (!is_voter(VoterSet{question.asked}, me.self)) return false;
-  if (me.log.end == Offset(0)) return !is_planted(RaftBug::needs_own_log);
+  if (me.log.end == Offset(0)) return true;
   return question.cluster == me.cluster && question.log >= me.log;
 }
 
 bool may_vote(const Standing& me, const Candidacy& question) {
   if (!would_vote(me, question)) return false;
-  const bool is_free = me.voted.id == kNoBroker || me.voted == question.candidate || is_planted(RaftBug::votes_twice);
+  const bool is_free = me.voted.id == kNoBroker || me.voted == question.candidate;
   return question.epoch > me.epoch || (question.epoch == me.epoch && is_free);
 }
 
@@ -86,7 +81,7 @@ bool may_continue(const LogPosition& follower, const EpochEnd& here) {
 // the leader wrote what the follower has acknowledged since.
 std::optional<Offset> cut_end(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
                               const EpochEnd& own) {
-  if (asked != now && !is_planted(RaftBug::late_answer_cuts)) return std::nullopt;
+  if (asked != now) return std::nullopt;
   return std::max(Offset(0), std::min(there.end_offset, own.end_offset));
 }
 
@@ -95,8 +90,7 @@ std::optional<Offset> cut_end(const LogPosition& asked, const LogPosition& now, 
 // Other batches may go out before they are on the leader's own disk. But if the leader lost a change of voters that
 // others have, it would go on with the old voters, and they with the new ones.
 Offset sendable_end(const Leadership& leader) {
-  const bool is_synced = leader.voters_end <= leader.synced_end || is_planted(RaftBug::sends_unsynced_voters);
-  return is_synced ? leader.log_end : leader.voters_start;
+  return leader.voters_end <= leader.synced_end ? leader.log_end : leader.voters_start;
 }
 
 // A majority has it, and its last batch is of the leader's own epoch. Older batches count only below such a one: until
@@ -106,10 +100,10 @@ Offset sendable_end(const Leadership& leader) {
 // leader has not synced. If it restarted now, it would lose that batch and the change, and lead with the old voters.
 Offset committed_end(const Leadership& leader, const VoterSet& voters, std::span<const SyncedNode> nodes) {
   Offset committed = leader.committed_end;
-  if (leader.voters_end > leader.synced_end && !is_planted(RaftBug::counts_unsynced_voters)) return committed;
+  if (leader.voters_end > leader.synced_end) return committed;
   for (const SyncedNode& candidate : nodes) {
     if (candidate.end <= committed) continue;
-    if (candidate.end <= leader.epoch_start && !is_planted(RaftBug::counts_old_epochs)) continue;
+    if (candidate.end <= leader.epoch_start) continue;
     size_t count = 0;
     for (const SyncedNode& node : nodes) count += node.end >= candidate.end && is_voter(voters, node.node) ? 1 : 0;
     if (count > voters.count() / 2) committed = candidate.end;
@@ -129,9 +123,8 @@ Offset committed_end(const Leadership& leader, const VoterSet& voters, std::span
 // no voter any more, and their logs would be too short for its vote. It hands over first.
 bool may_change_voters(const Leadership& leader, const VoterSet& next, std::span<const SyncedNode> nodes) {
   if (leader.committed_end < leader.voters_end) return false;
-  if (leader.committed_end <= leader.epoch_start && !is_planted(RaftBug::changes_too_early)) return false;
-  if (!is_voter(next, leader.self) && !is_planted(RaftBug::leader_leaves)) return false;
-  if (is_planted(RaftBug::changes_blindly)) return true;
+  if (leader.committed_end <= leader.epoch_start) return false;
+  if (!is_voter(next, leader.self)) return false;
   size_t count = 0;
   for (const SyncedNode& node : nodes) count += node.end == leader.log_end && is_voter(next, node.node) ? 1 : 0;
   return count > next.count() / 2;
@@ -148,13 +141,13 @@ VoterSet next_voters(const VoterSet& now, std::span<const Voter> ready, size_t w
   for (const Voter& node : ready) {
     const Voter* before = now.find(node.id);
     if (before == nullptr || is_voter(now, node)) continue;
-    return is_planted(RaftBug::swaps_directory) ? now.with(node) : now.without(node.id);
+    return now.without(node.id);
   }
   VoterSet next = now;
   for (const Voter& node : ready) {
     if (now.find(node.id) != nullptr || next.count() >= wanted || next.is_full()) continue;
     next.put(node);
-    if (now.count() > 1 || next.count() == 3 || is_planted(RaftBug::second_node_votes)) return next;
+    if (now.count() > 1 || next.count() == 3) return next;
   }
   return now;
 }

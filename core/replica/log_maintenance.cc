@@ -7,7 +7,6 @@
 #include "core/cleanup/retention.h"
 #include "core/model/settings_handles.h"
 #include "core/replica/data_directories.h"
-#include "core/replica/planted_bugs.h"
 
 namespace ottla {
 
@@ -24,7 +23,9 @@ void LogMaintenance::begin(Instant now) {
   next_compaction_ = now + std::min(initial_delay(), compaction_interval());
 }
 
-Duration LogMaintenance::initial_delay() const { return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs)); }
+Duration LogMaintenance::initial_delay() const {
+  return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs));
+}
 
 Duration LogMaintenance::retention_interval() const {
   return Duration::from_ms(node_.get(settings::kLogRetentionCheckIntervalMs));
@@ -140,7 +141,7 @@ void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
   if (now < log_starts_due_) return;
   log_starts_due_ = Instant::never();
   for (size_t index = 0; index < directories_.size(); ++index) {
-    if (log_starts_[index] && !is_planted(ReplicaBug::log_start_not_written)) directories_[index]->write_checkpoints();
+    if (log_starts_[index]) directories_[index]->write_checkpoints();
     log_starts_[index] = false;
   }
 }

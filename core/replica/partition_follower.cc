@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/replica/planted_bugs.h"
 #include "core/replica/replication_rules.h"
 
 namespace ottla {
@@ -28,10 +27,10 @@ void PartitionFollower::retry_with_backoff(Instant now) {
 }
 
 std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log& log, StreamNumber number,
-                                                                     int32_t partition_epoch, Instant now) {
+                                                                             int32_t partition_epoch, Instant now) {
   if (is_open_ || now < send_at_) return std::nullopt;
   // This node may have led in an epoch in which it wrote nothing. Nobody else knows that epoch.
-  if (!is_planted(ReplicaBug::empty_epoch_kept) && !log.truncate_to(log.log_end()).ok()) {
+  if (!log.truncate_to(log.log_end()).ok()) {
     retry_after(now, kErrorBackoff);
     return std::nullopt;
   }
@@ -66,7 +65,6 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
 
 void PartitionFollower::cut(const ReplicationResponse::Partition& response, Log& log, Instant now) {
   const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
-  if (is_planted(ReplicaBug::empty_epoch_kept) && end == log.log_end()) return retry_after(now, kBackoffMin);
   const auto cut = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
   retry_after(now, cut.ok() ? Duration() : kErrorBackoff);
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/replica/planted_bugs.h"
-
 namespace ottla {
 
 namespace {
@@ -89,11 +87,13 @@ PartitionLeader::Follower* PartitionLeader::find(BrokerId follower) {
 }
 
 ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t broker_epoch,
-                                             const ReplicationRequest::Partition& in_pending_isr, const Log& log) {
+                                                     const ReplicationRequest::Partition& in_pending_isr,
+                                                     const Log& log) {
   ReplicationResponse::Partition answer{.stream = in_pending_isr.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
   // A follower that knows a newer version of the partition may have left the in-sync set by it.
-  const bool is_known = in_pending_isr.leader_epoch == leader_epoch_ && in_pending_isr.partition_epoch <= partition_epoch_;
+  const bool is_known =
+      in_pending_isr.leader_epoch == leader_epoch_ && in_pending_isr.partition_epoch <= partition_epoch_;
   if (one == nullptr || !begun_ || !is_known) return answer;
   *one = {.id = follower,
           .in_isr_or_elr = one->in_isr_or_elr,
@@ -103,17 +103,18 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
           .catch_up_target = one->catch_up_target,
           .catch_up_target_at = one->catch_up_target_at};
   // It may have lost its tail since it spoke last.
-  if (!is_planted(ReplicaBug::old_streams_believed)) known(*one).ends = {};
+  known(*one).ends = {};
   const bool is_empty = in_pending_isr.log_start == in_pending_isr.log_end;
   // An empty log has no epoch to compare. If its start comes from a deletion that a power cut has taken from this log,
   // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
   answer.epoch_end = log.epoch_end(in_pending_isr.last_epoch);
-  if (needs_full_truncation(in_pending_isr.log_start, in_pending_isr.log_end, log.log_start()) || (is_empty && in_pending_isr.log_end > empty_end_max) ||
-      (!is_empty && !one->in_isr_or_elr && in_pending_isr.log_end < log.forgotten_end() &&
-       !is_planted(ReplicaBug::tombstones_missed))) {
+  if (needs_full_truncation(in_pending_isr.log_start, in_pending_isr.log_end, log.log_start()) ||
+      (is_empty && in_pending_isr.log_end > empty_end_max) ||
+      (!is_empty && !one->in_isr_or_elr && in_pending_isr.log_end < log.forgotten_end())) {
     answer.verdict = Verdict::needs_full_truncation;
-  } else if (!is_empty && (answer.epoch_end.epoch != in_pending_isr.last_epoch || answer.epoch_end.end_offset < in_pending_isr.log_end)) {
+  } else if (!is_empty && (answer.epoch_end.epoch != in_pending_isr.last_epoch ||
+                           answer.epoch_end.end_offset < in_pending_isr.log_end)) {
     answer.verdict = Verdict::diverged;
   } else {
     answer.verdict = Verdict::accepted;
@@ -125,7 +126,8 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   return answer;
 }
 
-bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own) {
+bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress,
+                                  const LocalState& own) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
@@ -137,7 +139,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
 
 void PartitionLeader::close(BrokerId follower) {
   if (Follower* one = find(follower)) one->stream = {};
-  if (!is_planted(ReplicaBug::turn_lost_with_link)) dequeue(follower);
+  dequeue(follower);
 }
 
 bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
@@ -148,8 +150,7 @@ bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
 
 uint64_t PartitionLeader::ask_whether_leading() {
   if (std::ranges::none_of(followers_, [&](const Follower& one) { return may_lead(one); })) return 0;
-  const bool is_sent =
-      std::ranges::any_of(followers_, [&](const Follower& one) { return one.sent_check == check_; });
+  const bool is_sent = std::ranges::any_of(followers_, [&](const Follower& one) { return one.sent_check == check_; });
   if (is_sent) ++check_;
   return check_;
 }
@@ -174,7 +175,8 @@ PendingUpdate PartitionLeader::pending_update(const Follower& follower, const Lo
   return follower.sent_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
 }
 
-PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const LocalState& own, Log& log, size_t size_max) {
+PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const LocalState& own, Log& log,
+                                                   size_t size_max) {
   using What = Chunk::What;
   Chunk chunk;
   Follower* one = find(follower);
@@ -267,11 +269,11 @@ void PartitionLeader::maybe_alter_isr(const LocalState& own, Duration lag_max) {
     known(one).in_pending_isr = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
   }
   pending_isr_ = {.topic = topic_,
-            .index = index_,
-            .leader_epoch = leader_epoch_,
-            .partition_epoch = partition_epoch_,
-            .members = std::move(members),
-            .on_disk = on_disk};
+                  .index = index_,
+                  .leader_epoch = leader_epoch_,
+                  .partition_epoch = partition_epoch_,
+                  .members = std::move(members),
+                  .on_disk = on_disk};
 }
 
 Instant PartitionLeader::next_deadline(Duration lag_max) const {
@@ -291,10 +293,10 @@ Instant PartitionLeader::resign(Instant now) {
   if (in_flight_ || std::ranges::none_of(followers_, &Follower::in_isr_or_elr)) return Instant::never();
   if (pending_isr_.has_value() || now < send_at_) return send_at_;
   pending_isr_ = {.topic = topic_,
-            .index = index_,
-            .leader_epoch = leader_epoch_,
-            .partition_epoch = partition_epoch_,
-            .members = {}};
+                  .index = index_,
+                  .leader_epoch = leader_epoch_,
+                  .partition_epoch = partition_epoch_,
+                  .members = {}};
   for (const Follower& one : followers_) {
     if (known(one).in_sync) pending_isr_->members.push_back({.id = one.id});
   }
@@ -309,7 +311,6 @@ std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
 
 void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
   if (!pending_isr_.has_value() || pending_isr_->partition_epoch != partition_epoch) return;
-  if (is_planted(ReplicaBug::lost_answer_awaited) && answer == AlterIsrResult::none) return;
   in_flight_ = false;
   send_at_ = now + kRetryBackoff;
   if (!may_forget_request(answer)) return;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/cleanup/retention.h"
-#include "core/replica/planted_bugs.h"
 #include "core/replica/replica_log.h"
 
 namespace ottla {
@@ -59,8 +58,7 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
 
 Offset Replica::readable_end(Isolation isolation) const {
   switch (isolation) {
-    case Isolation::uncommitted:
-      return is_planted(ReplicaBug::served_past_watermark) ? log_.log_end() : high_watermark_;
+    case Isolation::uncommitted: return high_watermark_;
     case Isolation::committed: return stable_end();
     case Isolation::log_end: return log_.log_end();
   }
@@ -155,7 +153,7 @@ void Replica::begin_epoch() {
 
 void Replica::advance() {
   if (!leads() || !ready()) return;
-  Offset least = is_planted(ReplicaBug::watermark_before_sync) ? log_.log_end() : log_.durable_end();
+  Offset least = log_.durable_end();
   if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(own());
   if (least <= high_watermark_) return;
   high_watermark_ = least;

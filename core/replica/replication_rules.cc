@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/replica/planted_bugs.h"
-
 namespace ottla {
 
 namespace {
@@ -41,17 +39,12 @@ Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& o
 
 // Always both, each as it is. A topic may become persisted at any moment, and the leader believes then that the synced
 // end is on the disk.
-ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted) {
-  if (is_planted(ReplicaBug::tells_one_end) && !persisted) return {has.log_end, has.log_end};
-  return has;
-}
+ReplicaEnds ends_to_report(const ReplicaEnds& has, [[maybe_unused]] bool persisted) { return has; }
 
 // --- Leading
 
 // Another leader may have had it cut its log in between.
-ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported) {
-  return is_planted(ReplicaBug::believes_earlier_epochs) ? reported : ReplicaEnds();
-}
+ReplicaEnds ends_in_new_epoch([[maybe_unused]] const ReplicaEnds& reported) { return ReplicaEnds(); }
 
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
   const auto wanted = static_cast<size_t>(std::max<int64_t>(min_isr, 1));
@@ -61,19 +54,15 @@ size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
 // Only those that the controller has written are enough. Before it adds a replica that the leader has asked for, it may
 // elect an eligible one that lacks the record.
 bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed) {
-  const auto counts = [](const KnownReplica& one) {
-    return one.in_sync || (one.in_pending_isr && is_planted(ReplicaBug::asked_are_enough));
-  };
-  return static_cast<size_t>(std::ranges::count_if(replicas, counts)) >= needed;
+  return static_cast<size_t>(std::ranges::count_if(replicas, &KnownReplica::in_sync)) >= needed;
 }
 
 // Whoever is asked for counts at once: the controller may have added it, and may elect it, before the leader hears.
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted) {
-  if (!has_min_isr(replicas, needed) && !is_planted(ReplicaBug::moves_below_min)) return now;
+  if (!has_min_isr(replicas, needed)) return now;
   Offset least(INT64_MAX);
   for (const KnownReplica& one : replicas) {
-    const bool counts = one.in_sync || (one.in_pending_isr && !is_planted(ReplicaBug::asked_do_not_count));
-    if (counts) least = std::min(least, effective_end(one.ends, persisted));
+    if (one.in_sync || one.in_pending_isr) least = std::min(least, effective_end(one.ends, persisted));
   }
   return least == Offset(INT64_MAX) ? now : std::max(now, least);
 }
@@ -81,14 +70,11 @@ Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, s
 // Up to the start of the epoch as well: a new leader's high watermark is what it heard as a follower, and more may be
 // acknowledged.
 bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epoch_start, bool persisted) {
-  const Offset end = effective_end(reported, persisted && !is_planted(ReplicaBug::joins_before_sync));
-  return end >= high_watermark && (end >= epoch_start || is_planted(ReplicaBug::joins_below_epoch));
+  const Offset end = effective_end(reported, persisted);
+  return end >= high_watermark && end >= epoch_start;
 }
 
-bool may_forget_request(AlterIsrResult answer) {
-  return answer == AlterIsrResult::refused ||
-         (answer == AlterIsrResult::none && is_planted(ReplicaBug::forgets_its_request));
-}
+bool may_forget_request(AlterIsrResult answer) { return answer == AlterIsrResult::refused; }
 
 // --- The controller
 
@@ -106,7 +92,7 @@ void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members) {
 
 void update_min_isr(LeaderAndIsr& partition, size_t needed) {
   partition.needed = needed;
-  if (!is_planted(ReplicaBug::eligible_outlive_min)) update_elr(partition);
+  update_elr(partition);
 }
 
 // A copy that is alone stays in sync: nobody else has more, and the partition waits for it.
@@ -126,11 +112,7 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 // would be enough to leave the partition without a leader until the controller has compared what is left of it.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  bool in_isr_or_elr = last == ShutdownKind::killed;
-  if (last == ShutdownKind::power_lost) {
-    in_isr_or_elr = (partition.on_disk && !is_planted(ReplicaBug::ignores_synced_logs)) ||
-              is_planted(ReplicaBug::believes_every_memory);
-  }
+  const bool in_isr_or_elr = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible &= in_isr_or_elr;
 }
 
@@ -151,13 +133,14 @@ void lead(LeaderAndIsr& partition, BrokerId broker) {
 }
 
 // A replica whose broker has started again may have lost its tail since it spoke.
-bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now || is_planted(ReplicaBug::ignores_restarts); }
+bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now; }
 
 // Those that stay must be able to bear what the whole set could.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   size_t in_sync = 0;
-  for (const ReplicaStatus& replica : partition.replicas) in_sync += replica.in_sync && replica.broker != broker ? 1 : 0;
-  return in_sync >= (is_planted(ReplicaBug::moves_to_too_few) ? 1 : partition.needed);
+  for (const ReplicaStatus& replica : partition.replicas)
+    in_sync += replica.in_sync && replica.broker != broker ? 1 : 0;
+  return in_sync >= partition.needed;
 }
 
 // A new leader epoch begins. Otherwise a copy that is deleted and made anew would be taken for the old one, by what
@@ -165,13 +148,11 @@ bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
 void remove_replica(LeaderAndIsr& partition, BrokerId broker) {
   remove_from_isr(partition, broker);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible = false;
-  if (!is_planted(ReplicaBug::moves_in_old_epoch)) partition.new_epoch = true;
+  partition.new_epoch = true;
 }
 
 // Disks are believed when the leader has heard that all of them have what was acknowledged.
-void become_persisted(LeaderAndIsr& partition) {
-  partition.on_disk = is_planted(ReplicaBug::believes_disks_at_once);
-}
+void become_persisted(LeaderAndIsr& partition) { partition.on_disk = false; }
 
 void become_replicated(LeaderAndIsr& partition) { partition.on_disk = false; }
 

@@ -1,5 +1,4 @@
 // Ends transactions: for EndTxn, and for the coordinator itself when one times out or a new producer takes over its id.
-#include "core/transaction/planted_bugs.h"
 #include "core/transaction/transaction_coordinator.h"
 #include "core/transaction/transaction_times.h"
 
@@ -17,8 +16,8 @@ TransactionStatus done(bool commit) {
 
 // Before v2 the epoch stays the same from one transaction to the next. So a request to end a transaction that has
 // ended may be the last request, sent again.
-TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now, const ProducerIdAndEpoch& producer,
-                                                                bool commit) {
+TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now,
+                                                                const ProducerIdAndEpoch& producer, bool commit) {
   if (now.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
   if (!now.is_of(producer)) return {ErrorCode::producer_fenced};
   if (now.status == TransactionStatus::ongoing) return {};
@@ -54,10 +53,7 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
   const bool v2 = client_version >= kTransactionsV2 && epochs_rise_at_ends();
   // Looked at before the producer's id and epoch are. A v2 producer goes on as soon as its end is decided, perhaps with
   // a new id, and its next end may come while markers of the last one are written.
-  if (now->ending()) {
-    const bool fences = is_planted(TransactionBug::next_end_fenced) && now->is_of(producer);
-    return say(std::move(reply), fences ? ErrorCode::producer_fenced : ErrorCode::concurrent_transactions);
-  }
+  if (now->ending()) return say(std::move(reply), ErrorCode::concurrent_transactions);
   const Decision decision = v2 ? decide_v2(*now, producer, commit) : decide(*now, producer, commit);
   ErrorCode error = decision.error;
   if (error == ErrorCode::none && !decision.repeated) error = prepare(id, *now, commit, v2);
@@ -111,8 +107,7 @@ ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& 
 
 ErrorCode TransactionCoordinator::write_decision(std::string_view id, Transaction next) {
   const ErrorCode error = write(id, std::move(next));
-  if (error == ErrorCode::none) journal_.answer(std::make_unique<Prepared>(*this, id));
-  if (error == ErrorCode::none && is_planted(TransactionBug::marker_before_decision)) prepared(std::string(id));
+  if (error == ErrorCode::none) journal_.respond(std::make_unique<Prepared>(*this, id));
   return error;
 }
 

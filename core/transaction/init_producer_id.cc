@@ -1,6 +1,5 @@
 // InitProducerId: a producer starts, or goes on after an error.
 #include "core/model/limits.h"
-#include "core/transaction/planted_bugs.h"
 #include "core/transaction/transaction_coordinator.h"
 
 namespace ottla {
@@ -27,7 +26,8 @@ bool TransactionCoordinator::needs_producer_id(std::string_view id) const {
 }
 
 void TransactionCoordinator::init_producer_id(std::string_view id, Duration timeout,
-                                              const std::optional<ProducerIdAndEpoch>& known, TransactionReplyPtr reply) {
+                                              const std::optional<ProducerIdAndEpoch>& known,
+                                              TransactionReplyPtr reply) {
   if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
   if (timeout <= Duration() || timeout > context_.settings.timeout_max) {
     return say(std::move(reply), ErrorCode::invalid_transaction_timeout);
@@ -53,7 +53,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
     next = *now;
     if (what == Known::current) {
       new_id = now->epochs_used_up();
-      if (!is_planted(TransactionBug::epoch_not_raised)) next.epoch = now->next_epoch();
+      next.epoch = now->next_epoch();
       next.previous_producer = known ? now->producer : kNoProducer;
     }
   }

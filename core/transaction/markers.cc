@@ -1,5 +1,4 @@
 // Has the end of a transaction written to each of its partitions, and asks again until all of them have it.
-#include "core/transaction/planted_bugs.h"
 #include "core/transaction/transaction_coordinator.h"
 #include "core/transaction/transaction_times.h"
 
@@ -28,8 +27,7 @@ void TransactionCoordinator::prepared(const std::string& id) {
 }
 
 void TransactionCoordinator::look_after_ending(const std::string& id, const TransactionPtr& transaction) {
-  if (!is_committed(id, transaction) && !is_planted(TransactionBug::marker_before_decision))
-    return wake_at(id, now_ + kMarkerPauseMax);
+  if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerPauseMax);
   Ending& ending = soft_.endings.find(id)->second;
   std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_gone(partition); });
   if (ending.unwritten.empty()) return complete(id);

@@ -3,7 +3,6 @@
 #include <iterator>
 
 #include "core/base/assert.h"
-#include "core/transaction/planted_bugs.h"
 #include "core/transaction/transaction_coordinator.h"
 
 namespace ottla {
@@ -13,8 +12,7 @@ namespace {
 // and epoch: a v2 producer whose epochs are used up has its new id already, and that becomes current only at the end.
 ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& producer) {
   if (now == nullptr) return ErrorCode::invalid_producer_id_mapping;
-  const bool unknown = is_planted(TransactionBug::new_id_unknown) && now->producer != producer.producer;
-  if (now->ending() && !unknown) return ErrorCode::concurrent_transactions;
+  if (now->ending()) return ErrorCode::concurrent_transactions;
   if (now->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
   return now->is_of(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "core/access/planted_bugs.h"
 #include "core/base/base64.h"
 
 namespace ottla {
@@ -70,8 +69,6 @@ Result<std::string, std::string> SignedTokens::subject_of(std::string_view token
   if (std::ranges::count(token, '.') != 2) return refuse("is no JSON Web Token");
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
-  if (is_planted(AccessBug::unsigned_token_taken) && text_in(header, "alg") == "none")
-    return text_in(parse_json(from_base64url(signed_part.substr(token.find('.') + 1))), options_.subject_claim);
   // The key decides how the signature is checked. The token only says which key; one that names none may be of any.
   const auto is_meant = [&](const Key& one) {
     return one.key.algorithm() == text_in(header, "alg") &&

@@ -14,12 +14,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/access/planted_bugs.h"
-#include "core/broker/api/produce_work.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/produce_work.h"
 #include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/planted_bugs.h"
 #include "core/broker/produce/refused_batches.h"
 #include "core/model/topic_name.h"
 
@@ -107,10 +105,7 @@ bool ProduceWork::finish() {
 
 void ProduceWork::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
-  Right right = AclOperation::write;
-  if (is_planted(AccessBug::producer_id_is_enough) && BatchView::only(part.asked->records->view())->has_producer())
-    right = Right::none();
-  const FoundTopic found = find_topic(Rights(*services_, *request_), right, part);
+  const FoundTopic found = find_topic(Rights(*services_, *request_), AclOperation::write, part);
   const TopicImage* topic = found.image;
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.asked->index));
   part.log = access.number;
@@ -175,9 +170,7 @@ void ProduceWork::look_at_ends(Part& part) {
   // The epoch comes first: after a change of the leader the batch may be cut off, and the high watermark may rise past
   // its offset nevertheless.
   if (replica->leader_epoch() != part.epoch || !replica->leads()) {
-    if (!is_planted(BrokerBug::outlives_its_leader)) return fail(part, ErrorCode::not_leader_or_follower);
-    if (replica->high_watermark() >= part.end) enter(part, Stage::done);
-    return;
+    return fail(part, ErrorCode::not_leader_or_follower);
   }
   if (committed(asked_->acks, *replica, part.end)) {
     enter(part, Stage::done);
@@ -191,7 +184,6 @@ void ProduceWork::look_at_ends(Part& part) {
 }
 
 bool ProduceWork::committed(int16_t acks, const Replica& replica, Offset end) {
-  if (is_planted(BrokerBug::answered_at_append)) return true;
   return (acks == kAcksAll ? replica.high_watermark() : replica.durable_end()) >= end;
 }
 

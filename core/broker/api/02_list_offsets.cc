@@ -22,10 +22,9 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/partition_access.h"
-#include "core/broker/planted_bugs.h"
-#include "core/broker/ready_wait.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 #include "core/io/job.h"
 #include "core/log/offset_for_time.h"
@@ -191,7 +190,7 @@ class Looker {
       case kEarliestPending: return std::nullopt;
       default: break;
     }
-    if (isolation() != Isolation::log_end && !replica.knows_committed_end() && !is_planted(BrokerBug::old_end_told)) {
+    if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
       return fail(answer, request_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
                                                                          : ErrorCode::leader_not_available);
     }

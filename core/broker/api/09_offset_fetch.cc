@@ -12,9 +12,8 @@
 #include <vector>
 
 #include "core/broker/api/group_requests.h"
-#include "core/broker/confirmation_wait.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/planted_bugs.h"
+#include "core/broker/confirmation_wait.h"
 
 namespace ottla {
 namespace {
@@ -127,7 +126,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();
-    if (question == 0 || is_planted(BrokerBug::old_offsets_told)) continue;
+    if (question == 0) continue;
     questions.push_back({access.log, replica->leader_epoch(), question});
   }
   answer_when_confirmed(services, std::move(questions), kConfirmationWait, true,

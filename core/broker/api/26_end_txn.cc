@@ -1,9 +1,8 @@
 // EndTxn, versions 0 to 5: commits or aborts a transaction. The answer comes when that is decided for good. From
 // version 5 on (transactions v2) it has the producer id and epoch for the next transaction.
 #include "core/wire/messages/26_end_txn.h"
-#include "core/access/planted_bugs.h"
-#include "core/broker/api/transaction_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/transaction_requests.h"
 
 namespace ottla {
 namespace {
@@ -25,8 +24,7 @@ void say(Request& request, const Asked&, const TransactionResult& told) {
 
 void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
   const std::string_view id = asked.transactional_id.view();
-  const Right right = is_planted(AccessBug::anybody_ends) ? Right::none() : AclOperation::write;
-  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last, right);
+  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
   if (access.coordinator == nullptr) return;
   const int16_t client_version = request->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
   const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};

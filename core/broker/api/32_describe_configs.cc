@@ -10,7 +10,6 @@
 #include <span>
 #include <vector>
 
-#include "core/access/planted_bugs.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
@@ -148,8 +147,6 @@ class Describer {
       if (setting.is_internal && description.origin == SettingOrigin::default_value) continue;
       Response::Config& config = configs[count++];
       tell(setting, description.value, description.origin, config);
-      if (is_planted(AccessBug::secrets_described) && setting.is_sensitive())
-        config.value = copy(values.said_by(description.origin)[description.name]);
       config.read_only = description.read_only;
       if (!asked_.include_synonyms) continue;
       const std::vector<SettingSynonym> found = values.synonyms(setting);

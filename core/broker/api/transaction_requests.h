@@ -6,12 +6,12 @@
 #include <string_view>
 #include <utility>
 
-#include "core/broker/coordinators/fatal_errors.h"
-#include "core/broker/ready_wait.h"
-#include "core/broker/connection/request_context.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/services.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/coordinators/fatal_errors.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/ready_wait.h"
+#include "core/broker/services.h"
 
 namespace ottla {
 
@@ -58,9 +58,9 @@ void wait_for_transactions(Services& services, RequestPtr request, const M& aske
 // The coordinator of the id. There is none if the request was answered or waits for it; `request` is empty then.
 template <class M>
 TransactionCoordinators::Access find_coordinator(Services& services, std::string_view id, RequestPtr& request,
-                                                 const M& asked, SayTransaction<M> say, HandleAgain<M> again, bool last,
-                                                 Right right = AclOperation::write) {
-  const TransactionCoordinators::Access access = Rights(services, *request).find_transaction(right, id);
+                                                 const M& asked, SayTransaction<M> say, HandleAgain<M> again,
+                                                 bool last) {
+  const TransactionCoordinators::Access access = Rights(services, *request).find_transaction(AclOperation::write, id);
   if (access.loading && !last) {
     wait_for_transactions<M>(services, std::move(request), asked, again);
     return {};

@@ -28,7 +28,7 @@ TransactionCoordinators::Access Rights::find_transaction(Right right, std::strin
 }
 
 bool Rights::has(Right right, ResourceType type, std::string_view name) const {
-  if (rules() == nullptr || right.on == Right::On::nothing) return true;
+  if (rules() == nullptr) return true;
   return right.on == Right::On::cluster ? cluster(right.operation) : may(right.operation, type, name);
 }
 

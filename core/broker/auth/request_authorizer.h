@@ -12,21 +12,19 @@
 #include <string_view>
 
 #include "core/access/authorizer.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/services.h"
+#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/services.h"
 
 namespace ottla {
 
 // The right that a look-up needs: an operation on the resource itself, or one on the cluster.
 struct Right {
-  enum class On : uint8_t { itself, cluster, nothing };
+  enum class On : uint8_t { itself, cluster };
 
   constexpr Right(AclOperation needed, On where = On::itself) : operation(needed), on(where) {}  // NOLINT(*-explicit-*)
   static constexpr Right on_cluster(AclOperation operation) { return {operation, On::cluster}; }
-  // Only planted bugs use this one.
-  static constexpr Right none() { return {AclOperation::all, On::nothing}; }
 
   AclOperation operation;
   On on;

@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/access/planted_bugs.h"
 #include "core/base/assert.h"
 #include "core/base/endian.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/metrics.h"
-#include "core/broker/planted_bugs.h"
 #include "core/model/limits.h"
 #include "core/wire/frame.h"
 
@@ -204,7 +202,6 @@ void Connection::end_login(const SaslStep& step) {
 }
 
 bool Connection::may_begin(const ServedApi& api) const {
-  if (is_planted(AccessBug::login_before_replay) && login_ != nullptr) return in_flight() == 0;
   if (!all_.running_ || held_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
   if (output_size() > limits::kOutputUnsentMax || is_logged_out_) return false;
   if (login_ != nullptr) return in_flight() == 0;
@@ -228,8 +225,7 @@ void Connection::answer(Request& request, const Answer& answer) {
   OTTLA_ASSERT(!slot.answered);
   const bool first = place == 0;
   if (!first && answer.message != nullptr) slot.out = all_.blocks_.buffer(BlockPool::kSizes[0]);
-  const bool at_once = first || is_planted(BrokerBug::answers_overtake);
-  if (!encode(request, answer, at_once ? out_ : slot.out, at_once ? gaps_ : slot.gaps)) return;
+  if (!encode(request, answer, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
   slot.answered = true;
   slot.size = slot.out.size();
   for (const AnswerGap& gap : slot.gaps) slot.size += gap.size();

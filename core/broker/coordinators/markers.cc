@@ -5,7 +5,6 @@
 
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/planted_bugs.h"
 #include "core/broker/services.h"
 #include "core/model/topic_name.h"
 
@@ -121,9 +120,7 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
       const ErrorCode error = access_leader(services_, topic, partition.partition, marker.leader_epoch).error;
       if (error != ErrorCode::none) return done(error);
     }
-    TransactionEnd end = marker.end;
-    if (is_planted(BrokerBug::offsets_torn_off)) end.type = ControlRecordType::abort;
-    return services_.groups->end_transaction(partition.partition, end, marker.transaction_version,
+    return services_.groups->end_transaction(partition.partition, marker.end, marker.transaction_version,
                                              std::make_unique<OfGroups>(std::move(done)));
   }
   auto writing = std::make_unique<Writing>(*this, marker, partition, std::move(done));

@@ -5,10 +5,9 @@
 #include <utility>
 
 #include "core/broker/coordinators/fatal_errors.h"
-#include "core/broker/peers/transaction_route.h"
-#include "core/broker/planted_bugs.h"
-#include "core/broker/services.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/peers/transaction_route.h"
+#include "core/broker/services.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
@@ -29,7 +28,6 @@ class Checking : public std::enable_shared_from_this<Checking> {
     if (access.error != ErrorCode::none) return tell(access.error);
     verdict_.coordinator_epoch = access.coordinator->epoch();
     log_ = access.log;
-    if (is_planted(BrokerBug::late_batch_let_in) && !check_.adds) return tell(ErrorCode::none);
     if (check_.adds) {
       return access.coordinator->add_partitions(check_.id, check_.producer, check_.partitions, kTransactionsV2,
                                                 std::make_unique<Added>(shared_from_this()));

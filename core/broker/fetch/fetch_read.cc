@@ -2,10 +2,8 @@
 
 #include <algorithm>
 
-#include "core/access/planted_bugs.h"
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/planted_bugs.h"
 #include "core/broker/topic_rules.h"
 
 namespace ottla {
@@ -65,7 +63,6 @@ bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset en
     if (!read.cold) refuse(read, ErrorCode::kafka_storage_error, limits);
     return false;
   }
-  if (is_planted(BrokerBug::aborted_not_listed)) found->aborted.clear();
   const auto aborted =
       services.fetch_scratch->aborted.array<wire::FetchResponse::AbortedTransaction>(found->aborted.size());
   for (size_t i = 0; i < aborted.size(); ++i) {
@@ -109,7 +106,7 @@ void read_records(Services& services, Log& log, FetchItem& item, Offset end, Fet
 BrokerId closest_copy(const Services& services, const PartitionImage& partition, const Replica& leader, Offset offset,
                       std::string_view rack) {
   BrokerId found = kNoBroker;
-  for (const BrokerId id : partition.in_sync()) {
+  for (const BrokerId id : partition.isr()) {
     const BrokerImage* broker = services.image->find_broker(id);
     if (broker == nullptr || broker->fenced || broker->rack != rack) continue;
     if (id == services.self) return kNoBroker;
@@ -122,14 +119,13 @@ BrokerId closest_copy(const Services& services, const PartitionImage& partition,
 // they would wait here for records that others have long read.
 bool serves_as_follower(const Services& services, const TopicImage* topic, PartitionIndex index) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
-  return partition != nullptr && std::ranges::find(partition->in_sync(), services.self) != partition->in_sync().end();
+  return partition != nullptr && std::ranges::find(partition->isr(), services.self) != partition->isr().end();
 }
 
 }  // namespace
 
 FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item) {
-  Right right = limits.from_follower ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::read;
-  if (is_planted(AccessBug::follower_believed) && limits.from_follower) right = Right::none();
+  const Right right = limits.from_follower ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::read;
   return limits.version >= kFetchByIdSince ? limits.rights.find_topic(right, item.topic_id)
                                            : limits.rights.find_topic(right, item.name);
 }
@@ -141,7 +137,6 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   read.answer.records = wire::empty;
   read.answer.aborted_transactions = wire::null;
   const bool by_id = limits.version >= kFetchByIdSince;
-  const bool is_believed = is_planted(AccessBug::follower_believed) && limits.from_follower;
   const auto [allowed, topic] = find_fetched_topic(limits, item);
   if (!allowed) {
     refuse(read, ErrorCode::topic_authorization_failed, limits);
@@ -159,7 +154,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     return read;
   }
   // Our brokers do not replicate by Fetch, so a client that claims to be a follower is none of them.
-  if (limits.from_follower && !is_believed) {
+  if (limits.from_follower) {
     refuse(read, ErrorCode::not_leader_or_follower, limits);
     return read;
   }

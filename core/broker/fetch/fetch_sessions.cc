@@ -5,7 +5,6 @@
 
 #include "core/base/assert.h"
 #include "core/base/endian.h"
-#include "core/broker/planted_bugs.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -186,7 +185,6 @@ void FetchSessions::noticed(LogNumber log) {
   std::vector<ParkedId> waking = std::exchange(waking_, {});
   waking.clear();
   for (const Watcher& watcher : *watchers) {
-    if (is_planted(BrokerBug::session_forgets_news)) continue;
     FetchSession& session = *find(watcher.session);
     session.mark_dirty(watcher.item);
     if (session.parked.value() == 0) continue;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/broker/planted_bugs.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -123,8 +122,7 @@ void ControllerRoute::peer_closed(BrokerId peer) {
   for (auto at = questions_.begin(); at != questions_.end();) {
     const auto& [number, question] = *at++;
     if (question.asked != peer) continue;
-    take_final(number, refusal(is_planted(BrokerBug::lost_question_repeated) ? ErrorCode::not_controller
-                                                                             : ErrorCode::request_timed_out,
+    take_final(number, refusal(ErrorCode::request_timed_out,
                                "The connection to the controller was lost, and the request may be done."));
   }
 }

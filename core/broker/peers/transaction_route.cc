@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "core/broker/coordinators/markers.h"
-#include "core/broker/planted_bugs.h"
 #include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/coordinators/markers.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 
@@ -117,16 +116,10 @@ void TransactionRoute::ask_for_markers(BrokerId leader, WriteMarkersRequest want
   Question question{.partition_count = wanted.markers.partitions.size(),
                     .told = [asker, partitions = wanted.markers.partitions](const TransactionCheckResult& verdict) {
                       for (size_t i = 0; i < partitions.size(); ++i) {
-                        const bool counts = is_planted(BrokerBug::refused_marker_counts);
-                        asker->told(partitions[i], counts ? ErrorCode::none : verdict.errors[i]);
+                        asker->told(partitions[i], verdict.errors[i]);
                       }
                     }};
   ask(leader, Duration(), std::move(wanted), std::move(question));
-  if (is_planted(BrokerBug::marker_asked_twice)) {
-    const auto ask_again = [this, asked = outgoing_.back()](const TransactionCheckResult&) { outgoing_.push_back(asked); };
-    questions_.emplace(++last_question_, Question{.told = ask_again});
-    due_.emplace_back(services_.now + Duration::from_ms(10), last_question_);
-  }
 }
 
 bool TransactionRoute::check(const TransactionCheck& check, const TransactionChecked& checked) {

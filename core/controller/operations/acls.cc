@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <set>
 
-#include "core/access/planted_bugs.h"
 #include "core/access/authorizer.h"
 #include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
@@ -15,7 +14,8 @@ Refusal invalid(std::string message) { return {ErrorCode::invalid_request, std::
 
 Refusal read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& rule) {
   rule.resource = {static_cast<ResourceType>(requested.resource_type),
-                   static_cast<PatternType>(requested.resource_pattern_type), std::string(requested.resource_name.view())};
+                   static_cast<PatternType>(requested.resource_pattern_type),
+                   std::string(requested.resource_name.view())};
   rule.host = requested.host.view();
   rule.operation = static_cast<AclOperation>(requested.operation);
   rule.permission = static_cast<AclPermission>(requested.permission_type);
@@ -92,9 +92,7 @@ wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAcl
     const StandardAclFilter filter = read_filter(request.filters[i]);
     std::vector<const StandardAcl*> matching;
     for (const StandardAcl& rule : there) {
-      const bool goes_along = is_planted(AccessBug::deny_goes_along) && rule.permission == AclPermission::deny &&
-                              filter.resource.matches(rule.resource);
-      if (filter.matches(rule) || goes_along) matching.push_back(&rule);
+      if (filter.matches(rule)) matching.push_back(&rule);
     }
     const auto result = operation.arena.array<Response::MatchingAcl>(matching.size());
     for (size_t k = 0; k < result.size(); ++k) {

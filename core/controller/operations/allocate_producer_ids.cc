@@ -1,6 +1,5 @@
 // Gives a broker a block of producer ids. No block is ever given twice.
 #include "core/controller/operations/operations.h"
-#include "core/controller/planted_bugs.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_settings.h"
 
@@ -23,7 +22,7 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
   record.broker_id = request.id.value();
   record.broker_epoch = request.epoch;
   record.next_producer_id = first + limits::kProducerIdBlockSize;
-  if (!is_planted(ControllerBug::producer_ids_given_again)) operation.records.add(record);
+  operation.records.add(record);
   response.what = ProducerIdBlock{ProducerId(first), limits::kProducerIdBlockSize};
 }
 

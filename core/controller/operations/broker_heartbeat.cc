@@ -9,7 +9,6 @@
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
-#include "core/controller/planted_bugs.h"
 #include "core/wire/records/metadata_nodes.h"
 
 namespace ottla::operations {
@@ -27,7 +26,6 @@ constexpr int8_t kUnfence = -1;
 
 bool may_unfence(const Operation& operation, const BrokerImage& broker) {
   if (broker.directories.empty()) return false;
-  if (is_planted(ControllerBug::serves_before_voting)) return true;
   return operation.quorum == nullptr || !operation.quorum->is_becoming_voter(broker.id);
 }
 

@@ -6,7 +6,6 @@
 #include "core/base/crc32c.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/planted_bugs.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -32,7 +31,6 @@ IoResult<std::optional<Bytes>> read_summed(Disk& disk, Marks& marks, const std::
     }
     return std::optional<Bytes>();
   }
-  if constexpr (is_planted(LogBug::index_trusted_unchecked)) return std::optional<Bytes>(std::move(*bytes));
   if (EncodedIndexes::sum(*bytes) != sum) {
     marks.hit(damaged);
     return std::optional<Bytes>();

@@ -7,7 +7,6 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/replacement_note.h"
-#include "core/log/planted_bugs.h"
 #include "core/log/segment_scan.h"
 #include "core/model/limits.h"
 
@@ -87,7 +86,6 @@ LoadResult<> find_out_which_file(Offset base, const PartitionFolder& folder, Fol
     if (bytes.error() == IoError::not_found || is_unreadable(bytes.error())) return {};
     return Failure(bytes.error());
   }
-  if constexpr (is_planted(LogBug::original_counts_again)) return {};
   const auto note = decode_replacement_note(*bytes);
   if (!note.ok()) return {};
   OTTLA_TRY(const FilePtr file, folder.disk.open(log, Access::read));

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/log/load/load_companions.h"
-#include "core/log/planted_bugs.h"
 
 namespace ottla {
 
@@ -181,9 +180,7 @@ void LoadJob::finish() {
   LoadedLog& log = read_.log;
   log.log_start = std::max(log.log_start, log.segments.front().content.base());
   // A log that began anew has a default state, which does not know the setting yet.
-  if (log.producers.empty() || is_planted(LogBug::dedup_window_lost_at_restart)) {
-    log.producers = ProducerState(input_.settings->producers_max);
-  }
+  if (log.producers.empty()) log.producers = ProducerState(input_.settings->producers_max);
   log.producers.set_map_end(log.log_end);
   restore_windows(log.producers);
   if (!input_.known.has_value() && log.epochs.truncate_start(log.log_start) && !log.epochs_unsaved_from.has_value()) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/log/files/companions.h"
-#include "core/log/planted_bugs.h"
 
 namespace ottla {
 
@@ -112,7 +111,6 @@ class RecoveryPlanner {
   // epoch 3: followers would be told to cut where the logs agree, or not to cut where they differ. So lines from the
   // believed end on go. The batches above it carry their epochs, and put back the lines that are true.
   void drop_epoch_lines_ahead_of_log() {
-    if constexpr (is_planted(LogBug::stale_epoch_line_believed)) return;
     if (!plan_.epochs.truncate_end(plan_.believed_end)) return;
     marks_.hit(Mark::epoch_line_ahead_of_log);
     plan_.epochs_unsaved_from = plan_.believed_end;
