@@ -91,12 +91,12 @@ soak: ## churn clients, topics and restarts of a node for SECONDS (180), and che
 accidents: ## write through three nodes while the leader is killed ROUNDS (20) times, and other accidents last 30 s
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
-	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/killed_nodes_test.py
+	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py
 
 gaps: ## measure how long writes wait when nodes die, stand still or restart, ROUNDS (20) times each
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
-	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/gaps_bench.py
+	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/failover_bench.py
 
 format: ## rewrite the sources with clang-format
 	@.ci/setup lint

@@ -1,4 +1,4 @@
-"""The requests of rights_test.py. Each is made from a scene (rights_scene.py), and has the members of all its versions."""
+"""The requests of authorization_test.py. Each is made from a scene (authorization_fixture.py), and has the members of all its versions."""
 
 import collections
 

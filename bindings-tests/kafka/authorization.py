@@ -1,4 +1,4 @@
-"""Asks a broker every case of rights_cases.py as every principal. `python rights.py` records Apache Kafka's answers anew."""
+"""Asks a broker every case of authorization_cases.py as every principal. `python authorization.py` records Apache Kafka's answers anew."""
 
 import collections
 import contextlib
@@ -182,7 +182,7 @@ def record(jars):
     release = next(jars.glob("kafka-clients-*.jar")).stem.rpartition("-")[2]
     with tempfile.TemporaryDirectory() as folder, guarded_kafka(jars, pathlib.Path(folder), entrance) as address:
         with contextlib.closing(Examiner(address, entrance, is_kafka=True)) as examiner, RECORDING.open("w", buffering=1) as out:
-            out.write(f"# What Apache Kafka {release} answers to whom. `python rights.py` writes this file.\n")
+            out.write(f"# What Apache Kafka {release} answers to whom. `python authorization.py` writes this file.\n")
             out.write("# A user's name lists its rights, and * stands for all others. What the request has changed follows =>.\n")
             for case in CASES:
                 out.write(write_case(case.title, {version: examiner.ask(case, version) for version in examiner.versions(case)}))

@@ -1,4 +1,4 @@
-"""The things that a request of rights_cases.py names. A super user makes each on first use, and watches what becomes of it."""
+"""The things that a request of authorization_cases.py names. A super user makes each on first use, and watches what becomes of it."""
 
 import itertools
 import time
