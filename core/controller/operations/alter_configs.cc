@@ -9,10 +9,10 @@ namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::AlterConfigsRequest::Resource;
-using Result = wire::AlterConfigsResponse::Resource;
+using AlterResource = wire::AlterConfigsRequest::Resource;
+using AlterResourceResult = wire::AlterConfigsResponse::Resource;
 
-Refusal alter(Operation& operation, const Requested& requested) {
+Refusal replace_configs(Operation& operation, const AlterResource& requested) {
   ConfigChanges changes;
   std::string nulls;
   for (const auto& config : requested.configs) {
@@ -41,15 +41,15 @@ Refusal alter(Operation& operation, const Requested& requested) {
 
 wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request) {
   std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const Requested& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
-  const std::span<Result> results = operation.arena.array<Result>(request.resources.size());
+  for (const AlterResource& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
+  const std::span<AlterResourceResult> results = operation.arena.array<AlterResourceResult>(request.resources.size());
   for (size_t index = 0; index < results.size(); ++index) {
-    const Requested& requested = request.resources[index];
+    const AlterResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
     const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : alter(operation, requested);
+                                : replace_configs(operation, requested);
     refusal.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.cut(0);
