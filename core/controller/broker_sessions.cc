@@ -14,7 +14,7 @@ constexpr Duration kPostponeBy = Duration::from_ms(500);
 
 void BrokerSessions::begin(const MetadataImage& image, const FormerLeader& former) {
   end();
-  // The former leader may live, and only have lost its majority. Then it needs a moment to learn who leads now.
+  // The former leader may be alive, and only have lost its majority. Then it needs a moment to learn who leads now.
   next_end_ = clock_ + std::clamp(timeout_ - former.silence, timeout_ / 6, timeout_);
   for (const auto& [id, broker] : image.brokers()) {
     if (broker->fenced) continue;
@@ -51,7 +51,7 @@ void BrokerSessions::on_request(BrokerId broker, int64_t epoch, Offset metadata_
 
 void BrokerSessions::on_response(BrokerId broker) {
   const auto found = sessions_.find(broker);
-  if (found == sessions_.end() || found->second.pending_requests == 0) return;  // it asked in an earlier leadership
+  if (found == sessions_.end() || found->second.pending_requests == 0) return;  // it was sent in an earlier leadership
   --found->second.pending_requests;
   found->second.end = clock_ + timeout_;
   next_end_ = std::min(next_end_, found->second.end);

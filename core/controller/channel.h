@@ -1,9 +1,10 @@
 // How a broker talks to the controller, which runs on this node or on another. Each request has a number, and its
-// answer has the same one. Requests and answers contain no pointers into either side, so cluster/rpc can send them as
-// they are.
+// response has the same one. Requests and responses contain no pointers into either side, so cluster/rpc can send them
+// as they are.
 //
-// An answer also has an offset of the metadata log (applied_end). The broker waits until its own image has reached that
-// offset before it answers the client. So a topic can be used on this broker when the client hears that it was created.
+// A response also has an offset of the metadata log (applied_end). The broker waits until its own image has reached
+// that offset before it responds to the client. So a topic can be used on this broker when the client learns that it
+// was created.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +25,12 @@ namespace ottla {
 
 using ControllerRequestId = StrongId<struct ControllerRequestIdTag, uint64_t>;
 
-// A client's request, unchanged. The controller answers it in the client's version.
+// A client's request, unchanged. The controller responds in the client's version.
 struct ForwardedRequest {
   int16_t api_key = 0;
   int16_t api_version = 0;
   Bytes body;
-  bool is_internal = false;  // a node asks for itself, so access rules do not judge it
+  bool is_internal = false;  // a node's own request, which needs no authorization
   Principal principal = Principal::anonymous();
   std::string client_id;
   std::string client_host;  // "127.0.0.1"
@@ -45,9 +46,9 @@ struct RegisterBroker {
   std::vector<ListenerImage> listeners;
   std::vector<Uuid> directories;       // for partitions; none: the node is only a controller, and stays fenced
   std::vector<FeatureRange> features;  // empty: all that this binary supports (core/metadata/features.h)
-  // How the broker's last life ended, which decides for which partitions it still has everything.
+  // How the broker's previous incarnation ended, which decides in which ELRs it stays.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
-  bool is_invited = false;  // the controller's own node has checked its invitation; no link carries this
+  bool is_invited = false;  // the controller's own node has checked its invitation; never sent to another node
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;
@@ -55,17 +56,17 @@ struct BrokerHeartbeat {
   Offset metadata_end;  // the end of its image
   bool wants_fence = false;
   bool wants_shutdown = false;
-  std::vector<ReplicaLogInfo> log_infos{};  // of partitions that nobody may lead any more
+  std::vector<ReplicaLogInfo> log_infos{};  // of partitions that need unclean recovery
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
 };
 
-// A leader asks for other in-sync sets of its partitions. One without itself says that its log has failed.
+// A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed.
 struct AlterPartition {
-  // A replica in the life that the leader knows. If its broker has started again since, it may have lost its tail. -1:
-  // the leader knows of no life, because the replica is in sync already.
+  // A replica, with the broker epoch that the leader knows. If the broker has restarted since, it may have lost its
+  // tail. -1: the replica is in the ISR already.
   struct Replica {
     BrokerId id = kNoBroker;
     int64_t epoch = -1;
@@ -101,8 +102,8 @@ struct ProducerIdBlock {
   int32_t count = 0;
 };
 
-// What became of each partition of an AlterPartition, in the same order. With invalid_update_version, or an older
-// leader epoch, it was changed before, perhaps by an earlier copy of the same request.
+// The result for each partition of an AlterPartition, in the same order. With invalid_update_version, or an older
+// leader epoch, it was changed before, perhaps by an earlier attempt of the same request.
 struct AlterPartitionResult {
   std::vector<ErrorCode> errors;
 };
@@ -119,11 +120,11 @@ struct ControllerResponse {
 class ControllerChannel {
  public:
   virtual ~ControllerChannel() = default;
-  // Every request gets exactly one answer, never from inside this call. After its timeout that is an error.
+  // Every request gets exactly one response, never from inside this call. After its timeout that is an error.
   virtual ControllerRequestId send(ControllerRequest request) = 0;
 };
 
-// An answer as the owner of the channel receives it.
+// A response with the id of its request.
 struct ControllerReply {
   ControllerRequestId id;
   ControllerResponse response;

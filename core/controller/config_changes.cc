@@ -42,7 +42,7 @@ Refusal check_group(const SettingValues& values, const ConfigChanges& changes) {
       {{SettingScope::group, "share.session.timeout.ms"}, {SettingScope::group, "share.heartbeat.interval.ms"}},
       {{SettingScope::group, "streams.session.timeout.ms"}, {SettingScope::group, "streams.heartbeat.interval.ms"}}};
   for (const auto& [session, heartbeat] : kProtocols) {
-    // Values that an earlier version let in do not prevent changes of other settings.
+    // Values that an earlier version accepted do not prevent changes of other settings.
     if (!changes.contains(session.name) && !changes.contains(heartbeat.name)) continue;
     if (values.get(session) > values.get(heartbeat)) continue;
     return {ErrorCode::invalid_config, std::string(session.name) + " (" + std::to_string(values.get(session)) +
@@ -80,7 +80,7 @@ Refusal check_shared(const Operation& operation, const ConfigResource& resource,
   return {};
 }
 
-// Works out again what depends on the promises of topics.
+// Updates the partitions whose durability policy changes.
 void change_policies(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
                      bool is_first) {
   if (resource.type == ConfigResource::Type::topic) {
@@ -154,7 +154,7 @@ SettingScope scope_of(ConfigResource::Type type) {
 
 Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name) {
   constexpr AclOperation kChange = AclOperation::alter_configs;
-  const std::string why = "This needs the right to ALTER_CONFIGS.";
+  const std::string why = "This needs permission to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
       if (operation.may(kChange, ResourceType::topic, name)) return {};

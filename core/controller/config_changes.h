@@ -13,7 +13,7 @@ namespace ottla {
 // New values by name; nothing in place of a value means: back to the default.
 using ConfigChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
 
-// Whether the client may change settings of the resource.
+// Checks that the client is authorized to change settings of the resource.
 Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name);
 // Checks that the resource exists and can have settings.
 Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view name);

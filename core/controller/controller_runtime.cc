@@ -12,7 +12,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
-constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a change of rights, or are fenced
+constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
 constexpr size_t kReadSize = limits::kMiB;                  // of one read of the log
 
 ControllerResponse refusal(ErrorCode code, std::string_view why) {
@@ -62,10 +62,10 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
   }
   sessions_.tick(now);
   waiting_.expire(now_, [&](const Waiting& late) {
-    answer(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
+    respond(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
   });
   propagating_.expire(now_, [&](const Waiting& late) {
-    answer(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
+    respond(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
   });
 }
 
@@ -77,7 +77,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   }
   Decision decision = decide(request);
   if (decision.until == Offset(0) || (!complete_ && decision.response.error == ErrorCode::unsupported_version)) {
-    // Nothing was decided, or a broker lacks a feature. This node's broker would never hear that if it had to wait for
+    // Nothing was decided, or a broker lacks a feature. This node's broker would never learn that if it had to wait for
     // the first image, which has its registration.
     replies_.push_back({id, std::move(decision.response)});
   } else {
@@ -95,7 +95,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   return id;
 }
 
-// Notes that a broker has spoken for itself, and returns which one.
+// Renews the session of the broker that sent the request, and returns which one.
 BrokerId ControllerRuntime::note_contact(const ControllerRequest& request, const Decision& decision) {
   if (const auto* registered = std::get_if<BrokerRegistered>(&decision.response.what)) {
     const BrokerId id = std::get<RegisterBroker>(request.what).id;
@@ -106,7 +106,7 @@ BrokerId ControllerRuntime::note_contact(const ControllerRequest& request, const
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
-  sessions_.recovery().on_request(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
+  sessions_.recovery().on_report(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
   if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_handover(heartbeat.id, decision.until);
   return heartbeat.id;
 }
@@ -135,8 +135,8 @@ void ControllerRuntime::end_session(BrokerId broker, const Incarnation& incarnat
 void ControllerRuntime::fence_expired_brokers() {
   while (const auto expired = sessions_.expired()) {
     const BrokerImage* broker = latest()->find_broker(*expired);
-    // This node's own broker lives as long as the controller does. When it stops it says nothing more, but may still
-    // have clients to answer.
+    // This node's own broker lives as long as the controller does. While it shuts down it sends no heartbeats, but may
+    // still have clients to serve.
     if (broker != nullptr && broker->incarnation == options_.incarnation) {
       sessions_.forget(*expired);
       continue;
@@ -147,7 +147,7 @@ void ControllerRuntime::fence_expired_brokers() {
         sessions_.postpone(*expired);
         continue;
       }
-      options_.sink->warn("fenced a broker that has ended or fallen silent", {{"broker", expired->value()}});
+      options_.sink->warn("fenced a broker that has exited or missed its heartbeats", {{"broker", expired->value()}});
     }
     sessions_.forget(*expired);
   }
@@ -167,14 +167,14 @@ void ControllerRuntime::reconcile() {
   const Outcome outcome =
       reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
   if (!outcome.records.empty()) {
-    (void)append(outcome.records);  // if the log takes nothing now, the next look finds the same
+    (void)append(outcome.records);  // if the log takes nothing now, the next round finds the same
     return;
   }
   if (rebalance) reconciled_end_ = latest()->end();
   log_leaderless_partitions();
 }
 
-// Called when there is nothing to do for partitions. So those without a leader whose time is over wait for a person.
+// Called when there is nothing to do for partitions. So those without a leader whose wait is over need an operator.
 void ControllerRuntime::log_leaderless_partitions() {
   UncleanRecovery& recovery = sessions_.recovery();
   recovery.prune(*latest());
@@ -186,10 +186,10 @@ void ControllerRuntime::log_leaderless_partitions() {
     left.awaits_operator = true;
     options_.sink->error(
         "a partition has no leader, because too many disks were lost. If they cannot be brought back, elect a leader "
-        "uncleanly, to go on with what is left",
+        "uncleanly, to continue with the replicas that are left",
         {{"partition", TopicPartition{topic.name, key.second}.text()},
-         {"most_is_on", best->broker.value()},
-         {"log_end", best->has.log_end.value()}});
+         {"best_replica", best->broker.value()},
+         {"log_end", best->log.log_end.value()}});
   }
 }
 
@@ -248,20 +248,21 @@ void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
       const std::string name = TopicPartition{topic.after->name, index}.text();
       const auto* left =
           before == nullptr ? nullptr : sessions_.recovery().find(topic.after->id, index, before->leader_epoch);
-      const auto copy = left == nullptr ? std::map<BrokerId, UncleanRecovery::Candidate>::const_iterator()
-                                        : left->copies.find(now.leader);
-      if (left == nullptr || copy == left->copies.end()) {
-        options_.sink->warn("elected a leader that may lack acknowledged records, because too many copies were lost",
+      const auto elected = left == nullptr ? std::map<BrokerId, UncleanRecovery::Candidate>::const_iterator()
+                                           : left->candidates.find(now.leader);
+      if (left == nullptr || elected == left->candidates.end()) {
+        options_.sink->warn("elected a leader that may lack acknowledged records, because too many replicas were lost",
                             {{"partition", name}, {"leader", now.leader.value()}});
         continue;
       }
       options_.sink->warn(
-          "elected the copy with the most records, because too many were lost. Those from log_end on may be missing",
+          "elected the replica with the most records, because too many were lost. Records from log_end on may be "
+          "missing",
           {{"partition", name},
            {"leader", now.leader.value()},
-           {"log_end", copy->second.has.log_end.value()},
-           {"copies_heard", left->copies.size()},
-           {"copies", now.replicas().size()}});
+           {"log_end", elected->second.log.log_end.value()},
+           {"replicas_reported", left->candidates.size()},
+           {"replicas", now.replicas().size()}});
     }
   }
 }
@@ -290,15 +291,15 @@ std::span<const ControllerReply> ControllerRuntime::take_answers() {
     const auto may = [&](const Waiting& one) { return is_leadership_confirmed(one); };
     waiting_.release(published_->end(), may, [&](Waiting&& done) {
       sessions_.on_response(done.broker);
-      if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.answer));
-      const Offset end = done.answer.response.applied_end;
+      if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.reply));
+      const Offset end = done.reply.response.applied_end;
       propagating_.push(end, now_ + kPropagationMax, std::move(done));
     });
     const auto is_everywhere = [&](const Waiting& one) {
       return is_active_ && sessions_.have_read(*published_, one.security_change_end, kNoBroker);
     };
     propagating_.release(published_->end(), is_everywhere,
-                         [&](Waiting&& done) { returned_.push_back(std::move(done.answer)); });
+                         [&](Waiting&& done) { returned_.push_back(std::move(done.reply)); });
   }
   return returned_;
 }
@@ -352,9 +353,9 @@ void ControllerRuntime::publish(std::unique_ptr<MetadataDelta> delta) {
 }
 
 // The first image must have all that was committed before this node started: logs of partitions that it lacks are set
-// aside. It must also have the new registration of this node's broker. Until then the image tells of the broker's
-// earlier life. A power cut may have shortened its logs since, and if it led on in an old epoch, it would give offsets
-// a second record.
+// aside. It must also have the new registration of this node's broker. Until then the image describes the broker's
+// previous incarnation. A power cut may have shortened its logs since, and if it kept leading in an old epoch, it would
+// reuse offsets for other records.
 void ControllerRuntime::begin_publishing() {
   const auto is_self = [&](const auto& each) { return each.second->incarnation == options_.incarnation; };
   const bool is_known = options_.incarnation.is_zero() || std::ranges::any_of(read_->brokers(), is_self);
@@ -391,7 +392,7 @@ void ControllerRuntime::begin_leading() {
   is_active_ = true;
   security_change_end_ = latest()->end();
   sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
-  // The last controller may have ended, and its broker with it.
+  // The last controller may have exited, and its broker with it.
   for (const auto& [broker, incarnation] : exited_) end_session(broker, incarnation);
 }
 
@@ -401,7 +402,7 @@ void ControllerRuntime::truncated(Offset end) {
   if (end < latest()->end()) stop_leading();
 }
 
-// The log may tell of commits before it tells that another node leads. The records that were appended here may have
+// The log may report commits before it reports that another node leads. The records that were appended here may have
 // vanished then, and what is committed in their places is that node's.
 void ControllerRuntime::notice_lost_leadership() {
   if (leading_ && log_.leading() != leading_) stop_leading();
@@ -450,15 +451,15 @@ void ControllerRuntime::failed(LogError error) {
   stop_with("the metadata log failed: " + std::string(text(error.code())));
 }
 
-void ControllerRuntime::answer(const Waiting& waiting, ErrorCode code, std::string_view why) {
+void ControllerRuntime::respond(const Waiting& waiting, ErrorCode code, std::string_view why) {
   sessions_.on_response(waiting.broker);
-  replies_.push_back({waiting.answer.id, refusal(code, why)});
+  replies_.push_back({waiting.reply.id, refusal(code, why)});
 }
 
-// Answers a request that was decided, but whose commit this node will not see.
+// Responds to a request that was decided, but whose commit this node will not see.
 void ControllerRuntime::refuse(const Waiting& lost) {
-  if (lost.wrote) return answer(lost, ErrorCode::request_timed_out, "The controller has changed. This may be done.");
-  answer(lost, ErrorCode::not_controller, "This node is not the active controller any more.");
+  if (lost.wrote) return respond(lost, ErrorCode::request_timed_out, "The controller has changed. This may be done.");
+  respond(lost, ErrorCode::not_controller, "This node is not the active controller any more.");
 }
 
 void ControllerRuntime::stop_with(std::string why) {

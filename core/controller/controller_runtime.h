@@ -1,4 +1,4 @@
-// Runs the controller on top of the metadata log. It answers requests while this node leads the log. It also reads the
+// Runs the controller on top of the metadata log. It handles requests while this node leads the log. It also reads the
 // log for the whole node, whichever node leads, and publishes committed changes as deltas, each once.
 //
 // There are two images. The committed one is safe. The latest one also has records that were appended and can still be
@@ -7,16 +7,16 @@
 // delta of appended records is kept until they are committed, and published then. So a leader applies its records once
 // and never reads them back.
 //
-// An answer waits until all that its operation saw is committed. If it wrote nothing, it also waits until other nodes
-// have confirmed that this one leads. If the node loses the leadership meanwhile, a request that wrote something is
-// answered request_timed_out, because the next leader may have its records and commit them. The others are answered
-// not_controller, and can be repeated without a second thought.
+// A response waits until all that its operation saw is committed. If it wrote nothing, it also waits until other nodes
+// have confirmed that this one leads. If the node loses the leadership meanwhile, a request that wrote something gets
+// request_timed_out, because the next leader may have its records and commit them. The others get not_controller, and
+// are safe to retry.
 //
-// A change of rules or passwords is answered later still, when all brokers that serve clients have it. Then a right
-// that was taken away is gone everywhere.
+// The response to a change of ACLs or credentials waits longer, until all active brokers have the change. Then a
+// revoked permission is gone everywhere.
 //
 // The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
-// brokers that have fallen silent.
+// brokers whose sessions have expired.
 //
 // In each turn the owner calls tick(), runs the log's turn, which notifies the runtime, then calls take_committed()
 // until there is nothing left, and take_answers().
@@ -67,15 +67,16 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return std::min({waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
+    return std::min(
+        {waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
   }
 
-  // Decides at once and answers later. The answer is not_controller when this node does not lead.
+  // Decides at once and responds later. The error is not_controller when this node does not lead.
   ControllerRequestId send(ControllerRequest request) override;
-  // This process of the broker has ended. If it is the one that is registered, it is fenced in the next turn, or when
-  // this node begins to decide.
+  // This incarnation of the broker has exited. If it is the one that is registered, it is fenced in the next turn, or
+  // when this node begins to decide.
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
-  // The broker is there after all, or again.
+  // The broker is reachable after all, or again.
   void broker_reconnected(BrokerId broker) { exited_.erase(broker); }
 
   // The next committed change, as a finished delta; null when there is none at the moment. The first delta makes the
@@ -86,7 +87,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   [[nodiscard]] const ImagePtr& image() const { return published_; }
   // The image for the next operation. It has records that are not committed yet.
   [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
-  // The answers that can be sent now. Valid until the next call.
+  // The responses that can be sent now. Valid until the next call.
   std::span<const ControllerReply> take_answers();
 
   // Whether this node decides requests: it leads, and its image has all that was committed before.
@@ -103,11 +104,11 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     bool wrote = false;  // its records are in the log
   };
   struct Waiting {
-    ControllerReply answer;
+    ControllerReply reply;
     bool wrote = false;
-    BrokerId broker = kNoBroker;  // that asks for itself
-    uint64_t leadership_check = 0;        // to the other nodes, which the answer waits for
-    Offset security_change_end{0};         // all brokers must have read the log up to here; 0: nobody waits for them
+    BrokerId broker = kNoBroker;    // that sent the request for itself
+    uint64_t leadership_check = 0;  // which the response waits for
+    Offset security_change_end{0};  // all brokers must have read the log up to here; 0: no need
   };
 
   void committed(Offset end) override;
@@ -130,7 +131,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void log_unclean_elections(const MetadataDelta& delta);
   void log_leaderless_partitions();
   [[nodiscard]] OperationContext context() const;
-  // Of the latest image; null if the settings ask for none.
+  // Of the latest image; null if authorization is off.
   const Authorizer* rules();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
   [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
@@ -138,11 +139,11 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   }
   Decision decide(const ControllerRequest& request);
   BrokerId note_contact(const ControllerRequest& request, const Decision& decision);
-  void answer(const Waiting& waiting, ErrorCode code, std::string_view why);
+  void respond(const Waiting& waiting, ErrorCode code, std::string_view why);
   void refuse(const Waiting& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
   void fence_expired_brokers();
-  // Looks after the partitions, until a look has found nothing more to do.
+  // One round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
   [[nodiscard]] Instant next_reconcile() const;
   void stop_with(std::string why);
@@ -159,22 +160,22 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   DenialLog refusals_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
-  Offset committed_end_{0};               // 0: the log has not told yet what is committed
+  Offset committed_end_{0};               // 0: the log has not reported yet what is committed
   std::optional<LeaderEpoch> leading_;
   Offset lead_start_{0};
-  Offset security_change_end_{0};    // no rule and no password has changed since
-  bool is_active_ = false;    // see leads()
-  bool complete_ = false;   // the first image was published, so changes are published too
-  bool is_behind_ = false;  // the log could not be read when there was more
+  Offset security_change_end_{0};  // no ACL and no credential has changed since
+  bool is_active_ = false;         // see leads()
+  bool complete_ = false;          // the first image was published, so changes are published too
+  bool is_behind_ = false;         // the log could not be read when there was more
 
-  std::map<BrokerId, Incarnation> exited_;  // that nobody has replaced
+  std::map<BrokerId, Incarnation> exited_;  // that have not reconnected
   BrokerSessions sessions_;
   Instant reconcile_at_;
   Instant balance_at_;
   Offset reconciled_end_{0};  // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
-  CommitQueue<Waiting> waiting_;    // for commits that their answers depend on
-  CommitQueue<Waiting> propagating_;  // committed changes of rights, which wait until all brokers have them
+  CommitQueue<Waiting> waiting_;      // for commits that their responses depend on
+  CommitQueue<Waiting> propagating_;  // committed security changes, which wait until all brokers have them
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 

@@ -39,23 +39,23 @@ void run(Operation& operation, Response (*perform)(Operation&, const Request&), 
   if (const auto read = wire::decode(forwarded.body, forwarded.api_version, operation.arena, request); !read.ok()) {
     return refuse(response, ErrorCode::invalid_request, read.error().text());
   }
-  const Response answer = perform(operation, request);
+  const Response result = perform(operation, request);
   BytesBuffer out;
-  const auto written = wire::encode(answer, forwarded.api_version, out);
-  if (!written.ok()) {  // the version cannot encode a text of the answer
-    operation.records.cut(0);
+  const auto written = wire::encode(result, forwarded.api_version, out);
+  if (!written.ok()) {  // the version cannot encode a text of the response
+    operation.records.truncate(0);
     return refuse(response, ErrorCode::invalid_request, written.error().text());
   }
   response.body = out.freeze();
 }
 
-// These need the right to change the cluster. The others name topics and groups, and are judged for each.
+// These need ALTER on the cluster. The others name topics and groups, and are authorized for each.
 constexpr int16_t kChangesOfCluster[] = {30, 31, 43, 45, 51, 57, 64};
 
 void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
   const bool changes_cluster = std::ranges::find(kChangesOfCluster, forwarded.api_key) != std::end(kChangesOfCluster);
   if (changes_cluster && !operation.may(AclOperation::alter, ResourceType::cluster, kClusterResourceName)) {
-    return refuse(response, ErrorCode::cluster_authorization_failed, "This needs the right to ALTER the cluster.");
+    return refuse(response, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
   }
   switch (forwarded.api_key) {
     case 19: return run(operation, create_topics, forwarded, response);
@@ -110,7 +110,7 @@ Outcome perform(const OperationContext& context, const ControllerRequest& reques
     operations::alter_partition(operation, std::get<AlterPartition>(request.what), outcome.response);
   }
   if (operation.records.byte_size() > limits::kMetadataBatchSizeMax) {
-    operation.records.cut(0);
+    operation.records.truncate(0);
     outcome.response = {};
     refuse(outcome.response, ErrorCode::policy_violation,
            "The request asks for more than fits one batch of the metadata log.");

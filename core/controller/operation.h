@@ -1,8 +1,8 @@
 // How the controller decides one request. An operation is a function of the newest image, the brokers' sessions and the
-// request, without side effects. It returns records and an answer, which is sent when the records are committed. The
+// request, without side effects. It returns records and a response, which is sent when the records are committed. The
 // records go into one batch, so either all of them take effect or none.
 //
-// The rules and error codes are Kafka's, the messages ours. Each operation has a file of its own. Code that several
+// The rules and error codes are Kafka's, the messages ours. Each operation has a file in operations/. Code that several
 // need is in replica_placer.h, partition_change.h and config_changes.h.
 #pragma once
 
@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/access/authorizer.h"
 #include "core/access/credentials.h"
 #include "core/access/denial_log.h"
-#include "core/access/authorizer.h"
 #include "core/base/entropy.h"
 #include "core/controller/broker_sessions.h"
 #include "core/controller/channel.h"
@@ -25,26 +25,26 @@
 
 namespace ottla {
 
-// The inputs of an operation, the memory for its answer, and the records that it has decided on.
+// The inputs of an operation, the memory for its response, and the records that it has decided on.
 struct Operation {
   const MetadataImage& image;  // includes records that are appended but not committed
   const SettingValues& node;   // the settings of the controller's node
   const BrokerSessions& sessions;
   Entropy& entropy;
-  wire::Arena& arena;      // holds the answer until it is encoded
-  wire::Version version;   // of the forwarded request
-  Offset next_offset;      // where the first record will be
+  wire::Arena& arena;           // holds the response until it is encoded
+  wire::Version version;        // of the forwarded request
+  Offset next_offset;           // where the first record will be
   DurabilityPolicies policies;  // by the image
 
-  // The client that asks. `rules` is null if nobody judges it.
+  // The client, and its authorizer; null if the request needs no authorization.
   const Authorizer* rules = nullptr;
   const ForwardedRequest* client = nullptr;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
 
   RecordList records;
-  std::optional<DeniedAction> missing{};  // the log tells the first right that may() has refused
+  std::optional<DeniedAction> missing{};  // the first permission that may() has denied, for the log
 
-  // Whether the client has the right. Use may() where the request is refused without it, and can() elsewhere.
+  // Whether the client has the permission. Use may() where the request is refused without it, and can() elsewhere.
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
     const Authorizer::Verdict verdict = judge(operation, type, name);
     if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
@@ -60,7 +60,7 @@ struct Operation {
   [[nodiscard]] DurabilityPolicy policy_of(const TopicImage& topic) const {
     return policies.of(image.configs(ConfigResource::Type::topic, topic.name));
   }
-  // A copy of `words` for the answer.
+  // A copy of `words` for the response.
   [[nodiscard]] wire::String text(std::string_view words) const { return arena.copy(words); }
 };
 
@@ -70,7 +70,7 @@ struct Refusal {
   std::string message;
   explicit operator bool() const { return code != ErrorCode::none; }
 
-  // Fills in error_code and error_message of a part of the answer.
+  // Fills in error_code and error_message of a part of the response.
   template <class Entry>
   void write_to(Entry& entry, const Operation& operation) const {
     entry.error_code = static_cast<int16_t>(code);
@@ -93,14 +93,15 @@ struct OperationContext {
   Entropy& entropy;
   Offset next_offset;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  const Authorizer* rules = nullptr;       // of the image; null: clients may do everything
+  const Authorizer* rules = nullptr;        // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
 };
 // Runs the operation for the request.
 Outcome perform(const OperationContext& context, const ControllerRequest& request);
-// Fences a broker that has fallen silent. Makes no records if that is done already.
+// Fences a broker whose session has expired. Makes no records if that is done already.
 Outcome fence(const OperationContext& context, BrokerId broker);
-// Looks after partitions: ends moves, makes copies on new brokers and, if it `rebalance`, gives leaderships back.
+// The periodic work on partitions: completes reassignments, adds replicas on new brokers and, with `rebalance`, elects
+// preferred leaders.
 Outcome reconcile_partitions(const OperationContext& context, bool rebalance);
 // Makes the first records of an empty metadata log.
 Outcome bootstrap(const OperationContext& context);

@@ -11,21 +11,21 @@ namespace {
 
 using What = PartitionEvent::What;
 
-// While the only copy moves, or others are added to it, nobody else counts before it has joined.
+// While the only replica is reassigned, or others are added, no other counts before it has joined the ISR.
 bool has_single_replica(const PartitionImage& partition) {
   if (partition.replicas().size() == 1) return true;
-  const std::span<const BrokerId> in_sync = partition.isr();
-  const bool is_alone = in_sync.size() == 1 && !contains(partition.adding(), in_sync.front()) &&
-                        partition.elr().empty() && partition.last_known_elr().empty();
+  const std::span<const BrokerId> isr = partition.isr();
+  const bool is_alone = isr.size() == 1 && !contains(partition.adding(), isr.front()) && partition.elr().empty() &&
+                        partition.last_known_elr().empty();
   return is_alone && partition.replicas().size() - partition.adding().size() == 1;
 }
 
-// The only copy stays where it is, and in sync. It waits for its broker.
+// The only replica stays in the ISR. It waits for its broker.
 std::optional<PartitionChange> change_single(const PartitionImage& partition, PartitionEvent event) {
   const BrokerId broker = event.broker.id;
   const bool is_here = contains(partition.isr(), broker);
   const auto led_by = [](BrokerId leader) {
-    return PartitionChange{.leader = leader, .in_sync = {}, .eligible = {}, .last_leader = {}};
+    return PartitionChange{.leader = leader, .isr = {}, .elr = {}, .last_leader = {}};
   };
   if (!is_here || event.what == What::stops) return std::nullopt;
   if (event.what == What::serves) {
@@ -37,8 +37,8 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
   return led_by(event.what == What::restarted && has_replica_directory(partition, event.broker) ? broker : kNoBroker);
 }
 
-// A broker may have lost the disk with this copy only. It does not know that. Where the metadata do not say which disk
-// has the copy, no power cut is believed to have left it whole.
+// A broker may have lost the disk with this replica only, and does not know that. If the metadata name no directory for
+// the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
   const bool is_sure = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
   return is_sure && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
@@ -104,17 +104,17 @@ void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId best) {
 }
 
 std::optional<PartitionChange> PartitionChangeBuilder::change() const {
-  std::vector<BrokerId> in_sync;
-  std::vector<BrokerId> eligible;
+  std::vector<BrokerId> isr;
+  std::vector<BrokerId> elr;
   for (const ReplicaStatus& replica : replicas_) {
-    if (replica.in_sync) in_sync.push_back(replica.broker);
-    if (replica.eligible) eligible.push_back(replica.broker);
+    if (replica.in_sync) isr.push_back(replica.broker);
+    if (replica.eligible) elr.push_back(replica.broker);
   }
   std::vector<BrokerId> last_leader;
   if (now_.leader == kNoBroker && now_.last_leader != kNoBroker) last_leader.push_back(now_.last_leader);
   PartitionChange change{.leader = {},
-                         .in_sync = changed(before_.isr(), std::move(in_sync)),
-                         .eligible = changed(before_.elr(), std::move(eligible)),
+                         .isr = changed(before_.isr(), std::move(isr)),
+                         .elr = changed(before_.elr(), std::move(elr)),
                          .last_leader = changed(before_.last_known_elr(), std::move(last_leader))};
   if (now_.new_epoch) change.leader = now_.leader;
   if (!is_clean_) change.recovering = true;
@@ -125,7 +125,7 @@ std::optional<PartitionChange> PartitionChangeBuilder::change() const {
 ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, const PartitionImage& partition) {
   if (has_single_replica(partition)) return {};
   const DurabilityPolicy policy = operation.policy_of(topic);
-  // A new controller gives no records up while a broker that has them all may only be slow to speak.
+  // A new controller does not elect uncleanly while a complete replica may only be slow to send its first heartbeat.
   const auto awaits_first_heartbeat = [&](BrokerId id) { return operation.sessions.awaits_first_heartbeat(id); };
   return {.needed = effective_min_isr(policy.min_isr, partition.replicas().size(), partition.adding().size()),
           .allow_unclean = policy.unclean_election && std::ranges::none_of(partition.isr(), awaits_first_heartbeat) &&
@@ -148,7 +148,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
-      // Where nobody has heard the leader, all nodes may have ended. It would keep a set that the others leave one by
+      // If the leader has no session, all nodes may have been down. It would keep an ISR that the others leave one by
       // one.
       const ReplicaStatus* leader = find_replica(now, now.leader);
       if (leader != nullptr && !leader->available) remove_from_isr(now, leader->broker);
@@ -174,9 +174,9 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   return decided.change();
 }
 
-// Single copies have no mark: nobody would look at it. With too few in sync no write with acks=all succeeds, so the
-// others are eligible until there are enough. Otherwise one lost disk could leave an empty partition without a leader
-// for good.
+// A single replica does not get on_disk, which nothing would read. Below min ISR no write with acks=all succeeds, so
+// the other replicas are in the ELR until the ISR is large enough. Otherwise one lost disk could leave an empty
+// partition without a leader for good.
 void apply_policy_to_new_partition(PartitionImage& partition, const DurabilityPolicy& policy) {
   partition.on_disk = policy.persisted && partition.replicas().size() > 1;
   if (partition.isr().size() >= effective_min_isr(policy.min_isr, partition.replicas().size(), 0)) return;
@@ -202,8 +202,8 @@ void add_change(const TopicId& topic, PartitionIndex index, const PartitionChang
     for (const BrokerId id : ids) values.push_back(id.value());
     field = values;
   };
-  if (change.in_sync) add(*change.in_sync, numbers[0], record.isr);
-  if (change.eligible) add(*change.eligible, numbers[1], record.eligible_leader_replicas);
+  if (change.isr) add(*change.isr, numbers[0], record.isr);
+  if (change.elr) add(*change.elr, numbers[1], record.eligible_leader_replicas);
   if (change.last_leader) add(*change.last_leader, numbers[2], record.last_known_elr);
   if (change.assignment) {
     add(change.assignment->replicas, numbers[3], record.replicas);
@@ -240,8 +240,8 @@ void change_policy(Operation& operation, const TopicImage& topic, const Durabili
       become_persisted(decided.now());
     }
     auto changed = decided.change();
-    // A new version in any case. Otherwise a leader's word that all is on the disks could still come, and count, after
-    // the topic has been replicated for a while.
+    // A new partition epoch in any case. Otherwise a leader's late report that all is on the disks could still arrive,
+    // and count, after the topic has been replicated for a while.
     if (now.persisted != before.persisted) {
       if (!changed) changed.emplace();
       changed->on_disk = decided.now().on_disk;

@@ -4,10 +4,12 @@
 
 namespace ottla {
 
-bool is_reassigning(const PartitionImage& partition) { return !partition.adding().empty() || !partition.removing().empty(); }
+bool is_reassigning(const PartitionImage& partition) {
+  return !partition.adding().empty() || !partition.removing().empty();
+}
 
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
-                const std::vector<BrokerId>& wanted) {
+                        const std::vector<BrokerId>& wanted) {
   const PartitionImage& partition = *topic.find(index);
   Assignment now{.replicas = wanted, .adding = {}, .removing = {}, .directories = {}};
   for (const BrokerId id : wanted) {
@@ -16,7 +18,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   PartitionChangeBuilder decided(partition, {}, policy_of(operation, topic, partition).needed);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
-    // One that was still to come would count as if it had always been there, and hold producers back. But it stays if
+    // A replica that was still being added would count as an original one, and hold producers back. But it stays if
     // it may have what the others have lost.
     const bool may_lead = contains(partition.isr(), id) || contains(partition.elr(), id);
     if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
@@ -35,7 +37,8 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   add_change(topic.id, index, change, operation.records);
 }
 
-void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
+void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic,
+                                 PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
   if (!is_reassigning(partition) || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
@@ -46,7 +49,7 @@ void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, 
     after.directories.push_back(partition.directory_of(id).value_or(kMigratingDirectory));
   }
   PartitionChangeBuilder decided(partition, live,
-                           effective_min_isr(operation.policy_of(topic).min_isr, after.replicas.size(), 0));
+                                 effective_min_isr(operation.policy_of(topic).min_isr, after.replicas.size(), 0));
   for (const BrokerId id : partition.removing()) {
     if (!may_remove_replica(decided.now(), id)) return;
     remove_replica(decided.now(), id);

@@ -1,8 +1,9 @@
-// Moves copies of partitions to other brokers, and makes more of them.
+// Partition reassignment: moves replicas to other brokers, and changes the replication factor.
 //
-// A move begins with a record that has the old replicas and the new ones. It ends when all new ones are in sync. Those
-// that leave go then, in a new leader epoch, if enough of the others are in sync to bear what the whole set could
-// (may_remove_replica() of core/replica/replication_rules.h). Until then the partition needs no more replicas in sync than before.
+// A reassignment starts with a record that has the old replicas and the new ones. It completes when all adding replicas
+// are in the ISR. The removing replicas go then, in a new leader epoch, if the others satisfy min ISR
+// (may_remove_replica() of core/replica/replication_rules.h). Until then the partition keeps the effective min ISR that
+// it had before.
 #pragma once
 
 #include "core/controller/operation.h"
@@ -11,12 +12,13 @@
 
 namespace ottla {
 
-// Adds the record by which the partition begins to move to `wanted`. If that only changes the order of its replicas,
+// Adds the record that starts the reassignment to `wanted`. If that only changes the order of its replicas,
 // this is all.
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
-                const std::vector<BrokerId>& wanted);
+                        const std::vector<BrokerId>& wanted);
 [[nodiscard]] bool is_reassigning(const PartitionImage& partition);
-// Adds the record that ends the move, if it is time.
-void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index);
+// Adds the record that completes the reassignment, if it is ready.
+void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic,
+                                 PartitionIndex index);
 
 }  // namespace ottla

@@ -1,7 +1,6 @@
 // Chooses brokers for new replicas. Partitions go round the brokers, so that leaders and followers are spread evenly,
 // and round the racks, so that the replicas of a partition are in as many racks as possible. On a broker with several
-// data directories a replica goes into the one with the fewest replicas. The partition's record names it, and the
-// broker obeys.
+// data directories a replica goes into the one with the fewest replicas. The partition's record names that directory.
 #pragma once
 
 #include <map>
@@ -22,18 +21,18 @@ class ReplicaPlacer {
   // a topic that is refused later count as well.
   Refusal allow(size_t partition_count);
 
-  // How many replicas a partition gets if nobody says how many: default.replication.factor. Where that is not set, a
-  // cluster with fewer brokers makes do with those.
+  // How many replicas a partition gets if the request names no factor: default.replication.factor. Where that is not
+  // set, a cluster with fewer brokers makes do with those.
   [[nodiscard]] int default_factor(const SettingValues& node) const;
   // Chooses the replicas of the next partition. The first is the preferred leader and is never fenced; others may be.
   Refusal place(int replica_count, std::vector<BrokerId>& replicas);
 
-  // One more broker for a partition with these replicas, in another rack if there is one. kNoBroker: nobody is left.
+  // One more broker for a partition with these replicas, in another rack if there is one. kNoBroker: none is left.
   BrokerId place_another(const std::vector<BrokerId>& replicas);
   // The directory for a new replica on the broker.
   Uuid directory_on(BrokerId broker);
 
-  // A new partition with these replicas; the active ones are in sync. Nothing when none is active.
+  // A new partition with these replicas; the active ones are its ISR. Nothing when none is active.
   std::optional<PartitionImage> new_partition(std::span<const BrokerId> replicas);
 
  private:
@@ -61,7 +60,7 @@ Refusal check_assignment(const Operation& operation, std::span<const BrokerId> r
 // Whether the broker can lead partitions and be in sync: it is registered, and neither fenced nor shutting down.
 bool is_active(const MetadataImage& image, BrokerId broker);
 
-// Where people find the broker: the address of its first listener.
+// The address of the broker's first listener, for messages.
 std::string address_of(const BrokerImage& broker);
 
 }  // namespace ottla

@@ -7,14 +7,14 @@
 namespace ottla {
 
 bool UncleanRecovery::Partition::is_wait_over(const MetadataImage& image, const PartitionImage& partition,
-                                         Instant now) const {
+                                              Instant now) const {
   if (now >= since + kWait) return true;
   return std::ranges::all_of(partition.replicas(), [&](BrokerId id) {
     const BrokerImage* broker = image.find_broker(id);
     if (broker == nullptr || !is_active(image, id)) return false;
-    const auto told = copies.find(id);
-    if (told != copies.end() && told->second.broker_epoch == broker->epoch) return true;
-    // A broker that has another disk now will never tell.
+    const auto reported = candidates.find(id);
+    if (reported != candidates.end() && reported->second.broker_epoch == broker->epoch) return true;
+    // A broker that has another disk now will never report.
     return partition.names_directory(id) &&
            !std::ranges::binary_search(broker->directories, *partition.directory_of(id));
   });
@@ -22,10 +22,10 @@ bool UncleanRecovery::Partition::is_wait_over(const MetadataImage& image, const 
 
 const UncleanRecovery::Candidate* UncleanRecovery::Partition::best(const MetadataImage& image) const {
   const Candidate* best = nullptr;
-  for (const auto& [id, copy] : copies) {
+  for (const auto& [id, candidate] : candidates) {
     const BrokerImage* broker = image.find_broker(id);
-    if (broker == nullptr || broker->epoch != copy.broker_epoch || !is_active(image, id)) continue;
-    if (best == nullptr || is_more_complete(copy.has, best->has)) best = &copy;
+    if (broker == nullptr || broker->epoch != candidate.broker_epoch || !is_active(image, id)) continue;
+    if (best == nullptr || is_more_complete(candidate.log, best->log)) best = &candidate;
   }
   return best;
 }
@@ -36,13 +36,14 @@ BrokerId UncleanRecovery::best(const MetadataImage& image, const TopicId& topic,
   return best == nullptr ? kNoBroker : best->broker;
 }
 
-void UncleanRecovery::on_request(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> recovery, Instant now) {
-  for (const ReplicaLogInfo& one : recovery) {
+void UncleanRecovery::on_report(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> log_infos,
+                                Instant now) {
+  for (const ReplicaLogInfo& one : log_infos) {
     const auto [at, is_new] = partitions_.try_emplace({one.topic, one.index});
     Partition& partition = at->second;
     if (!is_new && one.leader_epoch < partition.leader_epoch) continue;
     if (is_new || one.leader_epoch > partition.leader_epoch) partition = {one.leader_epoch, now};
-    partition.copies.insert_or_assign(broker, Candidate{broker, broker_epoch, one});
+    partition.candidates.insert_or_assign(broker, Candidate{broker, broker_epoch, one});
   }
 }
 
@@ -56,7 +57,8 @@ void UncleanRecovery::prune(const MetadataImage& image) {
   std::erase_if(partitions_, [&](const auto& each) {
     const TopicImage* topic = image.find_topic(each.first.first);
     const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(each.first.second);
-    return partition == nullptr || !needs_unclean_recovery(*partition) || partition->leader_epoch != each.second.leader_epoch;
+    return partition == nullptr || !needs_unclean_recovery(*partition) ||
+           partition->leader_epoch != each.second.leader_epoch;
   });
 }
 

@@ -1,7 +1,7 @@
-// What the controller has heard of partitions that nobody may lead any more (core/replica/replica_log_info.h): which copies
-// there are, and where their logs end. Brokers say it with each heartbeat, so none of this is written down.
+// Unclean recovery of partitions whose ISR and ELR are empty (core/replica/replica_log_info.h): which replicas are
+// left, and where their logs end. Brokers report that with each heartbeat, so none of this is persisted.
 //
-// A broker with a longer copy may still speak up. So the choice stays open until every broker with a copy has spoken,
+// A broker with a longer log may still report. So the election waits until every replica has reported,
 // or until kWait has passed since the first one did.
 #pragma once
 
@@ -24,27 +24,27 @@ class UncleanRecovery {
 
   struct Candidate {
     BrokerId broker = kNoBroker;
-    int64_t broker_epoch = -1;  // the registration in which it was told
-    ReplicaLogInfo has;
+    int64_t broker_epoch = -1;  // in which it was reported
+    ReplicaLogInfo log;
   };
   struct Partition {
     LeaderEpoch leader_epoch;
-    Instant since;  // the first copy was told of
-    std::map<BrokerId, Candidate> copies{};
-    bool awaits_operator = false;  // there is nothing more to do without a person
+    Instant since;  // of the first report
+    std::map<BrokerId, Candidate> candidates{};
+    bool awaits_operator = false;  // there is nothing more to do without an operator
 
     // Whether it is time to choose.
     [[nodiscard]] bool is_wait_over(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
-    // The copy with the longest log of the newest epoch, whose broker may lead. Null: there is none.
+    // The replica with the longest log of the newest epoch, whose broker may lead. Null: there is none.
     [[nodiscard]] const Candidate* best(const MetadataImage& image) const;
   };
   using Key = std::pair<TopicId, PartitionIndex>;
 
-  // The broker of the copy that has the most, by what is known now. kNoBroker: nothing is.
+  // The most complete replica that is known now. kNoBroker: none is known.
   [[nodiscard]] BrokerId best(const MetadataImage& image, const TopicId& topic, PartitionIndex index) const;
 
-  void on_request(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> recovery, Instant now);
-  // Null: nobody has told of the partition in this leader epoch.
+  void on_report(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> log_infos, Instant now);
+  // Null: no broker has reported the partition in this leader epoch.
   [[nodiscard]] const Partition* find(const TopicId& topic, PartitionIndex index, LeaderEpoch leader_epoch) const;
   // Forgets partitions that have changed since.
   void prune(const MetadataImage& image);

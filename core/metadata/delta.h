@@ -1,5 +1,5 @@
 // Applies records of the metadata log to an image. A delta takes records one after another and makes the next image,
-// which shares everything unchanged with the image before. Then it tells what changed.
+// which shares everything unchanged with the image before. Then it reports what changed.
 //
 //   MetadataDelta delta(image);
 //   OTTLA_TRY_DONE(delta.apply_batches(batches, scratch));   // or record by record
@@ -30,7 +30,7 @@
 namespace ottla {
 
 struct MetadataError {
-  std::string text;  // for a person: which record, and what is wrong with it
+  std::string text;  // readable: which record, and what is wrong with it
 };
 template <class T = void>
 using MetadataResult = Result<T, MetadataError>;

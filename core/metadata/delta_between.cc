@@ -61,7 +61,7 @@ void MetadataDelta::find_changes() {
     const ConfigMap* now = after_->configs(resource);
     if (old == nullptr || now == nullptr || *old != *now) changed_configs_.push_back(resource);
   }
-  acls_changed_ = credentials_changed_ = true;  // nobody compares them: a snapshot is rarely read
+  acls_changed_ = credentials_changed_ = true;  // not compared: a snapshot is rarely read
   features_changed_ = before_->features() != after_->features();
   producer_ids_changed_ = before_->next_producer_id() != after_->next_producer_id();
 }

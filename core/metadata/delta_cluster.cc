@@ -1,4 +1,4 @@
-// Applies records about brokers, settings, features and producer ids, and keeps those that are only carried.
+// Applies records about brokers, settings, features and producer ids, and keeps the opaque ones.
 #include <algorithm>
 
 #include "core/metadata/delta.h"
@@ -137,8 +137,7 @@ void MetadataDelta::finish_configs() {
     next_->configs_ = std::move(configs).finish();
   }
   if (!opaque_.empty()) {
-    acls_changed_ =
-        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
+    acls_changed_ = std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
     credentials_changed_ =
         std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
     decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);
@@ -171,7 +170,7 @@ MetadataResult<> MetadataDelta::on(const wire::ProducerIdsRecord& record) {
   return {};
 }
 
-// The key of a carried record. A later record with the same key replaces it.
+// Stores an opaque record under its key. A later record with the same key replaces it.
 MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   const auto decoded = [&](auto& into) -> MetadataResult<> {
@@ -228,7 +227,8 @@ MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, Byte
   if (removes) {
     opaque_[key] = nullptr;
   } else {
-    opaque_[key] = std::make_shared<const MetadataImage::OpaqueRecord>(MetadataImage::OpaqueRecord{key, Bytes::copy_of(bytes)});
+    opaque_[key] =
+        std::make_shared<const MetadataImage::OpaqueRecord>(MetadataImage::OpaqueRecord{key, Bytes::copy_of(bytes)});
   }
   return {};
 }

@@ -1,4 +1,4 @@
-// Makes the errors of deltas. For this room only.
+// Makes the errors of deltas. For this module only.
 #pragma once
 
 #include <string>

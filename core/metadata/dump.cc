@@ -1,4 +1,4 @@
-// Prints an image as text. Equal images give equal texts, whatever records made them.
+// Prints an image as text. The simulator hashes it. Equal images give equal texts, whatever records made them.
 #include "core/base/json_writer.h"
 #include "core/metadata/image.h"
 #include "core/wire/codec.h"

@@ -1,5 +1,5 @@
 // The features that this binary supports, with their levels. The image has the levels that the cluster has finalized. A
-// feature is listed only when everything it promises works.
+// feature is listed only when all of it is implemented.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ inline constexpr std::string_view kGroupVersion = "group.version";
 // 1: records of transactions have tagged fields. 2: a producer gets a new epoch after every transaction (KIP-890).
 inline constexpr std::string_view kTransactionVersion = "transaction.version";
 
-// 1: the cluster is secure, for good. Access rules are judged whatever a node's settings say, and the admin is the only
+// 1: the cluster is secure, for good. ACLs are enforced whatever a node's settings say, and the admin is the only
 // super user. `ottla node --secure` sets it. Requests cannot, so it is not among the supported features.
 inline constexpr std::string_view kSecure = "ottla.secure";
 

@@ -55,15 +55,16 @@ class PartitionImage {
   [[nodiscard]] std::span<const BrokerId> isr() const { return sets->list(ReplicaSets::isr); }
   // The directories of the replicas, in the same order; may be empty.
   [[nodiscard]] std::span<const Uuid> directories() const { return sets->directories; }
-  // Usually empty: the changes of a running reassignment, and Kafka's eligible leader replicas.
+  // Usually empty: the changes of a running reassignment, and the ELR (eligible leader replicas).
   [[nodiscard]] std::span<const BrokerId> adding() const { return sets->list(ReplicaSets::adding); }
   [[nodiscard]] std::span<const BrokerId> removing() const { return sets->list(ReplicaSets::removing); }
   [[nodiscard]] std::span<const BrokerId> elr() const { return sets->list(ReplicaSets::elr); }
   [[nodiscard]] std::span<const BrokerId> last_known_elr() const { return sets->list(ReplicaSets::last_known_elr); }
   [[nodiscard]] bool has_replica(BrokerId broker) const;
-  // The directory in which the broker keeps the partition; nothing when the broker has no replica or did not say.
+  // The directory in which the broker keeps the partition; nothing when the broker has no replica or no directory is
+  // recorded.
   [[nodiscard]] std::optional<Uuid> directory_of(BrokerId broker) const;
-  // Whether that is a certain directory, and not one of the ids for "any".
+  // Whether that is a specific directory, and not one of the ids for "any".
   [[nodiscard]] bool names_directory(BrokerId broker) const;
 
   std::shared_ptr<const ReplicaSets> sets;  // never null in an image
@@ -71,14 +72,13 @@ class PartitionImage {
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;
   bool recovering = false;  // after an unclean election, until the replicas have truncated their logs
-  bool on_disk = false;     // whoever may lead has all that was acknowledged on its disk, so a power cut takes nothing
+  bool on_disk = false;     // the ISR and the ELR have all acknowledged records on their disks
 };
 
 struct TopicImage {
   std::string name;
   TopicId id;
-  bool default_replication_factor =
-      false;  // nobody said how many copies there should be, so it may get more when nodes come
+  bool default_replication_factor = false;  // created without a factor, so it grows when brokers join
   // By index, without gaps.
   std::vector<PartitionImage> partitions;
   [[nodiscard]] const PartitionImage* find(PartitionIndex index) const;
@@ -106,7 +106,7 @@ struct BrokerImage {
   Incarnation incarnation;
   int64_t epoch = -1;  // the offset of its registration
   // Its epoch when it came to a secure cluster by invitation; 0 if it did not. Its certificate has this number, which
-  // tells it from an earlier node with the same id.
+  // distinguishes it from an earlier node with the same id.
   int64_t admitted = 0;
   std::optional<std::string> rack;
   std::vector<ListenerImage> listeners;
@@ -133,7 +133,7 @@ using FeatureMap = std::map<std::string, int16_t, std::less<>>;
 // The feature that decides the versions of metadata records.
 inline constexpr std::string_view kMetadataVersion = "metadata.version";
 
-// The keys of carried records (see MetadataImage::OpaqueRecord) that others look for.
+// The key prefixes of the opaque records (see MetadataImage::OpaqueRecord) that other modules read.
 inline constexpr std::string_view kCredentialKeys = "scram ";
 inline constexpr std::string_view kAclKeys = "acl ";
 std::string credential_key(int8_t mechanism, std::string_view user);
@@ -191,7 +191,7 @@ class MetadataImage {
   // Whether the log is inside a transaction. Its records do not count before its end, so no snapshot can be taken here.
   [[nodiscard]] bool in_transaction() const { return transaction_ != nullptr; }
 
-  // Visits the records that are only carried (see Carried below), or those whose keys begin so. `visit` takes a
+  // Visits the opaque records (see OpaqueRecord below), or those whose keys begin with `keys`. `visit` takes a
   // BytesView.
   template <class Visit>
   void for_each_opaque_record(Visit&& visit, std::string_view keys = {}) const {

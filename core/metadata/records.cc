@@ -29,7 +29,7 @@ BytesView RecordList::operator[](size_t index) const {
   return bytes_.view().slice(start, ends_[index] - start);
 }
 
-void RecordList::cut(size_t size) {
+void RecordList::truncate(size_t size) {
   OTTLA_ASSERT(size <= ends_.size(), size);
   ends_.resize(size);
   bytes_.resize(size == 0 ? 0 : ends_.back());

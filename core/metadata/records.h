@@ -66,7 +66,7 @@ class RecordList {
   }
 
   // Removes all records after the first `size`.
-  void cut(size_t size);
+  void truncate(size_t size);
 
  private:
   void add(const wire::Message& message, const void* record, wire::Version version);

@@ -17,7 +17,7 @@ namespace {
 constexpr int64_t kVersion = 1;
 constexpr std::string_view kJoined = "ottla.joined";
 
-// Kafka takes any text for a cluster's id. Ours must be printable, since it stands in answers and in file names of
+// Kafka takes any text for a cluster's id. Ours must be printable, since it appears in responses and in file names of
 // tools.
 bool is_cluster_id(std::string_view text) {
   return !text.empty() && text.size() <= limits::kClusterIdSizeMax &&

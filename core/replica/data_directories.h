@@ -1,5 +1,5 @@
 // Opens the data directories of a node: locks each one, checks that it belongs to this cluster and this node, and
-// starts its logs. Kafka's file `meta.properties`, version 1, says whose a directory is:
+// starts its logs. Kafka's file `meta.properties`, version 1, names the owner of a directory:
 //
 //   cluster.id=oB5Jn0GIQ6C3JYtFDsb9Ag
 //   directory.id=9rBc2V5SQPe7rH2Fq1tWug
@@ -36,12 +36,12 @@ struct MetaProperties {
   std::string cluster_id;
   BrokerId node = kNoBroker;
   Uuid directory;
-  bool joined = false;  // the node came to a running cluster, so it never founds one
+  bool joined = false;  // the node came to a running cluster, so it never bootstraps one
 
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
 void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out);
-// Fails with a sentence for people. Properties that it does not know are ignored: later releases may add some.
+// Fails with a readable message. Properties that it does not know are ignored: later releases may add some.
 Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes);
 
 struct OpenDirectory {
@@ -65,7 +65,7 @@ struct DirectoryError {
   std::string text;              // for people: which directory it is, what is wrong, and what would be right
   std::optional<IoError> cause;  // the disk's error; none when the directory can be read but is not the right one
 };
-// Whose the directories are, as the first one that is not new says it. Blocks, and changes nothing.
+// The meta.properties of the first directory that is formatted. Blocks, and changes nothing.
 Result<std::optional<MetaProperties>, DirectoryError> find_meta_properties(std::span<Disk* const> disks);
 // Blocks.
 Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirectoryOptions& options, Jobs& jobs,

@@ -1,6 +1,6 @@
-// What a topic promises of its copies: when a record counts, and who may lead.
+// A topic's durability policy: when a record is committed, and which replicas may be elected.
 //
-// All nodes must go by the same promise. If two leaders had different ideas of min.insync.replicas, the controller
+// All nodes must use the same policy. If two leaders had different values of min.insync.replicas, the controller
 // could elect a replica that lacks acknowledged records. So the settings of nodes that topics fall back to are shared:
 // the metadata log has one value for all brokers as soon as it knows a second one. Until then the node is alone, and
 // its own file counts.
@@ -20,7 +20,7 @@ std::span<const std::string_view> shared_settings();
 bool is_shared_setting(std::string_view node_setting);
 
 struct DurabilityPolicy {
-  int64_t min_isr = 1;        // min.insync.replicas
+  int64_t min_isr = 1;            // min.insync.replicas
   bool persisted = false;         // ottla.durability, or flush.messages=1
   bool unclean_election = false;  // unclean.leader.election.enable
 
@@ -29,10 +29,10 @@ struct DurabilityPolicy {
 
 class DurabilityPolicies {
  public:
-  // By the image, and by `node` where the image says nothing.
+  // By the image, and by `node` where the image has no value.
   DurabilityPolicies(const MetadataImage& image, const SettingValues& node);
 
-  // The promise of a topic that sets `configs`; null: nothing.
+  // The policy of a topic that sets `configs`; null: nothing.
   [[nodiscard]] DurabilityPolicy of(const ConfigMap* configs) const;
   // Takes another value of a shared setting, which has been checked.
   void set(std::string_view node_setting, std::string_view value);

@@ -1,7 +1,7 @@
-// The work on logs that no request asks for: retention, compaction, and writing down where logs start.
+// Background work on logs: retention, compaction, and checkpoints of log start offsets.
 //
 // Retention walks over all logs every log.retention.check.interval.ms, a few at a time. It loads a dormant log if that
-// may have something to delete or to compact, as far as can be told without loading it. Compaction looks for the log
+// may have something to delete or to compact, as far as is known without loading it. Compaction looks for the log
 // that needs it most every log.cleaner.backoff.ms, and runs one pass at a time in each directory.
 //
 // A log start that rose is in the checkpoints about a second later. After a crash before that, the next start either
@@ -43,13 +43,13 @@ class LogMaintenance {
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
   bool completed(JobId id, Job& result, Instant now);
-  // Writes down how far logs are compacted. A pass that still runs is given up.
+  // Saves the cleaner checkpoints. A pass that still runs is given up.
   void stop();
   [[nodiscard]] bool stopped() const;
 
  private:
   static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
-  static constexpr size_t kLogsPerStepMax = 256;                // logs in a step
+  static constexpr size_t kLogsPerStepMax = 256;             // logs in a step
   static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
   static constexpr Duration kLogStartDelay = Duration::from_s(1);
 

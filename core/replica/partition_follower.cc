@@ -8,19 +8,19 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kResponseTimeout = Duration::from_s(1);  // an answer is lost only with its link
+constexpr Duration kResponseTimeout = Duration::from_s(1);  // a response is lost only with its connection
 constexpr Duration kBackoffMax = Duration::from_s(1);
-constexpr Duration kErrorBackoff = Duration::from_ms(500);  // a disk is full, or does not read
+constexpr Duration kErrorBackoff = Duration::from_ms(500);  // a disk is full, or cannot be read
 
 }  // namespace
 
-void PartitionFollower::retry_after(Instant now, Duration pause) {
+void PartitionFollower::retry_after(Instant now, Duration delay) {
   is_open_ = false;
   stream_ = {};
-  send_at_ = now + pause;
+  send_at_ = now + delay;
 }
 
-// One of the two has an older image, which takes a moment, or a log that loads, which may take minutes.
+// Either broker may have stale metadata, which lasts a moment, or a log that is loading, which may last minutes.
 void PartitionFollower::retry_with_backoff(Instant now) {
   retry_after(now, backoff_);
   backoff_ = std::min(backoff_ * 2, kBackoffMax);
@@ -29,7 +29,7 @@ void PartitionFollower::retry_with_backoff(Instant now) {
 std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log& log, StreamNumber number,
                                                                              int32_t partition_epoch, Instant now) {
   if (is_open_ || now < send_at_) return std::nullopt;
-  // This node may have led in an epoch in which it wrote nothing. Nobody else knows that epoch.
+  // This node may have led in an epoch in which it wrote nothing. No other log has that epoch.
   if (!log.truncate_to(log.log_end()).ok()) {
     retry_after(now, kErrorBackoff);
     return std::nullopt;
@@ -54,7 +54,7 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
       is_open_ = true;
       backoff_ = kBackoffMin;
       return;
-    case ReplicationResponse::Verdict::diverged: return cut(response, log, now);
+    case ReplicationResponse::Verdict::diverged: return truncate(response, log, now);
     case ReplicationResponse::Verdict::needs_full_truncation:
       start_inside_batch_.reset();
       return retry_after(now, log.restart_at(response.log_start).ok() ? Duration() : kErrorBackoff);
@@ -63,10 +63,10 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
   }
 }
 
-void PartitionFollower::cut(const ReplicationResponse::Partition& response, Log& log, Instant now) {
+void PartitionFollower::truncate(const ReplicationResponse::Partition& response, Log& log, Instant now) {
   const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
-  const auto cut = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
-  retry_after(now, cut.ok() ? Duration() : kErrorBackoff);
+  const auto truncated = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
+  retry_after(now, truncated.ok() ? Duration() : kErrorBackoff);
 }
 
 bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now) {

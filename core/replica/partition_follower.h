@@ -1,9 +1,9 @@
-// What a follower does for one partition: it makes its log the beginning of the leader's, and then takes what the
-// leader sends. Logs are compared by epochs and ends, never by the high watermark (rules.h).
+// The follower of one partition. It truncates its log until that is a prefix of the leader's, and then appends what the
+// leader sends. Logs are compared by leader epochs and end offsets, never by the high watermark (replication_rules.h).
 //
-//   asks        the leader hears where the log ends, and answers
-//   cuts        the log is loading, because something was cut off
-//   open        batches come
+//   requesting  the follower has sent its log end offset, and waits for the response
+//   truncating  the log is loading, because its tail is being removed
+//   open        batches arrive
 #pragma once
 
 #include <optional>
@@ -21,15 +21,15 @@ class PartitionFollower {
 
   [[nodiscard]] BrokerId leader() const { return leader_; }
 
-  // The question that is due, as the stream `number`. The log is ready.
+  // The request that is due, which opens the stream `number`. The log is ready.
   std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
-                                                     Instant now);
+                                                            Instant now);
   void on_response(const ReplicationResponse::Partition& response, Log& log, Instant now);
-  // Appends what has come. Returns false if it belongs to an older stream, or if the follower has to ask again.
+  // Appends the batches. Returns false if they belong to an older stream, or if the follower has to send a new request.
   bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
-  // What the leader has to hear: both ends, when either has moved.
+  // The progress to report to the leader: both ends, when either has changed.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
-  // The link to the leader has ended.
+  // The connection to the leader has closed.
   void on_disconnect(Instant now);
 
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
@@ -37,9 +37,9 @@ class PartitionFollower {
  private:
   static constexpr Duration kBackoffMin = Duration::from_ms(10);
 
-  void retry_after(Instant now, Duration pause);
-  void retry_with_backoff(Instant now);  // after a pause that doubles each time
-  void cut(const ReplicationResponse::Partition& response, Log& log, Instant now);
+  void retry_after(Instant now, Duration delay);
+  void retry_with_backoff(Instant now);  // the backoff doubles each time
+  void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Where the leader sends from.
   [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
 
@@ -54,7 +54,7 @@ class PartitionFollower {
   std::optional<ReplicaEnds> reported_;
   uint64_t check_ = 0;  // the leader's latest
   uint64_t reported_check_ = 0;
-  // The leader's log starts here, within a batch. The own log is empty, and begins where that batch does.
+  // The leader's log starts here, within a batch. The local log is empty, and begins where that batch does.
   std::optional<Offset> start_inside_batch_;
 };
 

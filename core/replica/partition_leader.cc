@@ -7,13 +7,13 @@ namespace ottla {
 
 namespace {
 
-// Pauses before a request is repeated, and before another one follows a request that was refused.
+// The backoffs before a request is retried, and before a new one follows a rejected one.
 constexpr Duration kRetryBackoff = Duration::from_ms(100);
 constexpr Duration kRejectedBackoff = Duration::from_ms(200);
 
 using Verdict = ReplicationResponse::Verdict;
 
-// The offset after the last of the batches. None if there are none, or not only sound ones.
+// The offset after the last of the batches. None if there are none, or if one is malformed.
 std::optional<Offset> end_of(BytesView batches) {
   std::optional<Offset> end;
   while (!batches.empty()) {
@@ -65,18 +65,18 @@ void PartitionLeader::set_min_isr(int64_t min_isr) {
   min_isr_ = effective_min_isr(min_isr, replica_count_, adding_count_);
 }
 
-void PartitionLeader::begin_epoch(Offset start, const LocalState& own) {
+void PartitionLeader::begin_epoch(Offset start, const LocalState& local) {
   begun_ = true;
   epoch_start_ = start;
-  for (Follower& one : followers_) measure_lag(one, own);
+  for (Follower& one : followers_) measure_lag(one, local);
 }
 
-Offset PartitionLeader::next_high_watermark(const LocalState& own) {
-  known_.front().ends = own.ends;
+Offset PartitionLeader::next_high_watermark(const LocalState& local) {
+  known_.front().ends = local.ends;
   for (Follower& one : followers_) {
-    if (one.behind_since == Instant::never()) measure_lag(one, own);
+    if (one.behind_since == Instant::never()) measure_lag(one, local);
   }
-  return ottla::next_high_watermark(own.high_watermark, known_, min_isr_, own.persisted);
+  return ottla::next_high_watermark(local.high_watermark, known_, min_isr_, local.persisted);
 }
 
 // --- Streams
@@ -87,14 +87,12 @@ PartitionLeader::Follower* PartitionLeader::find(BrokerId follower) {
 }
 
 ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t broker_epoch,
-                                                     const ReplicationRequest::Partition& in_pending_isr,
-                                                     const Log& log) {
-  ReplicationResponse::Partition answer{.stream = in_pending_isr.stream, .epoch_end = {}, .log_start = log.log_start()};
+                                                     const ReplicationRequest::Partition& request, const Log& log) {
+  ReplicationResponse::Partition response{.stream = request.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
-  // A follower that knows a newer version of the partition may have left the in-sync set by it.
-  const bool is_known =
-      in_pending_isr.leader_epoch == leader_epoch_ && in_pending_isr.partition_epoch <= partition_epoch_;
-  if (one == nullptr || !begun_ || !is_known) return answer;
+  // A follower that knows a newer partition epoch may have left the ISR in it.
+  const bool is_known = request.leader_epoch == leader_epoch_ && request.partition_epoch <= partition_epoch_;
+  if (one == nullptr || !begun_ || !is_known) return response;
   *one = {.id = follower,
           .in_isr_or_elr = one->in_isr_or_elr,
           .broker_epoch = broker_epoch,
@@ -102,38 +100,38 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
           .behind_since = one->behind_since,
           .catch_up_target = one->catch_up_target,
           .catch_up_target_at = one->catch_up_target_at};
-  // It may have lost its tail since it spoke last.
+  // It may have lost its tail since its last report.
   known(*one).ends = {};
-  const bool is_empty = in_pending_isr.log_start == in_pending_isr.log_end;
-  // An empty log has no epoch to compare. If its start comes from a deletion that a power cut has taken from this log,
-  // other records may lie below it now. A copy that may lead shares this log's history, and its end must not fall.
+  const bool is_empty = request.log_start == request.log_end;
+  // An empty log has no epoch to compare. If its start comes from a deletion that this log forgot in a power loss,
+  // other records may lie below it now. A replica that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
-  answer.epoch_end = log.epoch_end(in_pending_isr.last_epoch);
-  if (needs_full_truncation(in_pending_isr.log_start, in_pending_isr.log_end, log.log_start()) ||
-      (is_empty && in_pending_isr.log_end > empty_end_max) ||
-      (!is_empty && !one->in_isr_or_elr && in_pending_isr.log_end < log.forgotten_end())) {
-    answer.verdict = Verdict::needs_full_truncation;
-  } else if (!is_empty && (answer.epoch_end.epoch != in_pending_isr.last_epoch ||
-                           answer.epoch_end.end_offset < in_pending_isr.log_end)) {
-    answer.verdict = Verdict::diverged;
+  response.epoch_end = log.epoch_end(request.last_epoch);
+  if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) ||
+      (is_empty && request.log_end > empty_end_max) ||
+      (!is_empty && !one->in_isr_or_elr && request.log_end < log.forgotten_end())) {
+    response.verdict = Verdict::needs_full_truncation;
+  } else if (!is_empty &&
+             (response.epoch_end.epoch != request.last_epoch || response.epoch_end.end_offset < request.log_end)) {
+    response.verdict = Verdict::diverged;
   } else {
-    answer.verdict = Verdict::accepted;
-    one->stream = in_pending_isr.stream.number;
-    one->log_start = in_pending_isr.log_start;
-    one->sent_end = in_pending_isr.log_end;
+    response.verdict = Verdict::accepted;
+    one->stream = request.stream.number;
+    one->log_start = request.log_start;
+    one->sent_end = request.log_end;
     one->forgotten_end = log.forgotten_end();
   }
-  return answer;
+  return response;
 }
 
 bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress,
-                                  const LocalState& own) {
+                                  const LocalState& local) {
   Follower* one = find(follower);
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
   known(*one).ends = progress.ends;
   one->confirmed_question = progress.leadership_check;
-  measure_lag(*one, own);
+  measure_lag(*one, local);
   return true;
 }
 
@@ -167,38 +165,38 @@ void PartitionLeader::dequeue(BrokerId follower) {
   if (Follower* one = find(follower)) one->queued_in.reset();
 }
 
-PendingUpdate PartitionLeader::pending_update(const Follower& follower, const LocalState& own) const {
+PendingUpdate PartitionLeader::pending_update(const Follower& follower, const LocalState& local) const {
   if (follower.stream == StreamNumber()) return PendingUpdate::none;
   const bool is_check_due = may_lead(follower) && follower.sent_check < check_;
-  if (is_check_due || follower.sent_end < own.ends.log_end || follower.sent_log_start < own.log_start)
+  if (is_check_due || follower.sent_end < local.ends.log_end || follower.sent_log_start < local.log_start)
     return PendingUpdate::records;
-  return follower.sent_high_watermark < own.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
+  return follower.sent_high_watermark < local.high_watermark ? PendingUpdate::high_watermark : PendingUpdate::none;
 }
 
-PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const LocalState& own, Log& log,
+PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const LocalState& local, Log& log,
                                                    size_t size_max) {
   using What = Chunk::What;
   Chunk chunk;
   Follower* one = find(follower);
   if (one == nullptr) return chunk;
   const auto queued_in = std::exchange(one->queued_in, std::nullopt);
-  if (pending_update(*one, own) == PendingUpdate::none) return chunk;
+  if (pending_update(*one, local) == PendingUpdate::none) return chunk;
   const ReplicationStream stream{.topic = topic_, .index = index_, .number = one->stream};
   const auto end_stream = [&](Verdict why) {
     one->stream = {};
     chunk.what = What::stream_end;
-    chunk.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = own.log_start};
+    chunk.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = local.log_start};
     return chunk;
   };
-  if (one->sent_end < own.log_start || misses_tombstones(*one, log)) return end_stream(Verdict::offset_out_of_range);
+  if (one->sent_end < local.log_start || misses_tombstones(*one, log)) return end_stream(Verdict::offset_out_of_range);
   chunk.next = {.stream = stream,
                 .start = one->sent_end,
                 .batches = {},
-                .high_watermark = own.high_watermark,
-                .log_start = own.log_start,
+                .high_watermark = local.high_watermark,
+                .log_start = local.log_start,
                 .leadership_check = check_};
-  if (one->sent_end < own.ends.log_end) {
-    auto read = reader_.read(log, one->sent_end, own.ends.log_end, size_max);
+  if (one->sent_end < local.ends.log_end) {
+    auto read = reader_.read(log, one->sent_end, local.ends.log_end, size_max);
     if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_ready);
     // The log's notice wakes the follower again, when the bytes were fetched from the disk or the log is ready.
     if (!read.ok() || !read->has_value()) return chunk;
@@ -211,8 +209,8 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
   }
   chunk.what = What::batches;
   one->queued_in = queued_in;
-  one->sent_high_watermark = own.high_watermark;
-  one->sent_log_start = own.log_start;
+  one->sent_high_watermark = local.high_watermark;
+  one->sent_log_start = local.log_start;
   one->sent_check = check_;
   return chunk;
 }
@@ -225,45 +223,45 @@ Offset PartitionLeader::read_from() const {
   return least;
 }
 
-// --- The in-sync set
+// --- The ISR
 
-void PartitionLeader::measure_lag(Follower& follower, const LocalState& own) {
+void PartitionLeader::measure_lag(Follower& follower, const LocalState& local) {
   const ReplicaEnds& reported = known(follower).ends;
-  const Offset end = own.persisted ? reported.synced_end : reported.log_end;
-  if (end >= own.ends.log_end) {
+  const Offset end = local.persisted ? reported.synced_end : reported.log_end;
+  if (end >= local.ends.log_end) {
     follower.behind_since = Instant::never();
   } else if (follower.behind_since == Instant::never() || end >= follower.catch_up_target) {
-    follower.behind_since = follower.behind_since == Instant::never() ? own.now : follower.catch_up_target_at;
-    follower.catch_up_target = own.ends.log_end;
-    follower.catch_up_target_at = own.now;
+    follower.behind_since = follower.behind_since == Instant::never() ? local.now : follower.catch_up_target_at;
+    follower.catch_up_target = local.ends.log_end;
+    follower.catch_up_target_at = local.now;
   }
 }
 
-// With fewer in sync than needed, somebody who is eligible may have everything only in its memory.
-bool PartitionLeader::all_on_disk(const LocalState& own) const {
-  if (!own.persisted || !has_min_isr()) return false;
+// Below min ISR, a replica in the ELR may have acknowledged records only in memory.
+bool PartitionLeader::all_on_disk(const LocalState& local) const {
+  if (!local.persisted || !has_min_isr()) return false;
   return std::ranges::all_of(known_, [&](const KnownReplica& one) {
-    const ReplicaEnds& ends = &one == &known_.front() ? own.ends : one.ends;
-    return !one.in_sync || may_join_isr(ends, own.high_watermark, epoch_start_, true);
+    const ReplicaEnds& ends = &one == &known_.front() ? local.ends : one.ends;
+    return !one.in_sync || may_join_isr(ends, local.high_watermark, epoch_start_, true);
   });
 }
 
-void PartitionLeader::maybe_alter_isr(const LocalState& own, Duration lag_max) {
+void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max) {
   if (!begun_ || pending_isr_.has_value()) return;
-  update_deferred_ = own.now < send_at_;
+  update_deferred_ = local.now < send_at_;
   if (update_deferred_) return;
   std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
   for (const Follower& one : followers_) {
     const KnownReplica& replica = known(one);
-    const bool lags = one.behind_since != Instant::never() && own.now - one.behind_since >= lag_max;
+    const bool lags = one.behind_since != Instant::never() && local.now - one.behind_since >= lag_max;
     const bool may_join =
-        one.stream != StreamNumber() && may_join_isr(replica.ends, own.high_watermark, epoch_start_, own.persisted);
+        one.stream != StreamNumber() && may_join_isr(replica.ends, local.high_watermark, epoch_start_, local.persisted);
     const bool wanted = replica.in_sync ? !lags : may_join;
     changes |= wanted != replica.in_sync;
     if (wanted) members.push_back({.id = one.id, .broker_epoch = replica.in_sync ? -1 : one.broker_epoch});
   }
-  const bool on_disk = !on_disk_ && members.size() >= min_isr_ && all_on_disk(own);
+  const bool on_disk = !on_disk_ && members.size() >= min_isr_ && all_on_disk(local);
   if (!changes && !on_disk) return;
   for (const Follower& one : followers_) {
     known(one).in_pending_isr = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
@@ -288,7 +286,7 @@ Instant PartitionLeader::next_deadline(Duration lag_max) const {
   return std::max(next, send_at_);
 }
 
-// A request that is under way may be carried out yet, so this one comes after its answer.
+// A request in flight may still be applied, so this one waits for its result.
 Instant PartitionLeader::resign(Instant now) {
   if (in_flight_ || std::ranges::none_of(followers_, &Follower::in_isr_or_elr)) return Instant::never();
   if (pending_isr_.has_value() || now < send_at_) return send_at_;
@@ -309,11 +307,11 @@ std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
   return pending_isr_;
 }
 
-void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResult answer, Instant now) {
+void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResult result, Instant now) {
   if (!pending_isr_.has_value() || pending_isr_->partition_epoch != partition_epoch) return;
   in_flight_ = false;
   send_at_ = now + kRetryBackoff;
-  if (!may_forget_request(answer)) return;
+  if (!may_forget_request(result)) return;
   clear_pending_isr();
   send_at_ = now + kRejectedBackoff;
 }

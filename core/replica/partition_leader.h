@@ -1,12 +1,13 @@
-// What the leader of a partition knows of the replicas on other brokers: what they have, who is in sync, and up to
-// where each was sent the log. A partition with a single copy has no such object.
+// The leader's view of the replicas on other brokers: their end offsets, the ISR, and how much of the log each was
+// sent. A partition with a single replica has no such object.
 //
-// The in-sync set changes only through the controller. The leader asks for a set, names the version of the partition
-// that it knows, and counts those whom it has asked to add until the answer is known (rules.h). Followers are asked to
-// join as soon as they have everything, and to leave when they have been behind for replica.lag.time.max.ms.
+// The ISR changes only through the controller. The leader sends AlterPartition with the partition epoch that it knows.
+// Until the result is known, the high watermark also waits for the replicas that it wants to add: Kafka's maximal ISR
+// (replication_rules.h). The leader adds a follower as soon as that has caught up, and removes it when it has lagged
+// for replica.lag.time.max.ms.
 //
-// After a topic has become persisted, the leader says when the disks have everything. From then on nobody loses its
-// place by a power cut.
+// After a topic has become persisted, the leader reports when the disks have all acknowledged records. From then on a
+// power loss removes no replica from the ELR.
 #pragma once
 
 #include <algorithm>
@@ -22,9 +23,9 @@
 
 namespace ottla {
 
-// A leader asks the controller for another in-sync set of its partition.
+// A leader's request to the controller to change the ISR. It is sent as a part of AlterPartition.
 struct AlterIsrRequest {
-  // A replica in the life that the leader knows; -1: it does not know any, and the replica is in sync already.
+  // A replica, with the broker epoch that the leader knows; -1: the replica is in the ISR already.
   struct Member {
     BrokerId id = kNoBroker;
     int64_t broker_epoch = -1;
@@ -40,13 +41,13 @@ struct AlterIsrRequest {
 // What a follower has to be sent, from the least urgent on.
 enum class PendingUpdate : uint8_t {
   none,
-  high_watermark,  // nobody waits for the follower to know it, unless consumers read there
-  records,         // or the log start, or a question
+  high_watermark,  // not urgent, unless consumers fetch from the follower
+  records,         // or the log start, or a leadership check
 };
 
 class PartitionLeader {
  public:
-  // The leader itself, at the moment of a call.
+  // The leader's own replica, at the moment of a call.
   struct LocalState {
     ReplicaEnds ends;
     Offset log_start;
@@ -55,44 +56,45 @@ class PartitionLeader {
     Instant now;
   };
 
-  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index) : self_(self), topic_(topic), index_(index) {}
+  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index)
+      : self_(self), topic_(topic), index_(index) {}
 
-  // The next version of the partition, which answers what was asked for under an older one.
+  // Applies the next partition epoch, which settles a pending ISR change of an older one.
   void apply_image(const PartitionImage& image, int64_t min_isr);
   void set_min_isr(int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
-  void begin_epoch(Offset start, const LocalState& own);
+  void begin_epoch(Offset start, const LocalState& local);
   [[nodiscard]] bool has_begun() const { return begun_; }
 
   [[nodiscard]] bool has_min_isr() const { return ottla::has_min_isr(known_, min_isr_); }
-  [[nodiscard]] Offset next_high_watermark(const LocalState& own);
+  [[nodiscard]] Offset next_high_watermark(const LocalState& local);
 
-  // --- Streams (messages.h)
+  // --- Streams (replication_messages.h)
 
-  ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& in_pending_isr,
-                             const Log& log);
-  // The follower tells what it has. Returns false if this belongs to an older stream.
-  bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& own);
+  ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch,
+                                      const ReplicationRequest::Partition& request, const Log& log);
+  // The follower reports its end offsets. Returns false if this belongs to an older stream.
+  bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& local);
   void close(BrokerId follower);
-  // Whether the follower's copy has the record at `offset`, or will soon. An earlier leader may have deleted records
+  // Whether the follower has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const;
-  // Asks whoever may have been elected whether it still follows. Returns the question's number; 0: there is nobody to
-  // ask. The questions of one turn are one.
+  // Starts a leadership check: every replica that may have been elected has to confirm that it still follows. Returns
+  // the check's number; 0: there is no such replica. The calls of one turn share a check.
   uint64_t ask_whether_leading();
-  // The newest question that all of them have answered.
+  // The newest check that all of them have confirmed.
   [[nodiscard]] uint64_t confirmed_question() const;
 
-  // Calls wake(follower, account, news, is_new) for each follower that must be sent something and does not wait in the
-  // right account (then `is_new`), or has more urgent news now. The account changes when a follower joins the in-sync
-  // set, because producers wait for it from then on.
+  // Calls wake(follower, window, update, is_new) for each follower that must be sent something and is not queued in the
+  // right window (then `is_new`), or has a more urgent update now. The window changes when a follower joins the ISR,
+  // because producers wait for it from then on.
   template <class Wake>
-  void wake_followers(const LocalState& own, Wake wake) {
+  void wake_followers(const LocalState& local, Wake wake) {
     for (size_t i = 0; i < followers_.size(); ++i) {
       Follower& one = followers_[i];
       const bool counts = known_[i + 1].in_sync || known_[i + 1].in_pending_isr;
       const ReplicationWindow window = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
-      const PendingUpdate update = pending_update(one, own);
+      const PendingUpdate update = pending_update(one, local);
       if (update == PendingUpdate::none || (one.queued_in == window && one.queued_with >= update)) continue;
       const bool is_new = one.queued_in != window;
       one.queued_in = window;
@@ -104,11 +106,11 @@ class PartitionLeader {
     return std::ranges::any_of(followers_,
                                [&](const Follower& one) { return one.id == follower && one.queued_in == window; });
   }
-  // The follower does not wait for its turn any more.
+  // Notes that the follower has left its queue. wake_followers() may queue it again.
   void dequeue(BrokerId follower);
   struct Chunk {
     enum class What : uint8_t {
-      nothing,     // the follower does not wait any more
+      nothing,     // the follower leaves the queue
       batches,     // `next` has to be sent, and there may be more
       stream_end,  // `end` has to be sent
     };
@@ -117,40 +119,41 @@ class PartitionLeader {
     ReplicationResponse::Partition end;
   };
   // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
-  Chunk next_chunk(BrokerId follower, const LocalState& own, Log& log, size_t size_max);
+  Chunk next_chunk(BrokerId follower, const LocalState& local, Log& log, size_t size_max);
   void job_ended(JobId id) { reader_.job_ended(id); }
   // The least offset that a follower has to be sent next.
   [[nodiscard]] Offset read_from() const;
 
-  // --- The in-sync set
+  // --- The ISR
 
-  // Decides whether to ask for another one. It is due when somebody has told something, and at next_deadline().
-  void maybe_alter_isr(const LocalState& own, Duration lag_max);
+  // Decides whether to shrink or expand the ISR. Call it when a follower has reported progress, and at next_deadline().
+  void maybe_alter_isr(const LocalState& local, Duration lag_max);
   [[nodiscard]] Instant next_deadline(Duration lag_max) const;
-  // The leader's log has failed. Asks for a set without this broker, so that a copy leads that has everything. Returns
+  // The leader's log has failed. Requests an ISR without this broker, so that a complete replica is elected. Returns
   // when to call this again.
   Instant resign(Instant now);
-  // The request that has to be sent now. It stays under way until it is answered.
+  // The request that has to be sent now. It is in flight until its result arrives.
   std::optional<AlterIsrRequest> take_request(Instant now);
-  void on_alter_isr_result(int32_t partition_epoch, AlterIsrResult answer, Instant now);
+  void on_alter_isr_result(int32_t partition_epoch, AlterIsrResult result, Instant now);
 
  private:
   struct Follower {
     BrokerId id = kNoBroker;
-    bool in_isr_or_elr = false;       // it is in sync or eligible, so it has every record that was acknowledged
-    StreamNumber stream{};      // 0: it has none
-    int64_t broker_epoch = -1;  // its registration when it opened the stream
-    Offset log_start{};         // its own, when the stream began
+    bool in_isr_or_elr = false;  // then it has every acknowledged record
+    StreamNumber stream{};       // 0: it has none
+    int64_t broker_epoch = -1;   // when it opened the stream
+    Offset log_start{};          // the follower's, when the stream began
     Offset sent_end{};
     Offset forgotten_end{};  // in the leader's log, when the stream began
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
     uint64_t confirmed_question = 0;
-    std::optional<ReplicationWindow> queued_in{};  // for its turn to be sent something
+    std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
     PendingUpdate queued_with = PendingUpdate::none;
-    // Since when the follower has been behind; never: it has everything. `catch_up_target` is where the log ended at `catch_up_target_at`. A
-    // follower that reaches it lacks only newer records, so it has been behind only since `catch_up_target_at`.
+    // Since when the follower has been behind; never: it has caught up. `catch_up_target` is where the log ended at
+    // `catch_up_target_at`. A follower that reaches it lacks only newer records, so it has been behind only since
+    // `catch_up_target_at`.
     Instant behind_since = Instant::never();
     Offset catch_up_target{};
     Instant catch_up_target_at{};
@@ -160,18 +163,18 @@ class PartitionLeader {
   [[nodiscard]] static bool misses_tombstones(const Follower& follower, const Log& log) {
     return follower.sent_end < log.forgotten_end() && follower.forgotten_end < log.forgotten_end();
   }
-  // Whether the controller may have elected the follower: it has everything, or the leader has asked for it.
+  // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {
     return follower.in_isr_or_elr || known_[static_cast<size_t>(&follower - followers_.data()) + 1].in_pending_isr;
   }
-  [[nodiscard]] PendingUpdate pending_update(const Follower& follower, const LocalState& own) const;
+  [[nodiscard]] PendingUpdate pending_update(const Follower& follower, const LocalState& local) const;
   Follower* find(BrokerId follower);
   KnownReplica& known(const Follower& follower) {
     return known_[static_cast<size_t>(&follower - followers_.data()) + 1];
   }
-  // Whether all that are in sync or eligible have what was acknowledged on their disks.
-  [[nodiscard]] bool all_on_disk(const LocalState& own) const;
-  void measure_lag(Follower& follower, const LocalState& own);
+  // Whether all replicas in the ISR and the ELR have the acknowledged records on their disks.
+  [[nodiscard]] bool all_on_disk(const LocalState& local) const;
+  void measure_lag(Follower& follower, const LocalState& local);
   void clear_pending_isr();
 
   const BrokerId self_;
@@ -188,11 +191,11 @@ class PartitionLeader {
   std::vector<Follower> followers_;  // in the order of the replicas
   std::vector<KnownReplica> known_;  // this broker, and then the followers
   RecordsReader reader_;
-  uint64_t check_ = 0;  // whether this broker still leads
+  uint64_t check_ = 0;  // the latest leadership check
 
   std::optional<AlterIsrRequest> pending_isr_;
   bool in_flight_ = false;
-  Instant send_at_;  // no request is sent before
+  Instant send_at_;  // no request is sent before this time
   bool update_deferred_ = false;
 };
 

@@ -132,7 +132,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
 void Replica::begin_epoch() {
   const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
   if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
-  // What readers have seen before a restart they see after it, even if too few are in sync now.
+  // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ =
       std::clamp(std::max(high_watermark_, log_.noted_high_watermark()), log_.log_start(), log_.log_end());
   if (leads() && !epoch_begun_) {
@@ -146,7 +146,7 @@ void Replica::begin_epoch() {
     epoch_start_ = log_.log_end();
   }
   if (as_leader_ != nullptr)
-    as_leader_->begin_epoch(epoch_start_, own());  // perhaps late: copies were added to a single one
+    as_leader_->begin_epoch(epoch_start_, local_state());  // perhaps late: replicas were added to a single one
   epoch_begun_ = true;
   advance();
 }
@@ -154,7 +154,7 @@ void Replica::begin_epoch() {
 void Replica::advance() {
   if (!leads() || !ready()) return;
   Offset least = log_.durable_end();
-  if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(own());
+  if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(local_state());
   if (least <= high_watermark_) return;
   high_watermark_ = least;
   log_.high_watermark_rose(least);

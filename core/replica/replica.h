@@ -1,19 +1,19 @@
-// The replica of one partition on this broker, while it is in use: its leader, its in-sync set, its high watermark. It
+// The replica of one partition on this broker, while it is in use: its leader, its ISR, its high watermark. It
 // is made when the partition is first used. An idle partition needs no more than its image and its dormant log.
 //
-// A replica leads or follows in an epoch that the image names. A leader appends, moves the high watermark as the rules
-// say (rules.h), and lets readers see up to there. If the partition has no other copy, that is its own durable end. A
-// follower takes its leader's log and high watermark.
+// A replica leads or follows in an epoch that the image names. A leader appends, advances the high watermark
+// (replication_rules.h), and lets consumers read up to it. If the partition has no other replica, that is its own
+// durable end. A follower replicates its leader's log and high watermark.
 //
-// What it does for other copies is in partition_leader.h and partition_follower.h, and replication_traffic.h carries what they say. A partition
-// with a single copy has neither, and pays nothing for them.
+// The two roles are in partition_leader.h and partition_follower.h, and replication_traffic.h carries their messages. A
+// partition with a single replica has neither, and pays nothing for them.
 //
-//   loading      the log is being recovered or cut; requests wait for the notice that it is ready
+//   loading      the log is being recovered or truncated; requests wait for the notice that it is ready
 //   leading      appends and reads
-//   following    another broker leads; clients are told not_leader_or_follower
+//   following    another broker leads; clients get not_leader_or_follower
 //   failed       the log is quarantined or offline: kafka_storage_error, and trouble() says why
 //
-// Replicas owns it and may destroy it in apply() and tick(). So keep its number() and ask for it again.
+// ReplicaManager owns it and may destroy it in apply() and tick(). So keep its number() and look it up again.
 #pragma once
 
 #include <cstdint>
@@ -43,14 +43,14 @@ enum class Isolation : uint8_t { uncommitted, committed, log_end };  // log_end:
 struct ReplicaContext {
   BrokerId self = kNoBroker;
   Instant now;
-  Duration lag_max;              // replica.lag.time.max.ms
-  size_t replication_window_size = 0;        // as in ReplicaManager::Options
-  bool fetch_from_follower = false;  // as in ReplicaManager::Options
-  std::vector<LogNumber> changed;  // replicas that moved, each once, in the order in which they did
+  Duration lag_max;                    // replica.lag.time.max.ms
+  size_t replication_window_size = 0;  // as in ReplicaManager::Options
+  bool fetch_from_follower = false;    // as in ReplicaManager::Options
+  std::vector<LogNumber> changed;      // replicas that changed, each once, in the order in which they did
   std::vector<LogNumber>
-      log_starts;  // replicas whose log start rose and has to be written down; may name one many times
+      log_starts;  // replicas whose log start rose and has to be checkpointed; may name one many times
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
-  Instant next_deadline = Instant::never();         // when a replica with copies elsewhere has something to do
+  Instant next_deadline = Instant::never();         // the earliest timer of a leader or a follower
 };
 
 class Replica {
@@ -77,24 +77,25 @@ class Replica {
   [[nodiscard]] bool ready() const { return epoch_begun_ && log_.state() == LogState::ready; }
 
   // Fails with not_ready unless it leads and is ready. The caller has checked the batch (record/batch_check.h); its
-  // epoch is set here. For acks=all the caller looks at has_min_isr() first, and answers when high_watermark() is
-  // above the batch's last offset; for acks=1 it answers when durable_end() is. After no_space or io the next call may
+  // epoch is set here. For acks=all the caller looks at has_min_isr() first, and responds when high_watermark() is
+  // above the batch's last offset; for acks=1 it responds when durable_end() is. After no_space or io the next call may
   // succeed.
   LogResult<AppendedBatch> append(LeaderAppend append);
-  // Whether the in-sync set has min.insync.replicas members, or all replicas of the partition if those are fewer.
+  // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
   [[nodiscard]] bool has_min_isr() const;
 
   [[nodiscard]] Offset log_start() const { return log_.log_start(); }
   [[nodiscard]] Offset log_end() const { return log_.log_end(); }
   [[nodiscard]] Offset durable_end() const { return log_.durable_end(); }
-  // Never goes back, unless acknowledged records are lost beyond what the topic's promise bears.
+  // Never goes back, unless acknowledged records are lost to more faults than the topic's durability policy tolerates.
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   // False for a moment after an election: clients may have seen records above the new leader's high watermark, until
   // that reaches the start of its epoch.
   [[nodiscard]] bool knows_committed_end() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset stable_end() const { return log_.stable_end(high_watermark_); }
-  // A leader that was cut off may have been replaced, and then remembers old things. Asks the copies that may have been
-  // elected. Returns the question's number; 0: there is nobody to ask. The replica moves when a question is confirmed.
+  // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
+  // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice
+  // when a check is confirmed.
   uint64_t ask_whether_leading();
   [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
     return as_leader_ == nullptr || as_leader_->confirmed_question() >= leadership_check;
@@ -111,8 +112,8 @@ class Replica {
   [[nodiscard]] const Log& log() const { return log_; }
 
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
-  // with not_ready while that is not known. An offset below the log start changes nothing. The new start is written
-  // down within a second or so: a crash before that brings the records back.
+  // with not_ready while that is not known. An offset below the log start changes nothing. The new start is
+  // checkpointed within a second or so: a crash before that brings the records back.
   LogResult<> delete_records(Offset offset);
 
   // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
@@ -125,23 +126,23 @@ class Replica {
   friend class LogMaintenance;
   friend class ReplicationTraffic;
 
-  // --- Called by Replicas and Upkeep
+  // --- Called by ReplicaManager and LogMaintenance
   void apply_image(const PartitionImage& image, const TopicSettings& settings);
   void apply_settings(const TopicSettings& settings);
-  // Something of its log moved, perhaps because `job` ended.
+  // Its log has changed, perhaps because `job` ended.
   void on_log_notice(std::optional<JobId> job);
-  // The least offset that a copy on another broker still has to read. Compaction keeps tombstones from there on.
+  // The least offset that a follower still has to read. Compaction keeps tombstones from there on.
   [[nodiscard]] Offset read_from() const { return as_leader_ == nullptr ? Offset(INT64_MAX) : as_leader_->read_from(); }
   [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
-  // A follower has a question that is due.
+  // Whether it follows, and has to send a request to its leader now.
   [[nodiscard]] bool has_request_due() const;
-  // Asks for another in-sync set if that is due, and takes care that somebody looks again in time.
+  // Requests an ISR change if one is due, and schedules the next poll.
   void poll();
   // Returns how many segments left the log.
   LogResult<size_t> retain(Timestamp wall, Instant now, Marks& marks);
 
   // --- Called by ReplicationTraffic
-  [[nodiscard]] PartitionLeader::LocalState own() const;
+  [[nodiscard]] PartitionLeader::LocalState local_state() const;
   PartitionLeader::Chunk next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max);
   void on_progress(BrokerId follower, const ReplicationProgress::Partition& progress);
   void on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
@@ -163,14 +164,14 @@ class Replica {
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
   int32_t min_isr_ = 1;
-  bool in_isr_ = false;                  // this broker is in the in-sync set
-  std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other copies
+  bool in_isr_ = false;                             // this broker is in the ISR
+  std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;
   Offset epoch_start_;           // where the log ended when this broker began to lead
   bool epoch_begun_ = false;     // the log is ready for leader_epoch_, and knows that it began if this broker leads
-  bool changed_ = false;           // stands in context_.moved
-  std::optional<Instant> used_;  // when a request last asked for it; empty if only upkeep did
+  bool changed_ = false;         // is listed in context_.changed
+  std::optional<Instant> used_;  // when a request last asked for it; empty if only maintenance did
 
   std::unique_ptr<ReplicaLog> replicated_;
 };

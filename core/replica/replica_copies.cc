@@ -21,7 +21,7 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   }
 }
 
-PartitionLeader::LocalState Replica::own() const {
+PartitionLeader::LocalState Replica::local_state() const {
   return {.ends = {.log_end = log_.log_end(), .synced_end = log_.synced_end()},
           .log_start = log_.log_start(),
           .high_watermark = high_watermark_,
@@ -39,8 +39,9 @@ void Replica::poll() {
   Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_deadline();
   if (as_leader_ != nullptr) {
     if (resigns) next = as_leader_->resign(context_.now);
-    if (!resigns) as_leader_->maybe_alter_isr(own(), context_.lag_max);
-    if (auto request = as_leader_->take_request(context_.now)) context_.alter_isr_requests.push_back(std::move(*request));
+    if (!resigns) as_leader_->maybe_alter_isr(local_state(), context_.lag_max);
+    if (auto request = as_leader_->take_request(context_.now))
+      context_.alter_isr_requests.push_back(std::move(*request));
     if (!resigns) next = as_leader_->next_deadline(context_.lag_max);
   }
   if (next > context_.now) context_.next_deadline = std::min(context_.next_deadline, next);
@@ -49,7 +50,7 @@ void Replica::poll() {
 // A log that loads gives notice when it is ready, and the follower is woken again.
 PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max) {
   if (as_leader_ == nullptr || !as_leader_->queued_in(follower, window)) return {};
-  if (ready()) return as_leader_->next_chunk(follower, own(), log_, size_max);
+  if (ready()) return as_leader_->next_chunk(follower, local_state(), log_, size_max);
   as_leader_->dequeue(follower);
   return {};
 }
@@ -57,7 +58,7 @@ PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow 
 void Replica::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress) {
   if (as_leader_ == nullptr || !ready()) return;
   const uint64_t confirmed = as_leader_->confirmed_question();
-  if (!as_leader_->on_progress(follower, progress, own())) return;
+  if (!as_leader_->on_progress(follower, progress, local_state())) return;
   const Offset before = high_watermark_;
   advance();
   if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_changed();

@@ -7,8 +7,8 @@ namespace ottla {
 // append() comes here too: the transaction's version means nothing to a batch that is no marker.
 LogResult<ReplicatedLog::Appended> ReplicaLog::append_marker(LeaderEpoch expected_epoch, Bytes batch,
                                                              int16_t transaction_version) {
-  // A leader whose log is being rewritten after a failed sync still leads, so the caller must not hear that leadership
-  // was lost.
+  // A leader whose log is being rewritten after a failed sync still leads, so the caller must not get a loss of
+  // leadership.
   if (!replica_.leads() || replica_.leader_epoch() != expected_epoch) return Failure(LogError::epoch_too_old);
   if (!replica_.ready()) return Failure(LogError::not_ready);
   // State machines count a record as written when it is committed, as producers with acks=all do.
@@ -55,8 +55,8 @@ void ReplicaLog::observe(Observer* observer) {
 // Each call may make the observer append, read, or stop observing, so everything is looked up anew after it.
 void ReplicaLog::notify_observer() {
   const std::optional<LeaderEpoch> epoch = leading();
-  // A leader whose log is being rewritten after a failed sync leads on. But one that was replaced hears so before its
-  // log is cut.
+  // A leader whose log is being rewritten after a failed sync still leads. But the observer of a replaced leader is
+  // notified before the log is truncated.
   const bool is_rewriting =
       replica_.state() == ReplicaState::loading && replica_.leads() && replica_.leader_epoch() == notified_epoch_;
   if (observer_ != nullptr && notified_epoch_.has_value() && notified_epoch_ != epoch && !is_rewriting) {

@@ -1,5 +1,5 @@
-// A replica as the log that a state machine is built on (replicated_log.h). Its observer hears what moved from notify_observer(),
-// which only ReplicaManager::take_notices() calls.
+// A replica as the log that a state machine is built on (replicated_log.h). Its observer is notified of changes by
+// notify_observer(), which only ReplicaManager::take_notices() calls.
 #pragma once
 
 #include <optional>
@@ -33,7 +33,7 @@ class ReplicaLog final : public ReplicatedLog {
 
   // A job of the replica's log ended.
   void job_ended(JobId id) { reader_.job_ended(id); }
-  // Tells the observer what has changed since the last call.
+  // Notifies the observer of what has changed since the last call.
   void notify_observer();
 
  private:

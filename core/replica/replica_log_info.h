@@ -1,5 +1,5 @@
-// What is left of a partition when every replica that had all acknowledged records has lost them. Nobody may lead then.
-// The brokers tell the controller where their logs end, and it elects the one with the most, or a person does.
+// The input of unclean recovery. When the ISR and the ELR of a partition are both empty, no replica can be elected
+// cleanly. The brokers report where their logs end, and the controller or an operator elects the most complete one.
 #pragma once
 
 #include <utility>
@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-// A copy of such a partition.
+// A replica of such a partition.
 struct ReplicaLogInfo {
   TopicId topic;
   PartitionIndex index;
@@ -17,12 +17,12 @@ struct ReplicaLogInfo {
   Offset log_end;
 };
 
-// Whether `a` has more than `b`: the longest log of the newest epoch has the most.
+// The longest log of the newest epoch is the most complete.
 inline bool is_more_complete(const ReplicaLogInfo& a, const ReplicaLogInfo& b) {
   return std::pair(a.last_epoch, a.log_end) > std::pair(b.last_epoch, b.log_end);
 }
 
-// Whether nobody may lead the partition any more. A single copy waits for its broker instead.
+// Whether no replica can be elected cleanly any more. A single replica waits for its broker instead.
 inline bool needs_unclean_recovery(const PartitionImage& partition) {
   return partition.leader == kNoBroker && partition.replicas().size() > 1 && partition.isr().empty() &&
          partition.elr().empty();

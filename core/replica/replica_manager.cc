@@ -24,7 +24,7 @@ constexpr Duration kLoadAgainAfter = Duration::from_s(1);
 }  // namespace
 
 ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
-                   LogSink& sink, Instant now)
+                               LogSink& sink, Instant now)
     : options_(options),
       sink_(sink),
       directories_(std::move(directories)),
@@ -43,7 +43,7 @@ ReplicaManager::~ReplicaManager() = default;
 
 size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
-// A log that no checkpoint knew has no topic id until it is loaded. Until then its name is believed.
+// A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
 ReplicaManager::Place ReplicaManager::place_of(const TopicImage& topic, PartitionIndex partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
     Log* log = directories_[index].logs->find({topic.name, partition});
@@ -120,7 +120,7 @@ Instant ReplicaManager::next_deadline() const {
   if (!stopping_) next = std::min({next, next_idle_scan_, context_.next_deadline, traffic_.next_deadline()});
   if (!to_create_.empty() && !stopping_) next = std::min(next, now_ + kCreateAgainAfter);
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
-  // DeleteRecords has raised a log start. The next tick takes note of it and sets the time to write it down.
+  // DeleteRecords has raised a log start. The next tick takes note of it and schedules a checkpoint.
   return context_.log_starts.empty() || stopping_ ? next : std::min(next, now_);
 }
 
@@ -138,7 +138,7 @@ bool ReplicaManager::completed(JobId id, JobResult&& result) {
   return ours;
 }
 
-// Replicas hear at once what the directories have noticed, so that none of them lags behind its log.
+// Replicas get the directories' notices at once, so that none of them lags behind its log.
 void ReplicaManager::collect(std::optional<JobId> job) {
   for (const Directory& directory : directories_) {
     for (const LogNotice& notice : directory.logs->take_notices()) {
@@ -189,8 +189,8 @@ void ReplicaManager::stop() {
   continue_stopping();
 }
 
-// The next start believes the note of how far logs are compacted only after a clean stop. So the note is saved before
-// the directories write down that the stop was clean.
+// The next start trusts the cleaner checkpoint only after a clean shutdown. So that is saved before the directories
+// record the clean shutdown.
 void ReplicaManager::continue_stopping() {
   if (!stopping_ || !maintenance_.stopped()) return;
   for (const Directory& directory : directories_) directory.logs->stop();

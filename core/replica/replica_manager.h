@@ -4,10 +4,11 @@
 // in them, and everything else is left as it lies. From then on the partitions follow the image: one that appears gets
 // a log, one that goes is deleted, and a leader begins its epoch.
 //
-// Turn: tick() with the time; apply() when the image moved; take_notices() for what moved; sync() and drain_messages() after the
-// turn's appends. Jobs' results come to completed(), and what other brokers say to receive().
+// Turn: tick() with the time; apply() when the image changed; take_notices() for what changed; sync() and
+// drain_messages() after the turn's appends. Jobs' results come to completed(), and other brokers' messages to
+// receive().
 //
-// A partition that nobody uses costs its part of the image and its dormant log, and nothing here. One with copies on
+// A partition that nobody uses costs its part of the image and its dormant log, and nothing here. One with replicas on
 // other brokers is always in use.
 #pragma once
 
@@ -28,15 +29,15 @@
 #include "core/metadata/image.h"
 #include "core/model/limits.h"
 #include "core/model/settings_values.h"
-#include "core/replica/replication_traffic.h"
-#include "core/replica/replica_log_info.h"
-#include "core/replica/replica.h"
 #include "core/replica/log_maintenance.h"
+#include "core/replica/replica.h"
+#include "core/replica/replica_log_info.h"
+#include "core/replica/replication_traffic.h"
 
 namespace ottla {
 
-// Something of this replica moved in this turn: an end, its state, or a job of its log. Requests that wait for it look
-// again.
+// Something of this replica changed in this turn: an end, its state, or a job of its log. Requests that wait for it
+// check again.
 struct ReplicaNotice {
   LogNumber number;
 };
@@ -53,33 +54,33 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // outlives this; its changes take effect with the next apply()
     SettingProfile profile = SettingProfile::node;
-    bool ephemeral = false;                 // the directories go with the process
-    size_t replication_window_size = 4 * limits::kMiB;  // bytes under way to a follower, in each account (messages.h)
-    bool fetch_from_follower = false;           // consumers, who must not wait for a new high watermark
+    bool ephemeral = false;                             // the directories go with the process
+    size_t replication_window_size = 4 * limits::kMiB;  // bytes in flight to a follower, in each window
+    bool fetch_from_follower = false;                   // then followers get a new high watermark without delay
   };
 
-  ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy, LogSink& sink,
-           Instant now);
+  ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
+                 LogSink& sink, Instant now);
   ~ReplicaManager() override;
   ReplicaManager(const ReplicaManager&) = delete;
   ReplicaManager& operator=(const ReplicaManager&) = delete;
 
   // Takes the next image, and the finished delta that leads to it. The first image after a start must be all that the
   // metadata log has: logs of partitions that it does not know, or knows by another topic id, are set aside as strays
-  // (folders "...-stray").
+  // (directories "...-stray").
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   [[nodiscard]] bool has_image() const { return default_settings_ != nullptr; }  // the first one has come
 
   // The replica of a partition. If there is none, it is made and begins to load its log. Null: the partition is not on
   // this broker, or its log could not be made just now.
   //
-  // If nobody asks for a replica by its topic during ottla.log.idle.ms, it is destroyed and its log falls asleep. The
+  // A replica that is not looked up by its topic for ottla.log.idle.ms is destroyed, and its log becomes dormant. The
   // next find() makes another one with the same number. A replica that a state machine is built on (replicated())
   // stays.
   Replica* find(const TopicImage& topic, PartitionIndex partition);
   Replica* find(LogNumber number) override;  // only if it is in use
 
-  // The log as it lies, dormant or not, without waking it (DescribeLogDirs, metrics). Null: there is none here.
+  // The log, dormant or not, without loading it (DescribeLogDirs, metrics). Null: there is none here.
   [[nodiscard]] const Log* find_log(const TopicImage& topic, PartitionIndex partition) const;
   // The directory that a log is in, as an index into directories().
   [[nodiscard]] size_t directory_of(LogNumber number) const;
@@ -88,26 +89,26 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
-  // Begins a sync round in every directory that has promised writes to sync and runs no round yet.
+  // Begins a sync round in every directory that has writes of persisted topics to sync and runs no round yet.
   void sync();
   // False, and the result is untouched, if the job was not started here.
   bool completed(JobId id, JobResult&& result);
-  // The replicas that moved since the last call, each once, in the order in which they first moved. There may be
-  // numbers that find() does not know: of the metadata log, and of replicas that have gone. Tells the observers of
+  // The replicas that changed since the last call, each once, in the order in which they first did. There may be
+  // numbers that find() does not know: of the metadata log, and of replicas that have gone. Notifies the observers of
   // replicated logs too. Valid until the next call.
   std::span<const ReplicaNotice> take_notices();
 
-  // --- Copies on other brokers (replicas_copies.cc)
+  // --- Replication
 
   void receive(BrokerId from, const ReplicationMessage& message);
   void peer_closed(BrokerId peer);
-  // Appends what other brokers have to hear.
+  // Appends the messages to send to other brokers.
   void drain_messages(std::vector<ReplicationEnvelope>& out);
-  // What the controller has to be asked. Each request must be answered once, `none` if nobody knows what became of it.
+  // The ISR changes to send to the controller. Each must get exactly one result, `none` if its outcome is unknown.
   std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.alter_isr_requests, {}); }
-  void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult answer);
+  void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result);
 
-  // What is here of partitions that nobody may lead any more. If there are many, each call tells some of them.
+  // The local logs of partitions that need unclean recovery. If there are many, each call returns some of them.
   std::vector<ReplicaLogInfo> log_infos();
 
   // Begins the jobs that sync, seal and checkpoint everything. Appends fail from here on.
@@ -130,7 +131,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
     Log* log = nullptr;
   };
 
-  // replicas_apply.cc
+  // --- Metadata
   void on_first_image();
   void adopt_logs();
   void adopt(size_t directory, Log& log);
@@ -148,12 +149,12 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
 
   void create_pending_logs();
 
-  // replicas_copies.cc
+  // --- Replication
   Replica* find(const TopicId& topic, PartitionIndex index) override;
   void start_replication(const TopicImage& topic, PartitionIndex index);
   void run_replica_timers();
 
-  // replicas_rest.cc
+  // --- Idle logs
   void unload_idle_logs(Timestamp wall);
   [[nodiscard]] bool is_idle(const Log& log, Timestamp wall);
 
@@ -184,12 +185,12 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   Instant load_again_ = Instant::never();
   LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
-  // Partitions with copies whose log could not be made. They are tried again with to_load_.
+  // Replicated partitions whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_replicate_;
-  std::set<std::pair<TopicId, PartitionIndex>> leaderless_;  // partitions that nobody may lead any more
-  std::set<Uuid> missing_directories_;                 // that the log has told of
-  std::pair<TopicId, PartitionIndex> last_reported_;       // the last that log_infos() told of
-  // How far the walk that looks for idle logs has come, and when it goes on or begins anew.
+  std::set<std::pair<TopicId, PartitionIndex>> leaderless_;  // partitions that need unclean recovery
+  std::set<Uuid> missing_directories_;                       // that a warning has named
+  std::pair<TopicId, PartitionIndex> last_reported_;         // the last that log_infos() returned
+  // The position of the scan for idle logs, and when it continues or starts again.
   size_t idle_scan_directory_ = 0;
   TopicPartition idle_scan_after_{};
   Instant next_idle_scan_ = Instant::never();

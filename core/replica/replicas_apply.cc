@@ -74,7 +74,7 @@ void ReplicaManager::adopt(size_t directory, Log& log) {
 
 // The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
 // created anew since, the checkpoint has the old id. The partition's own file then has the new one. Without such a file
-// the checkpoint is right, and if neither knows the log, its name is believed.
+// the checkpoint is right, and if neither knows the log, its name is trusted.
 bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
   const bool known = !log.topic_id().is_zero();
@@ -105,13 +105,14 @@ bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     remove(topic, index);
     return true;
   }
-  needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index)) : void(leaderless_.erase({topic.id, index}));
+  needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index))
+                                : void(leaderless_.erase({topic.id, index}));
   if (Replica** known = by_partition_.find({topic.id, index})) {
     (*known)->apply_image(image, *settings_of(topic));
     return true;
   }
   if (place_of(topic, index).log == nullptr) {
-    // Nothing changes that before the next image of the partition, so nobody tries again.
+    // Only the next image of the partition can change that, so there is no retry.
     if (!choose_directory(image).has_value()) return false;
     if (created_in_turn_ == kCreatedInTurnMax) {
       to_create_.emplace_back(topic.id, index);
@@ -125,7 +126,7 @@ bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
 }
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
-// work, and each new partition keeps a file open until then. A partition that is asked for earlier is made at once
+// work, and each new partition keeps a file open until then. A partition that is looked up earlier is made at once
 // (obtain()).
 void ReplicaManager::create_pending_logs() {
   created_in_turn_ = 0;
@@ -180,7 +181,7 @@ ReplicaManager::Place ReplicaManager::create_log(const TopicImage& topic, Partit
   }
   const auto made = directories_[chosen].logs->create(partition, topic.id, settings_of(topic)->log);
   if (!made.ok()) {
-    if (made.error() == LogError::not_ready) return {};  // an earlier copy is still being forgotten
+    if (made.error() == LogError::not_ready) return {};  // an earlier log of that name is still being removed
     sink_.warn("could not create a partition", {{"partition", partition.text()}, {"error", text(made.error().code())}});
     return {};
   }

@@ -27,13 +27,13 @@ Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
 void ReplicaManager::run_replica_timers() {
   context_.next_deadline = Instant::never();
   for (auto& [number, replica] : replicas_) {
-    if (replica->has_request_due()) replica->mark_changed();  // it is asked at the end of the turn
+    if (replica->has_request_due()) replica->mark_changed();  // it is sent at the end of the turn
     if (replica->has_other_replicas()) replica->poll();
   }
 }
 
 std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
-  std::vector<ReplicaLogInfo> told;
+  std::vector<ReplicaLogInfo> infos;
   for (size_t left = std::min(leaderless_.size(), kLogInfosReportedMax); left > 0; --left) {
     auto at = leaderless_.upper_bound(last_reported_);
     if (at == leaderless_.end()) at = leaderless_.begin();
@@ -42,14 +42,14 @@ std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
     if (replica == nullptr || !replica->ready()) continue;
     const LeaderEpochs& epochs = replica->log().epochs();
     const Offset end = replica->log_end();
-    told.push_back({.topic = at->first,
-                    .index = at->second,
-                    .leader_epoch = replica->leader_epoch(),
-                    // An epoch may have begun without a batch. If all batches are deleted, it is all that is known.
-                    .last_epoch = end > replica->log_start() ? epochs.at(end - 1) : epochs.latest(),
-                    .log_end = end});
+    infos.push_back({.topic = at->first,
+                     .index = at->second,
+                     .leader_epoch = replica->leader_epoch(),
+                     // An epoch may have begun without a batch. If all batches are deleted, it is all that is known.
+                     .last_epoch = end > replica->log_start() ? epochs.at(end - 1) : epochs.latest(),
+                     .log_end = end});
   }
-  return told;
+  return infos;
 }
 
 void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
@@ -69,10 +69,10 @@ void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
   traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
 }
 
-void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult answer) {
+void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result) {
   Replica* replica = find(request.topic, request.index);
   if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
-  replica->as_leader_->on_alter_isr_result(request.partition_epoch, answer, now_);
+  replica->as_leader_->on_alter_isr_result(request.partition_epoch, result, now_);
   replica->mark_changed();
 }
 

@@ -6,8 +6,8 @@ namespace ottla {
 
 namespace {
 
-// With fewer than needed in sync, or without a leader, nothing is acknowledged. So whoever leaves the set then goes on
-// having all that was.
+// Below min ISR, or without a leader, nothing is acknowledged. So a replica that leaves the ISR then still has all
+// acknowledged records.
 void update_elr(LeaderAndIsr& partition) {
   const auto in_sync = std::ranges::count_if(partition.replicas, &ReplicaStatus::in_sync);
   const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.needed;
@@ -25,25 +25,25 @@ Offset effective_end(const ReplicaEnds& ends, bool persisted) { return persisted
 
 // --- Following
 
-// If the follower ends where the leader's log starts, all it has is deleted there. Nobody could tell any more whether
-// it was the same.
+// If the follower ends where the leader's log starts, all it has is deleted there. The two logs cannot be compared any
+// more.
 bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start) {
   return own_end < leader_start || (own_end == leader_start && own_start < leader_start);
 }
 
-// Only what differs is cut, and never by the high watermark: a follower's is old, and what lies above it may be
-// acknowledged.
+// Only the divergent tail is truncated, and never to the high watermark: a follower's is stale, and what lies above it
+// may be acknowledged.
 Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& own) {
   return std::max(Offset(0), std::min({own_end, there.end_offset, own.end_offset}));
 }
 
-// Always both, each as it is. A topic may become persisted at any moment, and the leader believes then that the synced
+// Always both, each as it is. A topic may become persisted at any moment, and the leader then trusts that the synced
 // end is on the disk.
 ReplicaEnds ends_to_report(const ReplicaEnds& has, [[maybe_unused]] bool persisted) { return has; }
 
 // --- Leading
 
-// Another leader may have had it cut its log in between.
+// The follower may have truncated its log under another leader in between.
 ReplicaEnds ends_in_new_epoch([[maybe_unused]] const ReplicaEnds& reported) { return ReplicaEnds(); }
 
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
@@ -51,13 +51,14 @@ size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
   return std::min(wanted, std::max<size_t>(replicas - std::min(adding, replicas), 1));
 }
 
-// Only those that the controller has written are enough. Before it adds a replica that the leader has asked for, it may
-// elect an eligible one that lacks the record.
+// Only the committed ISR counts. Before the controller adds a pending replica, it may elect one from the ELR that lacks
+// the record.
 bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed) {
   return static_cast<size_t>(std::ranges::count_if(replicas, &KnownReplica::in_sync)) >= needed;
 }
 
-// Whoever is asked for counts at once: the controller may have added it, and may elect it, before the leader hears.
+// The maximal ISR counts: the controller may have added a pending replica, and may elect it, before the leader learns
+// of that.
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted) {
   if (!has_min_isr(replicas, needed)) return now;
   Offset least(INT64_MAX);
@@ -67,14 +68,14 @@ Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, s
   return least == Offset(INT64_MAX) ? now : std::max(now, least);
 }
 
-// Up to the start of the epoch as well: a new leader's high watermark is what it heard as a follower, and more may be
-// acknowledged.
+// Up to the start of the epoch as well: a new leader's high watermark is what it received as a follower, and more may
+// be acknowledged.
 bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epoch_start, bool persisted) {
   const Offset end = effective_end(reported, persisted);
   return end >= high_watermark && end >= epoch_start;
 }
 
-bool may_forget_request(AlterIsrResult answer) { return answer == AlterIsrResult::refused; }
+bool may_forget_request(AlterIsrResult result) { return result == AlterIsrResult::refused; }
 
 // --- The controller
 
@@ -95,7 +96,7 @@ void update_min_isr(LeaderAndIsr& partition, size_t needed) {
   update_elr(partition);
 }
 
-// A copy that is alone stays in sync: nobody else has more, and the partition waits for it.
+// A single replica stays in the ISR: no other has more, and the partition waits for it.
 void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
   if (partition.leader == broker && broker != kNoBroker) {
     partition.last_leader = broker;
@@ -108,8 +109,8 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
   update_elr(partition);
 }
 
-// The kernel keeps what a killed process wrote. If its end cost a place among the eligible, a kill and a power cut
-// would be enough to leave the partition without a leader until the controller has compared what is left of it.
+// The kernel keeps what a killed process wrote. If a kill removed the replica from the ELR, one kill and one power loss
+// would be enough to need unclean recovery.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
   const bool in_isr_or_elr = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
@@ -132,10 +133,10 @@ void lead(LeaderAndIsr& partition, BrokerId broker) {
   update_elr(partition);
 }
 
-// A replica whose broker has started again may have lost its tail since it spoke.
+// A replica whose broker has started again may have lost its tail since its last report.
 bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now; }
 
-// Those that stay must be able to bear what the whole set could.
+// The replicas that stay must satisfy min ISR.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   size_t in_sync = 0;
   for (const ReplicaStatus& replica : partition.replicas)
@@ -143,15 +144,15 @@ bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   return in_sync >= partition.needed;
 }
 
-// A new leader epoch begins. Otherwise a copy that is deleted and made anew would be taken for the old one, by what
-// that had said.
+// A new leader epoch begins. Otherwise the leader would apply the reported offsets of a deleted replica to a new one on
+// the same broker.
 void remove_replica(LeaderAndIsr& partition, BrokerId broker) {
   remove_from_isr(partition, broker);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible = false;
   partition.new_epoch = true;
 }
 
-// Disks are believed when the leader has heard that all of them have what was acknowledged.
+// The disks are trusted only after the leader has reported that all of them have the acknowledged records.
 void become_persisted(LeaderAndIsr& partition) { partition.on_disk = false; }
 
 void become_replicated(LeaderAndIsr& partition) { partition.on_disk = false; }

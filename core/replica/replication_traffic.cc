@@ -11,17 +11,17 @@ namespace {
 
 constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, before the next has its turn
 constexpr size_t kPartitionsInMessage = 1'000;
-// A new high watermark waits so long for the next records, which carry it. Otherwise it would take a message for itself
-// after each record of a slow producer.
+// A new high watermark waits this long for the next records, which carry it. Otherwise it would take a message for
+// itself after each record of a slow producer.
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 
 }  // namespace
 
-// --- What comes in
+// --- Incoming messages
 
 void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& message, Timestamp wall) {
   wall_ = wall;
-  std::visit([&](const auto& reported) { on_message(from, reported); }, message);
+  std::visit([&](const auto& body) { on_message(from, body); }, message);
 }
 
 void ReplicationTraffic::on_message(BrokerId from, const ReplicationRequest& request) {
@@ -43,7 +43,7 @@ void ReplicationTraffic::on_message(BrokerId from, const ReplicationResponse& on
   }
 }
 
-// The bytes count as taken even if nobody wants them any more, or the leader would wait for them for ever.
+// The bytes count as received even if their stream has ended, or the leader would wait for them for ever.
 void ReplicationTraffic::on_message(BrokerId from, const ReplicationBatches& data) {
   Peer& peer = peers_[from];
   for (const ReplicationBatches::Partition& one : data.partitions) {
@@ -60,7 +60,7 @@ void ReplicationTraffic::on_message(BrokerId from, const ReplicationProgress& pr
   }
 }
 
-// --- What goes out
+// --- Outgoing messages
 
 void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
@@ -118,7 +118,7 @@ Instant ReplicationTraffic::next_deadline() const {
   return next;
 }
 
-// Each partition that waits sends a piece, round after round, until the window is full or nobody waits.
+// Round robin: each queued partition sends a chunk, until the window is full or the queue is empty.
 void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
                                       std::vector<ReplicationEnvelope>& out) {
   using What = PartitionLeader::Chunk::What;
@@ -152,7 +152,7 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
     message.partitions.push_back(std::move(chunk.next));
     if (size >= chunk_size || message.partitions.size() == kPartitionsInMessage) send();
   }
-  // Whoever had no turn is first next time.
+  // The partitions that had no turn come first next time.
   if (next < waiting.size())
     std::rotate(waiting.begin(), waiting.begin() + static_cast<ptrdiff_t>(next), waiting.end());
   if (waiting.empty()) window.due = Instant::never();

@@ -1,16 +1,15 @@
-// Carries what the replicas of this broker say to those on others (messages.h). It gathers what concerns many
-// partitions into few messages, and keeps to the windows that followers grant.
+// Sends and receives the replication messages of this broker (replication_messages.h). It batches many partitions into
+// few messages, and stays within the followers' flow control windows.
 //
-// The leader's side keeps no batches for a follower. Partitions of which a follower lacks something wait for their
-// turn.
+// The leader's side keeps no batches for a follower. It queues the partitions that have something to send.
 #pragma once
 
 #include <array>
 #include <map>
 #include <vector>
 
-#include "core/replica/replication_messages.h"
 #include "core/replica/replica.h"
+#include "core/replica/replication_messages.h"
 
 namespace ottla {
 
@@ -26,28 +25,28 @@ class ReplicationTraffic {
 
   ReplicationTraffic(Finder& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
 
-  // Something of this replica has moved, and others may have to hear of it at the end of the turn.
+  // The replica has changed, so it may have messages to send at the end of the turn.
   void changed(LogNumber number) { changed_.push_back(number); }
   void receive(BrokerId from, const ReplicationMessage& message, Timestamp wall);
-  // What was on its way is lost. The owner tells the replicas.
+  // Messages in flight are lost. The owner notifies the replicas.
   void peer_closed(BrokerId peer) { peers_.erase(peer); }
 
-  // Appends what has to be said, at the end of a turn. `broker_epoch`: this broker's registration.
+  // Appends the messages to send, at the end of a turn. `broker_epoch` is this broker's.
   void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
-  // When drain_messages() has something to say that could wait.
+  // When drain_messages() has to send a message that was delayed.
   [[nodiscard]] Instant next_deadline() const;
 
  private:
   struct Window {
-    uint64_t sent = 0;  // bytes to this follower, and how many of them it has taken
+    uint64_t sent = 0;  // bytes to this follower, and how many of them it has received
     uint64_t received = 0;
-    std::vector<LogNumber> waiting;  // partitions of which it must be sent something
-    Instant due = Instant::never();  // when the first of them has to be
+    std::vector<LogNumber> waiting;  // partitions that have something to send to it
+    Instant due = Instant::never();  // when the first of them is due
   };
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
     ReplicationResponse responses;
-    // For a leader: what this broker asks and tells, and how many bytes it has taken.
+    // To a leader: this broker's requests and progress, with the number of bytes that it has received.
     ReplicationRequest requests;
     ReplicationProgress progress;
     std::array<uint64_t, kReplicationWindowCount> reported_received{};

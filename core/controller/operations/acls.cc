@@ -1,4 +1,4 @@
-// CreateAcls and DeleteAcls: who may do what. To create a rule that exists is no error, and changes nothing.
+// CreateAcls and DeleteAcls. To create an ACL that exists is no error, and changes nothing.
 #include <algorithm>
 #include <set>
 
@@ -22,17 +22,17 @@ Refusal read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& ru
   const auto principal = Principal::parse(requested.principal.view());
   if (!principal) return invalid("The principal must be written as User:name.");
   rule.principal = *principal;
-  if (operations_on(rule.resource.type).empty()) return invalid("A rule needs a type of resource.");
+  if (operations_on(rule.resource.type).empty()) return invalid("An ACL needs a type of resource.");
   if (rule.resource.pattern != PatternType::literal && rule.resource.pattern != PatternType::prefixed)
-    return invalid("A rule names its resource exactly or by a prefix.");
-  if (rule.resource.name.empty()) return invalid("A rule needs the name of a resource.");
+    return invalid("An ACL names its resource exactly or by a prefix.");
+  if (rule.resource.name.empty()) return invalid("An ACL needs the name of a resource.");
   if (rule.resource.type == ResourceType::cluster && rule.resource.name != kClusterResourceName)
     return invalid("The only resource of type CLUSTER is " + std::string(kClusterResourceName) + ".");
-  if (rule.host.empty()) return invalid("A rule needs an address, or * for all.");
+  if (rule.host.empty()) return invalid("An ACL needs an address, or * for all.");
   if (acl_operation_name(rule.operation) == "UNKNOWN" || rule.operation == AclOperation::any)
-    return invalid("A rule needs an operation.");
+    return invalid("An ACL needs an operation.");
   if (rule.permission != AclPermission::allow && rule.permission != AclPermission::deny)
-    return invalid("A rule allows or denies.");
+    return invalid("An ACL allows or denies.");
   return {};
 }
 
@@ -70,7 +70,7 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
     Refusal refusal = read(request.creations[i], rule);
     const bool exists = std::ranges::any_of(there, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
     if (!refusal && !exists && there.size() >= limits::kAccessRulesMax)
-      refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " rules already."};
+      refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " ACLs already."};
     refusal.write_to(results[i], operation);
     if (refusal || exists) continue;
     rule.id = Uuid::random(operation.entropy);
@@ -85,7 +85,7 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
 wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAclsRequest& request) {
   using Response = wire::DeleteAclsResponse;
   const std::vector<StandardAcl> there = read_acls(operation.image);
-  std::set<Uuid> removed;  // two filters may select the same rule
+  std::set<Uuid> removed;  // two filters may select the same ACL
   const auto results = operation.arena.array<Response::FilterResult>(request.filters.size());
   for (size_t i = 0; i < results.size(); ++i) {
     results[i].error_message = wire::null;

@@ -23,8 +23,10 @@ Refusal replace_configs(Operation& operation, const AlterResource& requested) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name)) return refusal;
-  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name)) return refusal;
+  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+    return refusal;
+  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
+    return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   if (const ConfigMap* there = operation.image.configs(resource)) {
@@ -52,7 +54,7 @@ wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::Alter
                                 : replace_configs(operation, requested);
     refusal.write_to(results[index], operation);
   }
-  if (request.validate_only) operation.records.cut(0);
+  if (request.validate_only) operation.records.truncate(0);
   wire::AlterConfigsResponse response;
   response.responses = results;
   return response;

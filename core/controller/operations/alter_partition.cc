@@ -1,6 +1,6 @@
-// AlterPartition: the leader of partitions asks for other in-sync sets, or says that their disks have all that was
-// acknowledged. It names the version of each partition that it knows, so a request that comes late, or twice, changes
-// nothing. A leader that asks for a set without itself cannot lead any more, and is replaced if somebody else may lead.
+// AlterPartition: the leader of partitions changes their ISRs, or reports that their disks have all acknowledged
+// records. It names the partition epoch that it knows, so a late or duplicate request changes nothing. A leader that
+// requests an ISR without itself cannot lead any more, and is replaced if another replica can be elected.
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
@@ -9,7 +9,7 @@ namespace ottla::operations {
 
 namespace {
 
-// A replica may join in the life in which its leader knows it, and while its broker serves.
+// A replica may join if its leader knows its current broker epoch, and its broker is active.
 bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica) {
   const BrokerImage* broker = image.find_broker(replica.id);
   return broker != nullptr && is_active(image, replica.id) && may_add_to_isr(replica.epoch, broker->epoch);
@@ -27,7 +27,7 @@ ErrorCode replace_leader(Operation& operation, const TopicImage& topic, Partitio
   return ErrorCode::none;
 }
 
-ErrorCode alter(Operation& operation, BrokerId leader, const AlterPartition::Partition& requested) {
+ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition::Partition& requested) {
   const TopicImage* topic = operation.image.find_topic(requested.topic);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
@@ -63,7 +63,7 @@ void alter_partition(Operation& operation, const AlterPartition& request, Contro
   }
   AlterPartitionResult result;
   for (const AlterPartition::Partition& one : request.partitions) {
-    result.errors.push_back(alter(operation, request.id, one));
+    result.errors.push_back(alter_isr(operation, request.id, one));
   }
   response.what = std::move(result);
 }

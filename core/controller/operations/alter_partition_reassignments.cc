@@ -1,23 +1,23 @@
-// AlterPartitionReassignments: gives a partition other replicas, or another order of them, or takes a move back.
+// AlterPartitionReassignments: gives a partition other replicas, or another order of them, or cancels a reassignment.
 #include <algorithm>
 
-#include "core/controller/reassignment.h"
 #include "core/controller/operations/operations.h"
+#include "core/controller/reassignment.h"
 
 namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::AlterPartitionReassignmentsRequest::Partition;
-using PartitionResult = wire::AlterPartitionReassignmentsResponse::Partition;
-using TopicResult = wire::AlterPartitionReassignmentsResponse::Topic;
+using ReassignablePartition = wire::AlterPartitionReassignmentsRequest::Partition;
+using ReassignedPartition = wire::AlterPartitionReassignmentsResponse::Partition;
+using ReassignedTopic = wire::AlterPartitionReassignmentsResponse::Topic;
 
-Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic, const Requested& requested,
-             bool may_change_factor) {
+Refusal reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic,
+                 const ReassignablePartition& requested, bool may_change_factor) {
   const PartitionIndex index(requested.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   if (partition == nullptr) return {ErrorCode::unknown_topic_or_partition, "There is no such partition."};
-  // The replicas from before the move, or those that it will have after it.
+  // The replicas from before the reassignment, or those that it will have after it.
   const auto replicas_without = [&](std::span<const BrokerId> others) {
     std::vector<BrokerId> replicas;
     for (const BrokerId id : partition->replicas()) {
@@ -49,14 +49,14 @@ Refusal move(Operation& operation, ReplicaPlacer& placer, const TopicImage* topi
 wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
     Operation& operation, const wire::AlterPartitionReassignmentsRequest& request) {
   ReplicaPlacer placer(operation);
-  const std::span<TopicResult> topics = operation.arena.array<TopicResult>(request.topics.size());
+  const std::span<ReassignedTopic> topics = operation.arena.array<ReassignedTopic>(request.topics.size());
   for (size_t at = 0; at < topics.size(); ++at) {
     const auto& requested = request.topics[at];
     const TopicImage* topic = operation.image.find_topic(requested.name.view());
-    const auto results = operation.arena.array<PartitionResult>(requested.partitions.size());
+    const auto results = operation.arena.array<ReassignedPartition>(requested.partitions.size());
     for (size_t index = 0; index < results.size(); ++index) {
       results[index].partition_index = requested.partitions[index].partition_index;
-      move(operation, placer, topic, requested.partitions[index], request.allow_replication_factor_change)
+      reassign(operation, placer, topic, requested.partitions[index], request.allow_replication_factor_change)
           .write_to(results[index], operation);
     }
     topics[at].name = requested.name;

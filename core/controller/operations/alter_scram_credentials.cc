@@ -1,4 +1,4 @@
-// AlterUserScramCredentials: sets and deletes the passwords of users, or rather what their hashes are. Each user may
+// AlterUserScramCredentials: sets and deletes the SCRAM credentials of users. Each user may
 // have one change in a request.
 #include <map>
 #include <set>
@@ -11,8 +11,8 @@
 namespace ottla::operations {
 namespace {
 
-using Request = wire::AlterUserScramCredentialsRequest;
-using Response = wire::AlterUserScramCredentialsResponse;
+using ScramRequest = wire::AlterUserScramCredentialsRequest;
+using ScramResponse = wire::AlterUserScramCredentialsResponse;
 
 Refusal check_name(std::string_view user, int8_t mechanism) {
   if (user.empty() || user.size() > kUserNameSizeMax) {
@@ -25,7 +25,7 @@ Refusal check_name(std::string_view user, int8_t mechanism) {
   return {ErrorCode::unsupported_sasl_mechanism, "SCRAM mechanisms are 1 (SCRAM-SHA-256) and 2 (SCRAM-SHA-512)."};
 }
 
-Refusal check(const Request::Upsertion& requested) {
+Refusal check(const ScramRequest::Upsertion& requested) {
   if (Refusal refusal = check_name(requested.name, requested.mechanism)) return refusal;
   if (requested.iterations < kScramIterationsMin || requested.iterations > kScramIterationsMax) {
     return {ErrorCode::unacceptable_credential, "iterations: expects " + std::to_string(kScramIterationsMin) + " to " +
@@ -40,14 +40,15 @@ Refusal check(const Request::Upsertion& requested) {
   return {};
 }
 
-void add(Operation& operation, const Request::Upsertion& requested) {
+void add(Operation& operation, const ScramRequest::Upsertion& requested) {
   const ScramCredential made =
       make_credential(static_cast<ScramMechanism>(requested.mechanism), requested.salted_password.view().text(),
                       requested.salt.view().text(), requested.iterations);
-  operation.records.add(credential_record(requested.name.view(), static_cast<ScramMechanism>(requested.mechanism), made));
+  operation.records.add(
+      credential_record(requested.name.view(), static_cast<ScramMechanism>(requested.mechanism), made));
 }
 
-void remove(Operation& operation, const Request::Deletion& requested) {
+void remove(Operation& operation, const ScramRequest::Deletion& requested) {
   wire::RemoveUserScramCredentialRecord record;
   record.name = requested.name;
   record.mechanism = requested.mechanism;
@@ -68,12 +69,12 @@ wire::UserScramCredentialRecord credential_record(std::string_view user, ScramMe
   return record;
 }
 
-Response alter_scram_credentials(Operation& operation, const Request& request) {
+ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& request) {
   std::map<std::string_view, int> changes;  // of each user
-  for (const Request::Deletion& one : request.deletions) ++changes[one.name.view()];
-  for (const Request::Upsertion& one : request.upsertions) ++changes[one.name.view()];
+  for (const ScramRequest::Deletion& one : request.deletions) ++changes[one.name.view()];
+  for (const ScramRequest::Upsertion& one : request.upsertions) ++changes[one.name.view()];
   std::set<std::string_view> handled;
-  const auto users = operation.arena.array<Response::User>(changes.size());
+  const auto users = operation.arena.array<ScramResponse::User>(changes.size());
   size_t count = 0;
   const auto result = [&](wire::String user, const auto& check_it, const auto& change) {
     if (!handled.insert(user.view()).second) return;
@@ -87,7 +88,7 @@ Response alter_scram_credentials(Operation& operation, const Request& request) {
     users[count].user = user;
     refusal.write_to(users[count++], operation);
   };
-  for (const Request::Deletion& one : request.deletions) {
+  for (const ScramRequest::Deletion& one : request.deletions) {
     const auto check_it = [&]() -> Refusal {
       if (Refusal refusal = check_name(one.name, one.mechanism)) return refusal;
       if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
@@ -95,11 +96,11 @@ Response alter_scram_credentials(Operation& operation, const Request& request) {
     };
     result(one.name, check_it, [&] { remove(operation, one); });
   }
-  for (const Request::Upsertion& one : request.upsertions) {
+  for (const ScramRequest::Upsertion& one : request.upsertions) {
     result(
         one.name, [&] { return check(one); }, [&] { add(operation, one); });
   }
-  Response response;
+  ScramResponse response;
   response.results = users;
   return response;
 }

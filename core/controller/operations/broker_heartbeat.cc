@@ -29,9 +29,9 @@ bool may_unfence(const Operation& operation, const BrokerImage& broker) {
   return operation.quorum == nullptr || !operation.quorum->is_becoming_voter(broker.id);
 }
 
-// A broker stops in steps. Others get its leaderships, learn of that from the log, and say so in their heartbeats. Then
-// the broker may go, and is fenced at once. If it is alone, it keeps its partitions: no other broker
-// could lead them, and its next start would have to give them back.
+// Controlled shutdown has steps. Other brokers get the leaderships, learn of that from the log, and report their
+// offsets in their heartbeats. Then the broker may stop, and is fenced at once. If it is alone, it keeps its
+// partitions: no other broker could lead them, and its next start would have to give them back.
 void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& result) {
   result.may_shut_down = broker.fenced;
   if (broker.fenced) return;

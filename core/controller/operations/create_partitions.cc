@@ -10,8 +10,8 @@ namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::CreatePartitionsRequest::Topic;
-using Result = wire::CreatePartitionsResponse::Topic;
+using NewPartitions = wire::CreatePartitionsRequest::Topic;
+using NewPartitionsResult = wire::CreatePartitionsResponse::Topic;
 
 Refusal refuse(ErrorCode code, std::string message) { return {code, std::move(message)}; }
 
@@ -19,9 +19,9 @@ class PartitionCreator {
  public:
   explicit PartitionCreator(Operation& operation) : operation_(operation), placer_(operation) {}
 
-  Refusal add_partitions(const Requested& requested) {
+  Refusal add_partitions(const NewPartitions& requested) {
     if (!operation_.may(AclOperation::alter, ResourceType::topic, requested.name))
-      return refuse(ErrorCode::topic_authorization_failed, "This needs the right to ALTER the topic.");
+      return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
     const size_t there = topic->partitions.size();
@@ -70,20 +70,20 @@ class PartitionCreator {
 
 wire::CreatePartitionsResponse create_partitions(Operation& operation, const wire::CreatePartitionsRequest& request) {
   std::map<std::string_view, int> names;
-  for (const Requested& requested : request.topics) ++names[requested.name];
+  for (const NewPartitions& requested : request.topics) ++names[requested.name];
   PartitionCreator creator(operation);
-  const std::span<Result> results = operation.arena.array<Result>(request.topics.size());
+  const std::span<NewPartitionsResult> results = operation.arena.array<NewPartitionsResult>(request.topics.size());
   for (size_t index = 0; index < results.size(); ++index) {
-    const Requested& requested = request.topics[index];
+    const NewPartitions& requested = request.topics[index];
     results[index].name = requested.name;
     const size_t before = operation.records.size();
     const Refusal refusal = names[requested.name] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the topic more than once."}
                                 : creator.add_partitions(requested);
-    if (refusal) operation.records.cut(before);
+    if (refusal) operation.records.truncate(before);
     refusal.write_to(results[index], operation);
   }
-  if (request.validate_only) operation.records.cut(0);
+  if (request.validate_only) operation.records.truncate(0);
   wire::CreatePartitionsResponse response;
   response.results = results;
   return response;

@@ -17,9 +17,9 @@ namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::CreateTopicsRequest::Topic;
-using Result = wire::CreateTopicsResponse::Topic;
-using ResultConfig = wire::CreateTopicsResponse::Config;
+using NewTopic = wire::CreateTopicsRequest::Topic;
+using NewTopicResult = wire::CreateTopicsResponse::Topic;
+using NewTopicConfig = wire::CreateTopicsResponse::Config;
 
 bool is_ambiguous(char c) { return c == '.' || c == '_'; }
 
@@ -68,34 +68,34 @@ class Creation {
   Creation(Operation& operation, const wire::CreateTopicsRequest& request)
       : operation_(operation), request_(request), placer_(operation) {
     std::set<std::string_view> names;
-    for (const Requested& requested : request.topics) {
+    for (const NewTopic& requested : request.topics) {
       if (!names.insert(requested.name).second) twice_.insert(requested.name);
     }
   }
 
   wire::CreateTopicsResponse run() {
-    const std::span<Result> results = operation_.arena.array<Result>(request_.topics.size());
+    const std::span<NewTopicResult> results = operation_.arena.array<NewTopicResult>(request_.topics.size());
     for (size_t index = 0; index < results.size(); ++index) {
-      const Requested& requested = request_.topics[index];
-      Result& result = results[index];
+      const NewTopic& requested = request_.topics[index];
+      NewTopicResult& result = results[index];
       result.name = requested.name;
       result.error_message = wire::null;
       const size_t before = operation_.records.size();
       const Refusal refusal = create(requested, result);
       if (!refusal) continue;
-      operation_.records.cut(before);
-      result = Result();
+      operation_.records.truncate(before);
+      result = NewTopicResult();
       result.name = requested.name;
       refusal.write_to(result, operation_);
     }
-    if (request_.validate_only) operation_.records.cut(0);
+    if (request_.validate_only) operation_.records.truncate(0);
     wire::CreateTopicsResponse response;
     response.topics = results;
     return response;
   }
 
  private:
-  Refusal create(const Requested& requested, Result& result) {
+  Refusal create(const NewTopic& requested, NewTopicResult& result) {
     if (Refusal refusal = check_name(requested.name)) return refusal;
     ConfigChanges changes;
     if (Refusal refusal = read_configs(requested, changes)) return refusal;
@@ -126,7 +126,7 @@ class Creation {
     if (twice_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
     if (!operation_.can(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
         !operation_.may(AclOperation::create, ResourceType::topic, name)) {
-      return {ErrorCode::topic_authorization_failed, "This needs the right to CREATE the topic."};
+      return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
     }
     if (name == kMetadataTopic) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
@@ -149,7 +149,7 @@ class Creation {
     return {};
   }
 
-  [[nodiscard]] Refusal read_configs(const Requested& requested, ConfigChanges& changes) const {
+  [[nodiscard]] Refusal read_configs(const NewTopic& requested, ConfigChanges& changes) const {
     std::string nulls;
     for (const auto& config : requested.configs) {
       if (!config.value) {
@@ -163,11 +163,11 @@ class Creation {
     return check_changes(operation_, {ConfigResource::Type::topic, std::string(requested.name.view())}, changes);
   }
 
-  Refusal place(const Requested& requested, TopicImage& topic) {
+  Refusal place(const NewTopic& requested, TopicImage& topic) {
     return requested.assignments.empty() ? place_by_count(requested, topic) : place_as_assigned(requested, topic);
   }
 
-  Refusal place_as_assigned(const Requested& requested, TopicImage& topic) {
+  Refusal place_as_assigned(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor != -1) {
       return {ErrorCode::invalid_request, "With an assignment of replicas the replication factor must be -1."};
     }
@@ -202,7 +202,7 @@ class Creation {
     return {};
   }
 
-  Refusal place_by_count(const Requested& requested, TopicImage& topic) {
+  Refusal place_by_count(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor < -1 || requested.replication_factor == 0) {
       return {ErrorCode::invalid_replication_factor, "The replication factor must be positive, or -1 for the default."};
     }
@@ -238,7 +238,7 @@ class Creation {
     }
   }
 
-  void describe_in(const TopicImage& topic, const ConfigChanges& changes, Result& result) {
+  void describe_in(const TopicImage& topic, const ConfigChanges& changes, NewTopicResult& result) {
     result.topic_id = topic.id;
     constexpr wire::Version kReportsCreatedTopic = 5;
     if (operation_.version < kReportsCreatedTopic) return;
@@ -253,7 +253,7 @@ class Creation {
     }
   }
 
-  [[nodiscard]] wire::Array<ResultConfig> describe(const ConfigChanges& changes) const {
+  [[nodiscard]] wire::Array<NewTopicConfig> describe(const ConfigChanges& changes) const {
     SettingValues values(SettingScope::topic, operation_.node.profile(), &operation_.node);
     for (const auto& [name, value] : changes) {
       const auto set = values.set(name, *value, SettingOrigin::topic);
@@ -265,10 +265,10 @@ class Creation {
       if (setting.in(SettingScope::topic) && !is_hidden) rows.push_back(&setting);
     }
     std::sort(rows.begin(), rows.end(), [](const Setting* a, const Setting* b) { return a->name < b->name; });
-    const std::span<ResultConfig> configs = operation_.arena.array<ResultConfig>(rows.size());
+    const std::span<NewTopicConfig> configs = operation_.arena.array<NewTopicConfig>(rows.size());
     for (size_t index = 0; index < rows.size(); ++index) {
       const SettingDescription description = values.describe(*rows[index]);
-      ResultConfig& config = configs[index];
+      NewTopicConfig& config = configs[index];
       config.name = rows[index]->name;
       config.value = wire::null;
       config.is_sensitive = rows[index]->is_sensitive();
@@ -284,7 +284,7 @@ class Creation {
   ReplicaPlacer placer_;
   std::set<std::string_view> twice_;
   std::set<std::string> names_;  // the request's topics, with '_' in place of '.'
-  std::optional<wire::Array<ResultConfig>> defaults_;
+  std::optional<wire::Array<NewTopicConfig>> defaults_;
 };
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace ottla::operations {
 
 namespace {
 
-using Result = wire::DeleteTopicsResponse::Topic;
+using DeletionResult = wire::DeleteTopicsResponse::Topic;
 
 struct Named {
   wire::Nullable<wire::String> name;
@@ -41,7 +41,7 @@ class Deletion {
     }
   }
 
-  Refusal remove(const Named& named, Result& result) {
+  Refusal remove(const Named& named, DeletionResult& result) {
     result.name = named.name;
     result.topic_id = named.id;
     const auto invalid = [](std::string message) { return Refusal{ErrorCode::invalid_request, std::move(message)}; };
@@ -80,7 +80,7 @@ class Deletion {
            operation_.may(AclOperation::remove, ResourceType::topic, topic);
   }
   static Refusal forbidden() {
-    return {ErrorCode::topic_authorization_failed, "This needs the right to DELETE the topic."};
+    return {ErrorCode::topic_authorization_failed, "This needs permission to DELETE the topic."};
   }
 
   Operation& operation_;
@@ -92,12 +92,12 @@ class Deletion {
 
 wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request) {
   const std::vector<Named> all = requested_topics(operation, request);
-  const std::span<Result> results = operation.arena.array<Result>(all.size());
+  const std::span<DeletionResult> results = operation.arena.array<DeletionResult>(all.size());
   const bool enabled = operation.node.get(settings::kDeleteTopicEnable);
   constexpr wire::Version kKnowsDisabled = 3;
   Deletion deletion(operation, all);
   for (size_t index = 0; index < all.size(); ++index) {
-    Result& result = results[index];
+    DeletionResult& result = results[index];
     if (enabled) {
       deletion.remove(all[index], result).write_to(result, operation);
       continue;

@@ -1,7 +1,7 @@
 // ElectLeaders: makes the preferred replicas leaders again, or elects a leader where there is none.
 //
-// An unclean election makes any copy the leader that is there, if nobody else may lead: the one with the most, where
-// that is known. Acknowledged records may be lost.
+// An unclean election chooses any live replica if none can be elected cleanly: the most complete one, where that is
+// known. Acknowledged records may be lost.
 #include <map>
 
 #include "core/controller/operations/operations.h"
@@ -12,7 +12,7 @@ namespace ottla::operations {
 namespace {
 
 using PartitionResult = wire::ElectLeadersResponse::PartitionResult;
-using TopicResult = wire::ElectLeadersResponse::ReplicaElectionResult;
+using ElectionResult = wire::ElectLeadersResponse::ReplicaElectionResult;
 constexpr int8_t kPreferred = 0;
 
 Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* topic, int32_t index, int8_t type) {
@@ -50,14 +50,14 @@ class Election {
     results_[std::string(name)].push_back(result);
   }
 
-  wire::Array<TopicResult> results() {
-    const std::span<TopicResult> topics = operation_.arena.array<TopicResult>(results_.size());
+  wire::Array<ElectionResult> results() {
+    const std::span<ElectionResult> topics = operation_.arena.array<ElectionResult>(results_.size());
     size_t at = 0;
     for (const auto& [name, partitions] : results_) {
-      const auto copies = operation_.arena.array<PartitionResult>(partitions.size());
-      std::copy(partitions.begin(), partitions.end(), copies.begin());
+      const auto stored = operation_.arena.array<PartitionResult>(partitions.size());
+      std::copy(partitions.begin(), partitions.end(), stored.begin());
       topics[at].topic = operation_.text(name);
-      topics[at++].partition_result = copies;
+      topics[at++].partition_result = stored;
     }
     return topics;
   }

@@ -10,8 +10,8 @@ namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::IncrementalAlterConfigsRequest::Resource;
-using Result = wire::IncrementalAlterConfigsResponse::Resource;
+using IncrementalResource = wire::IncrementalAlterConfigsRequest::Resource;
+using IncrementalResourceResult = wire::IncrementalAlterConfigsResponse::Resource;
 enum : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
 std::vector<std::string> parts_of(std::string_view list) {
@@ -55,7 +55,7 @@ Refusal read_change(const Operation& operation, const ConfigResource& resource,
   }
 }
 
-Refusal alter(Operation& operation, const Requested& requested) {
+Refusal alter_incrementally(Operation& operation, const IncrementalResource& requested) {
   std::string nulls;
   std::map<std::string_view, int> names;
   for (const auto& config : requested.configs) {
@@ -67,8 +67,10 @@ Refusal alter(Operation& operation, const Requested& requested) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name)) return refusal;
-  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name)) return refusal;
+  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+    return refusal;
+  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
+    return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   ConfigChanges changes;
@@ -87,18 +89,20 @@ Refusal alter(Operation& operation, const Requested& requested) {
 wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& operation,
                                                                 const wire::IncrementalAlterConfigsRequest& request) {
   std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const Requested& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
-  const std::span<Result> results = operation.arena.array<Result>(request.resources.size());
+  for (const IncrementalResource& requested : request.resources)
+    ++times[{requested.resource_type, requested.resource_name}];
+  const std::span<IncrementalResourceResult> results =
+      operation.arena.array<IncrementalResourceResult>(request.resources.size());
   for (size_t index = 0; index < results.size(); ++index) {
-    const Requested& requested = request.resources[index];
+    const IncrementalResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
     const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
                                 ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : alter(operation, requested);
+                                : alter_incrementally(operation, requested);
     refusal.write_to(results[index], operation);
   }
-  if (request.validate_only) operation.records.cut(0);
+  if (request.validate_only) operation.records.truncate(0);
   wire::IncrementalAlterConfigsResponse response;
   response.responses = results;
   return response;

@@ -1,5 +1,5 @@
 // Makes the cluster secure, or gives the admin of a secure one another password. The records are in the cluster's first
-// batch if it is new, so there is no moment in which it exists and is open.
+// batch if it is new, so there is no moment in which it exists without security.
 #include "core/controller/operations/operations.h"
 #include "core/metadata/features.h"
 #include "core/wire/records/metadata_security.h"

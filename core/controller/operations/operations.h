@@ -1,4 +1,4 @@
-// All operations of the controller; each has a file of its own. For this room only: other rooms use the channel.
+// All operations of the controller; each has a file of its own. For this module only: other modules use the channel.
 #pragma once
 
 #include "core/controller/operation.h"
@@ -18,7 +18,7 @@
 
 namespace ottla::operations {
 
-// Requests of clients. The views in an answer point into the request, the image and the operation's arena.
+// Requests of clients. The views in a response point into the request, the image and the operation's arena.
 wire::CreateTopicsResponse create_topics(Operation& operation, const wire::CreateTopicsRequest& request);
 wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request);
 wire::CreatePartitionsResponse create_partitions(Operation& operation, const wire::CreatePartitionsRequest& request);
@@ -41,9 +41,9 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
 void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);
 void allocate_producer_ids(Operation& operation, const AllocateProducerIds& request, ControllerResponse& response);
 
-// Adds the records that take a broker out of service, if it is in it.
+// Adds the records that fence a broker, unless it is fenced already.
 void fence_broker(Operation& operation, BrokerId broker);
-// Looks after the partitions of a cluster with several brokers. `balances`: preferred replicas become leaders.
+// The periodic work on the partitions of a cluster with several brokers. `balances`: preferred replicas become leaders.
 void reconcile_partitions(Operation& operation, bool balances);
 // Adds the first records of an empty metadata log.
 void bootstrap(Operation& operation);

@@ -1,16 +1,16 @@
-// What the controller does for partitions without being asked.
+// The controller's periodic work on partitions.
 //
-//   elections  where records may be lost, any copy leads rather than none
-//   new disks  a copy whose directory its broker has lost begins anew in another one, where somebody else leads
-//   recovery   where too many copies were lost, the one with the most of what is left leads (unclean_recovery.h)
-//   moves      end, once the new copies are in sync
-//   growth     when brokers come, topics whose number of copies nobody named get more, up to what a new topic would
-//              have. So do the topics of the coordinators, up to their own settings
-//   balance    the preferred replicas lead again, once they are in sync
+//   unclean election    where it is enabled, any live replica leads rather than none
+//   replaced disks      a replica whose directory is lost gets another one, if the partition has a leader
+//   unclean recovery    where the ISR and the ELR are empty, the most complete replica leads (unclean_recovery.h)
+//   reassignments       complete once the new replicas are in the ISR
+//   replication factor  when brokers join, topics with the default factor get more replicas, up to what a new topic
+//                       would have. So do the internal topics, up to their own settings
+//   leader balance      the preferred replicas lead again once they are in the ISR
 #include <algorithm>
 
-#include "core/controller/reassignment.h"
 #include "core/controller/operations/operations.h"
+#include "core/controller/reassignment.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -19,7 +19,7 @@ namespace ottla::operations {
 
 namespace {
 
-// New copies that begin at a time, so that a cluster that grows goes on with its other work.
+// Partitions that get new replicas at a time, so that a cluster that grows goes on with its other work.
 constexpr size_t kGrowingMax = 500;
 
 size_t target_replication_factor(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
@@ -31,10 +31,10 @@ size_t target_replication_factor(const Operation& operation, const ReplicaPlacer
   return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
 }
 
-void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t replicas) {
+void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t factor) {
   const PartitionImage& partition = *topic.find(index);
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
-  while (wanted.size() < replicas) {
+  while (wanted.size() < factor) {
     const BrokerId another = placer.place_another(wanted);
     if (another == kNoBroker) break;
     wanted.push_back(another);
@@ -46,7 +46,7 @@ void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, 
   start_reassignment(operation, placer, topic, index, wanted);
 }
 
-// Returns false if no records may be lost in this topic.
+// Returns false if an unclean election is not allowed.
 bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const ElectionPolicy policy = policy_of(operation, topic, partition);
@@ -56,7 +56,8 @@ bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topi
   return true;
 }
 
-// Where everything was on disks, these are lost, and a person may get one back. So that person decides.
+// If all acknowledged records were on disks, those disks are lost, and an operator may get one back. So the operator
+// decides.
 void recover(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const UncleanRecovery& recovery = operation.sessions.recovery();
@@ -70,7 +71,7 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
   if (elected) add_change(topic.id, index, *elected, operation.records);
 }
 
-// Returns false if every broker that is there has the directory with its copy.
+// Returns false if every live broker has the directory with its replica.
 bool replace_directories(Operation& operation, ReplicaPlacer& placer, const LiveBrokers& live, const TopicImage& topic,
                          PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
@@ -101,7 +102,7 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
   ReplicaPlacer placer(operation);
   size_t growing = 0;
   operation.image.for_each_topic([&](const TopicImage& topic) {
-    const size_t replicas = target_replication_factor(operation, placer, topic);
+    const size_t factor = target_replication_factor(operation, placer, topic);
     for (size_t at = 0; at < topic.partitions.size(); ++at) {
       const PartitionIndex index(static_cast<int32_t>(at));
       const PartitionImage& partition = topic.partitions[at];
@@ -109,18 +110,18 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
         if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
           recover(operation, live, topic, index);
       } else if (replace_directories(operation, placer, live, topic, index)) {
-        // What else there is to do for it has its turn next time.
+        // Other changes of this partition wait for the next round.
       } else if (is_reassigning(partition)) {
         maybe_complete_reassignment(operation, live, topic, index);
-      } else if (partition.replicas().size() < replicas) {
-        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, replicas);
+      } else if (partition.replicas().size() < factor) {
+        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, factor);
       } else if (rebalance && partition.leader != partition.replicas().front()) {
-        const auto elected = change(partition, live, policy_of(operation, topic, partition),
-                                    {PartitionEvent::What::preferred_election});
+        const auto elected =
+            change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::preferred_election});
         if (elected) add_change(topic.id, index, *elected, operation.records);
       }
     }
-    return operation.records.byte_size() < limits::kMetadataBatchSizeMax / 2;  // the rest has its turn next time
+    return operation.records.byte_size() < limits::kMetadataBatchSizeMax / 2;  // the rest waits for the next round
   });
 }
 

@@ -1,5 +1,5 @@
 // Registers a broker. A new incarnation replaces the old one: it stays fenced until it has caught up, and its epoch is
-// the offset of its record. It is refused while the old one is still heard, because then two nodes have one id. When
+// the offset of its record. It is refused while the old one has a session, because then two nodes have one id. When
 // the same incarnation registers again, it updates its data and keeps its epoch.
 //
 // A node that is only a controller registers, too, so that the others know where it is. It has no data directories, and
@@ -73,7 +73,7 @@ Refusal check(const Operation& operation, const RegisterBroker& request, BrokerI
   return check_features(operation.image, broker.features);
 }
 
-// A stopping broker may be back before its last word is too old.
+// A stopping broker may be back before its session has expired.
 Refusal check_id(const Operation& operation, const BrokerImage* before, const BrokerImage& broker) {
   if (before == nullptr || before->incarnation == broker.incarnation || before->shutting_down) return {};
   if (!operation.sessions.has_session(before->id, before->epoch)) return {};

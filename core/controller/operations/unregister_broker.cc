@@ -1,6 +1,6 @@
-// UnregisterBroker: removes a broker from the cluster. Its replicas stay assigned to it, so they should be moved first.
-// As in Kafka, nobody asks whether the broker still runs. If it does, it registers again, but in a secure
-// cluster it has no links any more.
+// UnregisterBroker: removes a broker from the cluster. Its replicas stay assigned to it, so they should be reassigned
+// first. As in Kafka, the broker may still be running. Then it registers again, except in a secure cluster, where the
+// other nodes reject its connections.
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/wire/records/metadata_nodes.h"

@@ -10,17 +10,17 @@ namespace ottla::operations {
 
 namespace {
 
-using Requested = wire::UpdateFeaturesRequest::FeatureUpdate;
+using FeatureUpdate = wire::UpdateFeaturesRequest::FeatureUpdate;
 enum : int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
 
-Refusal refuse(const Requested& requested, const std::string& why) {
+Refusal refuse(const FeatureUpdate& requested, const std::string& why) {
   return {ErrorCode::invalid_update_version, "Feature " + std::string(requested.feature.view()) +
-                                                 " cannot be set to level " + std::to_string(requested.max_version_level) +
-                                                 ": " + why};
+                                                 " cannot be set to level " +
+                                                 std::to_string(requested.max_version_level) + ": " + why};
 }
 
 // Checks that the controller and all brokers support the level. Level 0 removes a feature.
-Refusal check_support(const MetadataImage& image, const Requested& requested) {
+Refusal check_support(const MetadataImage& image, const FeatureUpdate& requested) {
   const auto range_text = [](int16_t first, int16_t last) {
     return "levels " + std::to_string(first) + " to " + std::to_string(last) + ".";
   };
@@ -45,7 +45,7 @@ Refusal check_support(const MetadataImage& image, const Requested& requested) {
   return {};
 }
 
-Refusal update(Operation& operation, const Requested& requested) {
+Refusal update(Operation& operation, const FeatureUpdate& requested) {
   constexpr wire::Version has_types = 1;
   int8_t type = requested.upgrade_type;
   if (operation.version < has_types) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
@@ -70,7 +70,7 @@ Refusal update(Operation& operation, const Requested& requested) {
 Refusal update_all(Operation& operation, const wire::UpdateFeaturesRequest& request) {
   if (request.feature_updates.empty()) return {ErrorCode::invalid_request, "The request names no feature."};
   std::set<std::string_view> names;
-  for (const Requested& requested : request.feature_updates) {
+  for (const FeatureUpdate& requested : request.feature_updates) {
     if (requested.feature.empty()) return {ErrorCode::invalid_request, "A feature needs a name."};
     if (!names.insert(requested.feature).second) {
       return {ErrorCode::invalid_request, "The request names " + std::string(requested.feature.view()) + " twice."};
@@ -86,7 +86,7 @@ wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::U
   wire::UpdateFeaturesResponse response;
   const Refusal refusal = update_all(operation, request);
   refusal.write_to(response, operation);
-  if (refusal || request.validate_only) operation.records.cut(0);
+  if (refusal || request.validate_only) operation.records.truncate(0);
   constexpr wire::Version kOneErrorForAll = 2;
   if (refusal || operation.version >= kOneErrorForAll) return response;
   const auto results = operation.arena.array<wire::UpdateFeaturesResponse::Feature>(request.feature_updates.size());

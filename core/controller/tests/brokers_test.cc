@@ -26,9 +26,9 @@ class Brokers : public testing::Test {
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
   HeartbeatResult heartbeat(int32_t id, int64_t epoch, bool fence = false, bool shutdown = false,
-                       std::optional<Offset> end = std::nullopt) {
-    const auto response =
-        cluster.request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
+                            std::optional<Offset> end = std::nullopt) {
+    const auto response = cluster.request_and_wait(
+        {BrokerHeartbeat{BrokerId(id), epoch, end.value_or(cluster.image().end()), fence, shutdown}});
     EXPECT_EQ(response.error, ErrorCode::none) << response.message;
     return std::get<HeartbeatResult>(response.what);
   }
@@ -118,7 +118,7 @@ TEST_F(Brokers, a_restarted_broker_leads_its_partitions_in_a_new_epoch) {
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(1));
 }
 
-// An empty log in the place of the only copy would make the others' offsets wrong, so nobody leads until it is back.
+// An empty log in the place of the only replica would make the others' offsets wrong, so nobody leads until it is back.
 TEST_F(Brokers, with_a_new_disk_do_not_lead_what_the_old_one_had) {
   cluster.start_broker(1);
   create("a", 1, 1);
@@ -270,7 +270,8 @@ TEST_F(Brokers, a_taken_id_is_refused_while_its_broker_is_heard) {
   EXPECT_NE(refused.message.find("10.0.0.2:9093"), std::string::npos) << refused.message;
   cluster.pass(Duration::from_s(9));
   const int64_t second = register_as(other);
-  const ControllerResponse replaced = cluster.request_and_wait({BrokerHeartbeat{BrokerId(1), first, Offset(0), false, false}});
+  const ControllerResponse replaced =
+      cluster.request_and_wait({BrokerHeartbeat{BrokerId(1), first, Offset(0), false, false}});
   EXPECT_EQ(replaced.error, ErrorCode::stale_broker_epoch);
   EXPECT_NE(replaced.message.find("10.0.0.2:9093"), std::string::npos) << replaced.message;
   EXPECT_FALSE(heartbeat(1, second).fenced);
@@ -332,7 +333,7 @@ TEST_F(Brokers, the_silence_of_the_former_controller_counts_from_its_last_messag
   }
 }
 
-// The process of each broker is killed. The metadata call the third one alive and in sync until its session ends.
+// The process of each broker is killed. The metadata show the third one as unfenced and in sync until its session ends.
 TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
   for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
   create("t", 3, 3);
@@ -387,7 +388,7 @@ TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_h
   };
   EXPECT_EQ(leaders_after(7), (std::set{kNoBroker, BrokerId(3)}));
   ASSERT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced);
-  EXPECT_EQ(leaders_after(1), std::set{BrokerId(2)}) << "broker 3 has never spoken";
+  EXPECT_EQ(leaders_after(1), std::set{BrokerId(2)}) << "broker 3 has sent no heartbeat";
 }
 
 TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in_sync) {
@@ -417,7 +418,7 @@ TEST_F(Brokers, time_in_which_the_controller_did_not_run_is_no_silence) {
   EXPECT_FALSE(heartbeat(1, epoch).fenced);
 }
 
-// It speaks again only when it has its answer.
+// It sends its next heartbeat only when it has its response.
 TEST_F(Brokers, a_broker_that_waits_for_its_answer_is_not_silent) {
   const int64_t epoch = cluster.start_broker(1);
   (void)cluster.send({BrokerHeartbeat{BrokerId(1), epoch, cluster.image().end(), true, false}});
@@ -438,7 +439,7 @@ TEST_F(Brokers, the_only_broker_may_stop_and_keeps_its_partitions) {
   const int64_t epoch = cluster.start_broker(1);
   create("a", 2, 1);
   EXPECT_TRUE(heartbeat(1, epoch, false, true).may_shut_down);
-  cluster.pass(Duration::from_s(60));  // it still answers its clients
+  cluster.pass(Duration::from_s(60));  // it still serves its clients
   EXPECT_EQ(partition("a").leader, BrokerId(1));
   EXPECT_EQ(partition("a").leader_epoch, LeaderEpoch(0));
 }
@@ -455,8 +456,10 @@ TEST_F(Brokers, every_block_of_producer_ids_is_given_once) {
     next += 1000;
     if (round == 1) cluster.restart(LeaderEpoch(5));
   }
-  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(1), epoch + 1}}).error, ErrorCode::stale_broker_epoch);
-  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(2), epoch}}).error, ErrorCode::broker_id_not_registered);
+  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(1), epoch + 1}}).error,
+            ErrorCode::stale_broker_epoch);
+  EXPECT_EQ(cluster.request_and_wait({AllocateProducerIds{BrokerId(2), epoch}}).error,
+            ErrorCode::broker_id_not_registered);
 }
 
 TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
@@ -479,8 +482,9 @@ TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
   };
   EXPECT_EQ(request_and_wait(0, {{leader}}), ErrorCode::none);
   EXPECT_EQ(partition("a").isr().size(), 1U);
-  EXPECT_EQ(request_and_wait(0, {{leader}}), ErrorCode::invalid_update_version);                         // the request came twice
-  EXPECT_EQ(request_and_wait(1, {{leader}, {other, others_epoch - 1}}), ErrorCode::ineligible_replica);  // it has started again
+  EXPECT_EQ(request_and_wait(0, {{leader}}), ErrorCode::invalid_update_version);  // the request came twice
+  EXPECT_EQ(request_and_wait(1, {{leader}, {other, others_epoch - 1}}),
+            ErrorCode::ineligible_replica);  // it has started again
   EXPECT_EQ(request_and_wait(1, {{other, others_epoch}}), ErrorCode::eligible_leaders_not_available);
   EXPECT_EQ(request_and_wait(1, {{leader}, {other, others_epoch}}), ErrorCode::none);
   EXPECT_EQ(partition("a").isr().size(), 2U);

@@ -24,7 +24,7 @@ class TestCluster {
  public:
   explicit TestCluster(int brokers = 1);
 
-  // Commits records, publishes changes and collects answers.
+  // Commits records, publishes changes and collects responses.
   void turn();
   // The same without a commit.
   void publish();
@@ -33,10 +33,10 @@ class TestCluster {
 
   ControllerResponse request_and_wait(ControllerRequest request);
   [[nodiscard]] ControllerRequestId send(ControllerRequest request) { return runtime->send(std::move(request)); }
-  // The answer to an earlier request; null when there is none yet.
+  // The response to an earlier request; null when there is none yet.
   const ControllerResponse* answer(ControllerRequestId id) const;
 
-  // Sends a client's request. The answer is valid until the next call.
+  // Sends a client's request. The response is valid until the next call.
   template <class Response, class Request>
   Response call(const Request& request, wire::Version version) {
     const ControllerResponse response = request_and_wait({forwarded(request, version)});
@@ -69,7 +69,7 @@ class TestCluster {
   static RegisterBroker registration(int32_t id, uint8_t incarnation, std::optional<std::string> rack = std::nullopt);
 
   // Another node becomes the controller, and creates a topic in place of all that was not committed here.
-  // `committed_first`: the runtime hears of the commit before it hears that it does not lead any more.
+  // `committed_first`: the runtime learns of the commit before it learns that it does not lead any more.
   void lose_to_another(LeaderEpoch epoch, std::string_view topic, bool committed_first);
 
   // Starts a new runtime on the same log, as a restart does.

@@ -58,7 +58,7 @@ void in_one_request(wire::Version version) {
   const ForwardedRequest forwarded = TestCluster::forwarded(request, version);
   const Stopwatch watch;
   const ControllerResponse response = cluster.request_and_wait({forwarded});
-  std::printf("create %d topics in one request, v%d: %.1f ms, %.1f MiB of answer\n", kTopics, version,
+  std::printf("create %d topics in one request, v%d: %.1f ms, %.1f MiB of response\n", kTopics, version,
               watch.us() / 1000, static_cast<double>(response.body.size()) / (1 << 20));
 }
 

@@ -75,7 +75,8 @@ TEST(ControllerRuntime, a_leader_does_not_read_its_own_records) {
 
 TEST(ControllerRuntime, published_images_equal_a_replay_of_the_log) {
   TestCluster cluster;
-  for (int number = 0; number < 20; ++number) cluster.request_and_wait({creation("t" + std::to_string(number), number % 3 + 1)});
+  for (int number = 0; number < 20; ++number)
+    cluster.request_and_wait({creation("t" + std::to_string(number), number % 3 + 1)});
   for (const ImagePtr& image : cluster.images) EXPECT_EQ(cluster.replayed(image->end()), image->dump());
 }
 
@@ -97,7 +98,8 @@ TEST(ControllerRuntime, losing_the_leadership_drops_uncommitted_records) {
 
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
-  EXPECT_EQ(first_error(cluster.request_and_wait({creation("kept")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("kept")})),
+            static_cast<int16_t>(ErrorCode::topic_already_exists));
   EXPECT_EQ(first_error(cluster.request_and_wait({creation("lost")})), 0);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
@@ -190,7 +192,8 @@ TEST(ControllerRuntime, decides_and_publishes_nothing_before_the_log_is_read) {
   cluster.log.hold_reads(false);
   cluster.turn();
   EXPECT_TRUE(cluster.runtime->leads());
-  EXPECT_EQ(first_error(cluster.request_and_wait({creation("a")})), static_cast<int16_t>(ErrorCode::topic_already_exists));
+  EXPECT_EQ(first_error(cluster.request_and_wait({creation("a")})),
+            static_cast<int16_t>(ErrorCode::topic_already_exists));
 }
 
 TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
@@ -313,7 +316,7 @@ TEST(ControllerRuntime, too_many_requests_at_once_are_refused) {
   for (size_t number = 0; number <= limits::kControllerRequestsMax; ++number) {
     ids.push_back(cluster.send({BrokerHeartbeat{BrokerId(99), 0, Offset(0), false, false}}));
   }
-  // All accepted requests are answered.
+  // All accepted requests get a response.
   cluster.publish();
   ASSERT_NE(cluster.answer(ids.back()), nullptr);
   EXPECT_EQ(cluster.answer(ids.back())->error, ErrorCode::request_timed_out);

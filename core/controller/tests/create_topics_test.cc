@@ -88,7 +88,8 @@ TEST_F(CreateTopics, answers_contain_the_settings_from_version_5_on) {
     EXPECT_FALSE(described.read_only);
   }
   EXPECT_TRUE(found);
-  for (const auto& described : *response.topics[1].configs) EXPECT_NE(described.config_source, 1) << described.name.view();
+  for (const auto& described : *response.topics[1].configs)
+    EXPECT_NE(described.config_source, 1) << described.name.view();
   EXPECT_EQ(cluster.image().configs(ConfigResource::Type::topic, "new")->at("retention.ms"), "12345");
   EXPECT_EQ(cluster.image().configs(ConfigResource::Type::topic, "plain"), nullptr);
 }
@@ -267,7 +268,7 @@ TEST_F(Assignments, fenced_brokers_become_replicas_that_are_not_in_sync) {
   EXPECT_EQ(partition.isr().size(), 1U);
 }
 
-// Such a topic gets more copies when more nodes come. Kafka's tools skip the note.
+// Such a topic gets more replicas when more nodes come. Kafka's tools skip the note.
 TEST(DefaultReplicationFactor, are_noted_in_the_log) {
   TestCluster cluster(2);
   Request::Topic topics[] = {topic_of("any", 1, -1), topic_of("one", 1, 1), topic_of("placed", -1, -1)};

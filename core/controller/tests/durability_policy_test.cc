@@ -1,4 +1,4 @@
-// What topics promise of their copies, and the settings that decide it. A cluster of several brokers has one value of
+// The durability policies of topics, and the settings that decide them. A cluster of several brokers has one value of
 // each.
 #include <gtest/gtest.h>
 
@@ -75,7 +75,7 @@ class DurabilityPolicyTest : public testing::Test {
     request.topics = std::span(&topic, 1);
     ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(request, 7).topics[0].error_code, 0);
   }
-  // A topic with copies on the brokers 1, 2 and 3, of which two have left the in-sync set one after another.
+  // A topic with replicas on the brokers 1, 2 and 3, of which two have left the ISR one after another.
   void make_topic_with_elr(std::string_view name, const std::optional<std::string>& min = std::nullopt) {
     make_topic(name, 3, "min.insync.replicas", min);
     const PartitionImage& made = partition(name);
@@ -83,12 +83,13 @@ class DurabilityPolicyTest : public testing::Test {
     std::erase(members, made.leader);
     members.insert(members.begin(), made.leader);
     for (size_t left = 2; left > 0; --left) {
-      AlterPartition requested{.id = members[0], .epoch = cluster.image().find_broker(members[0])->epoch, .partitions = {}};
+      AlterPartition requested{
+          .id = members[0], .epoch = cluster.image().find_broker(members[0])->epoch, .partitions = {}};
       requested.partitions.push_back({.topic = cluster.image().find_topic(name)->id,
-                                  .index = PartitionIndex(0),
-                                  .leader_epoch = partition(name).leader_epoch,
-                                  .partition_epoch = partition(name).partition_epoch,
-                                  .isr = {}});
+                                      .index = PartitionIndex(0),
+                                      .leader_epoch = partition(name).leader_epoch,
+                                      .partition_epoch = partition(name).partition_epoch,
+                                      .isr = {}});
       for (size_t at = 0; at < left; ++at) requested.partitions[0].isr.push_back({members[at], -1});
       const ControllerResponse response = cluster.request_and_wait({requested});
       ASSERT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
@@ -97,16 +98,17 @@ class DurabilityPolicyTest : public testing::Test {
   [[nodiscard]] const PartitionImage& partition(std::string_view topic) const {
     return cluster.image().find_topic(topic)->partitions[0];
   }
-  // The leader says that the disks of all that are in sync have everything.
+  // The leader reports that the disks of the ISR have everything.
   ErrorCode report_on_disk(std::string_view topic, int32_t partition_epoch) {
     const PartitionImage& now = partition(topic);
-    AlterPartition requested{.id = now.leader, .epoch = cluster.image().find_broker(now.leader)->epoch, .partitions = {}};
+    AlterPartition requested{
+        .id = now.leader, .epoch = cluster.image().find_broker(now.leader)->epoch, .partitions = {}};
     requested.partitions.push_back({.topic = cluster.image().find_topic(topic)->id,
-                                .index = PartitionIndex(0),
-                                .leader_epoch = now.leader_epoch,
-                                .partition_epoch = partition_epoch,
-                                .isr = {},
-                                .on_disk = true});
+                                    .index = PartitionIndex(0),
+                                    .leader_epoch = now.leader_epoch,
+                                    .partition_epoch = partition_epoch,
+                                    .isr = {},
+                                    .on_disk = true});
     for (const BrokerId member : now.isr()) requested.partitions[0].isr.push_back({member, -1});
     return std::get<AlterPartitionResult>(cluster.request_and_wait({requested}).what).errors[0];
   }
@@ -136,7 +138,7 @@ TEST_F(DurabilityPolicyTest, shared_settings_are_the_founders_when_another_broke
   node_sets("min.insync.replicas", "3");
   cluster.start_broker(3);
   cluster.restart(LeaderEpoch(2));
-  EXPECT_EQ(of_all(), expected) << "the file of a node counts no more";
+  EXPECT_EQ(of_all(), expected) << "the file of a node no longer applies";
 }
 
 TEST_F(DurabilityPolicyTest, shared_settings_are_written_by_the_first_controller_that_misses_them) {
@@ -213,7 +215,7 @@ TEST_F(DurabilityPolicyTest, shared_settings_decide_together_with_a_topics_own_v
   EXPECT_EQ(elr_size("last"), 0U);
 }
 
-// The new copy is still empty, and the old one is only away for a moment.
+// The new replica is still empty, and the old one is only away for a moment.
 TEST_F(DurabilityPolicyTest, an_only_copy_that_moves_is_waited_for_even_where_records_may_be_lost) {
   cluster.start_broker(2);
   make_topic("t", 1, "unclean.leader.election.enable", "true");
@@ -248,7 +250,7 @@ TEST_F(DurabilityPolicyTest, persisted_partitions_are_on_disk_from_birth) {
   EXPECT_TRUE(partition("usual").on_disk);
   EXPECT_FALSE(partition("memory").on_disk);
   EXPECT_TRUE(partition("flushed").on_disk);
-  EXPECT_FALSE(partition("single").on_disk) << "nobody asks";
+  EXPECT_FALSE(partition("single").on_disk) << "nothing reads it";
 
   wire::CreatePartitionsRequest::Topic more;
   more.name = "usual";
@@ -270,11 +272,11 @@ TEST_F(DurabilityPolicyTest, disks_are_believed_anew_when_a_topic_becomes_persis
   const int32_t second = partition("t").partition_epoch;
   EXPECT_GT(second, first);
   EXPECT_EQ(report_on_disk("t", second), ErrorCode::none);
-  EXPECT_FALSE(partition("t").on_disk) << "nothing is promised of disks";
+  EXPECT_FALSE(partition("t").on_disk) << "the policy does not cover disks";
 
   ASSERT_EQ(change({{kTopic, "t", "ottla.durability", {}}}), ErrorCode::none);  // the default is persisted
   EXPECT_FALSE(partition("t").on_disk);
-  EXPECT_EQ(report_on_disk("t", second), ErrorCode::invalid_update_version) << "it was said before";
+  EXPECT_EQ(report_on_disk("t", second), ErrorCode::invalid_update_version) << "the report is stale";
   EXPECT_EQ(report_on_disk("t", partition("t").partition_epoch), ErrorCode::none);
   EXPECT_TRUE(partition("t").on_disk);
 }

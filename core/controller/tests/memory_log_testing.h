@@ -32,7 +32,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   // Appends the control batch that a new leader writes, then notifies the observer.
   void lead(LeaderEpoch epoch);
   void lose();  // drops uncommitted batches, too
-  // Another node leads: its batch replaces the uncommitted ones, and is committed. The observer hears that, and that
+  // Another node leads: its batch replaces the uncommitted ones, and is committed. The observer learns that, and that
   // this node does not lead any more, in either order.
   void follow(LeaderEpoch epoch, Bytes batch, bool committed_first);
   void commit();
@@ -43,7 +43,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   void fail_next_append(LogError error) { append_failure_ = error; }
   void fail_next_read(LogError error) { read_failure_ = error; }
   void hold_reads(bool held);
-  // The other nodes do not answer.
+  // The other nodes do not respond.
   void cut_off(bool is_cut_off) { is_cut_off_ = is_cut_off; }
   void succeed(FormerLeader former) { former_ = former; }
   void want_snapshot() { wants_snapshot_ = true; }

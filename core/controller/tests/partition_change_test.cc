@@ -27,33 +27,33 @@ struct Row {
 
 constexpr const char* kUnchanged = "";
 const Row kRows[] = {
-    {"a leader goes: the next one in sync leads", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 2, in sync 2 3"},
-    {"the next one does not live", {1, 2, 3}, 1, {1, 3}, What::gone, 1, "leader 3, in sync 2 3"},
-    {"the next one is not in sync", {1, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 3, in sync 3, eligible 1"},
-    {"a follower goes", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 3, "in sync 1 2"},
+    {"a leader goes: the next one in sync leads", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 2, ISR 2 3"},
+    {"the next one is down", {1, 2, 3}, 1, {1, 3}, What::gone, 1, "leader 3, ISR 2 3"},
+    {"the next one is not in sync", {1, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 3, ISR 3, ELR 1"},
+    {"a follower goes", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 3, "ISR 1 2"},
     {"a follower goes that is not in sync", {1, 2}, 1, {1, 2, 3}, What::gone, 3, kUnchanged},
-    {"too few are left", {1, 2}, 1, {1, 2, 3}, What::gone, 2, "in sync 1, eligible 2"},
-    {"the last one in sync goes", {1}, 1, {1, 2, 3}, What::gone, 1, "leader -1, in sync, eligible 1, last 1"},
-    {"an eligible one lives", {1}, 1, {1, 2, 3}, What::gone, 1, "leader 2, in sync 2, eligible 1", {2}},
-    {"nobody else lives", {1, 2}, 1, {1}, What::gone, 1, "leader -1, in sync 2, eligible 1, last 1"},
+    {"too few are left", {1, 2}, 1, {1, 2, 3}, What::gone, 2, "ISR 1, ELR 2"},
+    {"the last one in sync goes", {1}, 1, {1, 2, 3}, What::gone, 1, "leader -1, ISR, ELR 1, last 1"},
+    {"an ELR member is alive", {1}, 1, {1, 2, 3}, What::gone, 1, "leader 2, ISR 2, ELR 1", {2}},
+    {"no other is alive", {1, 2}, 1, {1}, What::gone, 1, "leader -1, ISR 2, ELR 1, last 1"},
     {"one that waits goes for good", {}, kNone, {2, 3}, What::gone, 1, kUnchanged, {1}, {1}},
 
-    {"a leader stops", {1, 2}, 1, {1, 2, 3}, What::stops, 1, "leader 2, in sync 2, eligible 1"},
+    {"a leader stops", {1, 2}, 1, {1, 2, 3}, What::stops, 1, "leader 2, ISR 2, ELR 1"},
     {"the last one in sync stops, and leads until then", {1}, 1, {1, 2, 3}, What::stops, 1, kUnchanged},
 
-    {"a leader has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 1, "leader 2, in sync 2"},
-    {"a follower has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 2, "in sync 1"},
-    {"the last one has lost power", {1}, 1, {2, 3}, What::restarted, 1, "leader -1, in sync, last 1"},
-    {"a follower is back, and nobody has heard the leader",
+    {"a leader has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 1, "leader 2, ISR 2"},
+    {"a follower has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 2, "ISR 1"},
+    {"the last one has lost power", {1}, 1, {2, 3}, What::restarted, 1, "leader -1, ISR, last 1"},
+    {"a follower is back, and the leader has no session",
      {1, 2, 3},
      3,
      {},
      What::restarted,
      1,
-     "leader -1, in sync 2, eligible 3, last 3"},
-    {"one that waited has lost power", {}, kNone, {2, 3}, What::restarted, 1, "eligible", {1}, {1}},
+     "leader -1, ISR 2, ELR 3, last 3"},
+    {"one that waited has lost power", {}, kNone, {2, 3}, What::restarted, 1, "ELR", {1}, {1}},
 
-    {"an eligible one serves", {}, kNone, {2, 3}, What::serves, 1, "leader 1, in sync 1, eligible, last", {1}, {1}},
+    {"an ELR member serves", {}, kNone, {2, 3}, What::serves, 1, "leader 1, ISR 1, ELR, last", {1}, {1}},
     {"the last leader serves, but has lost something", {}, kNone, {2, 3}, What::serves, 1, kUnchanged, {}, {1}},
     {"another one has more than the last leader", {}, kNone, {3}, What::serves, 1, kUnchanged, {2}, {1}},
     {"one serves that is not in sync", {2}, kNone, {3}, What::serves, 1, kUnchanged},
@@ -61,12 +61,12 @@ const Row kRows[] = {
 
     {"a leader is missing", {2, 3}, kNone, {1, 2, 3}, What::election, kNone, "leader 2"},
     {"there is a leader already", {1, 2}, 2, {1, 2, 3}, What::election, kNone, kUnchanged},
-    {"nobody in sync lives", {2}, kNone, {1, 3}, What::election, kNone, kUnchanged},
+    {"no ISR member is alive", {2}, kNone, {1, 3}, What::election, kNone, kUnchanged},
 
     {"another one leads than is preferred", {1, 2}, 2, {1, 2, 3}, What::preferred_election, kNone, "leader 1"},
     {"the preferred one leads", {1, 2}, 1, {1, 2, 3}, What::preferred_election, kNone, kUnchanged},
     {"the preferred one is not in sync", {2, 3}, 3, {1, 2, 3}, What::preferred_election, kNone, kUnchanged},
-    {"the preferred one does not live", {1, 2}, 2, {2, 3}, What::preferred_election, kNone, kUnchanged},
+    {"the preferred one is down", {1, 2}, 2, {2, 3}, What::preferred_election, kNone, kUnchanged},
 };
 
 PartitionImage partition_of(const Row& row) {
@@ -96,8 +96,8 @@ std::string text(const std::optional<PartitionChange>& change) {
     text += (text.empty() ? "" : ", ") + std::string(what);
     for (const BrokerId broker : *brokers) text += " " + std::to_string(broker.value());
   };
-  add("in sync", change->in_sync);
-  add("eligible", change->eligible);
+  add("ISR", change->isr);
+  add("ELR", change->elr);
   add("last", change->last_leader);
   return text;
 }
@@ -125,10 +125,11 @@ TEST(PartitionChange, lets_the_copy_with_the_most_lead_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
   const auto leader = [&](int32_t most) {
-    return change(partition, live, {.needed = 2, .allow_unclean = true, .most = BrokerId(most)}, {What::election})->leader;
+    return change(partition, live, {.needed = 2, .allow_unclean = true, .most = BrokerId(most)}, {What::election})
+        ->leader;
   };
   EXPECT_EQ(leader(3), BrokerId(3));
-  EXPECT_EQ(leader(2), BrokerId(1)) << "it does not live";
+  EXPECT_EQ(leader(2), BrokerId(1)) << "it is down";
   EXPECT_EQ(leader(kNone), BrokerId(1));
 }
 
@@ -149,14 +150,14 @@ TEST(PartitionChange, lets_nobody_lead_without_the_directory_that_has_its_copy) 
   const auto becomes = [&](const Ids& in_sync, int32_t leader, PartitionEvent event) {
     return text(change(partition(in_sync, leader), live, {.needed = 2}, event));
   };
-  EXPECT_EQ(becomes({1, 2, 3}, 1, {What::gone, live[0]}), "leader 3, in sync 2 3");
+  EXPECT_EQ(becomes({1, 2, 3}, 1, {What::gone, live[0]}), "leader 3, ISR 2 3");
   EXPECT_EQ(becomes({1, 2, 3}, kNone, {What::election}), "leader 1");
   EXPECT_EQ(becomes({2}, kNone, {What::election}), kUnchanged);
   EXPECT_EQ(becomes({2}, kNone, {What::serves, live[1]}), kUnchanged);
   EXPECT_EQ(becomes({1}, kNone, {What::serves, live[0]}), "leader 1");
 }
 
-// A power cut takes nothing from a copy that is on the disk, as long as its broker still has that disk.
+// A power loss takes nothing from a replica that is on the disk, as long as its broker still has that disk.
 TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
   const auto becomes = [](bool on_disk, ShutdownKind last_shutdown, uint8_t has) {
     PartitionImage partition = partition_of({"", {1, 2}, 1, {}, What::restarted, kNone, ""});
@@ -169,14 +170,15 @@ TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
     const LiveBrokers live{{BrokerId(1), leaders}};
     return text(change(partition, live, {.needed = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
   };
-  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "in sync 1, eligible 2");
-  EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "in sync 1");
-  EXPECT_EQ(becomes(false, ShutdownKind::killed, 12), "in sync 1, eligible 2");
-  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 22), "in sync 1") << "it has another disk";
-  EXPECT_EQ(becomes(true, ShutdownKind::killed, 22), "in sync 1");
+  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "ISR 1, ELR 2");
+  EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "ISR 1");
+  EXPECT_EQ(becomes(false, ShutdownKind::killed, 12), "ISR 1, ELR 2");
+  EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 22), "ISR 1") << "it has another disk";
+  EXPECT_EQ(becomes(true, ShutdownKind::killed, 22), "ISR 1");
 }
 
-// The only copy waits for its broker, and stays in sync. That holds while it moves, too, until the new one has joined.
+// The only replica waits for its broker, and stays in the ISR. That holds during a reassignment, too, until the new one
+// has joined.
 TEST(PartitionChange, keeps_a_single_copy_where_it_is) {
   const auto directory = [](uint8_t number) { return Uuid{{number}}; };
   const auto becomes = [&](int32_t leader, What what, uint8_t has, bool moves = false) {
@@ -208,7 +210,7 @@ TEST(PartitionChange, keeps_a_single_copy_where_it_is) {
   EXPECT_EQ(becomes(kNone, What::serves, 11, true), "leader 1");
 }
 
-// Whatever happens to whom, the leader is in sync, and somebody is left who may lead one day.
+// After any event the leader is in the ISR, or the last leader is recorded.
 TEST(PartitionChange, keeps_its_leader_in_sync) {
   const auto members = [](int bits) {
     Ids ids;
@@ -231,7 +233,7 @@ TEST(PartitionChange, keeps_its_leader_in_sync) {
             const auto changed = change(partition, living, {.needed = 2}, {what, {BrokerId(broker)}});
             if (!changed) continue;
             const std::vector<BrokerId> after =
-                changed->in_sync.value_or(std::vector(partition.isr().begin(), partition.isr().end()));
+                changed->isr.value_or(std::vector(partition.isr().begin(), partition.isr().end()));
             const BrokerId leads = changed->leader.value_or(partition.leader);
             EXPECT_TRUE(leads == kNoBroker || std::ranges::find(after, leads) != after.end()) << text(changed);
             EXPECT_TRUE(leads != kNoBroker || changed->last_leader.has_value()) << text(changed);

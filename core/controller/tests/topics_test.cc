@@ -111,9 +111,10 @@ TEST_F(Topics, are_not_deleted_when_deletion_is_disabled) {
 
 class Partitions : public Topics {
  protected:
-  ErrorCode add_partitions(std::string_view name, int32_t count,
-                  wire::Nullable<wire::Array<wire::CreatePartitionsRequest::Assignment>> assignments = wire::null,
-                  bool validate_only = false) {
+  ErrorCode add_partitions(
+      std::string_view name, int32_t count,
+      wire::Nullable<wire::Array<wire::CreatePartitionsRequest::Assignment>> assignments = wire::null,
+      bool validate_only = false) {
     wire::CreatePartitionsRequest::Topic topic;
     topic.name = name;
     topic.count = count;
@@ -265,7 +266,7 @@ TEST_F(Topics, leaders_are_elected_for_one_partition_for_some_and_for_all) {
   ASSERT_EQ(cluster.call<wire::AlterPartitionReassignmentsResponse>(move, 1).error_code, 0);
 
   using Indexes = std::vector<int32_t>;
-  // Returns the partitions that the answer names as elected. None are asked for: all.
+  // Returns the partitions that the response names as elected. An empty request means all.
   const auto elect = [&](const Indexes& requested) {
     wire::ElectLeadersRequest::TopicPartitions topic;
     topic.topic = "a";
@@ -303,7 +304,7 @@ class Reassignments : public Topics {
  protected:
   using Ids = std::vector<int32_t>;
   void SetUp() override {
-    ASSERT_TRUE(cluster.node.set("broker.session.timeout.ms", "1000000", SettingOrigin::start).ok());  // nobody speaks
+    ASSERT_TRUE(cluster.node.set("broker.session.timeout.ms", "1000000", SettingOrigin::start).ok());  // no heartbeats
     cluster.restart(LeaderEpoch(2));
     for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
     create("a", 1, 2);
@@ -326,7 +327,7 @@ class Reassignments : public Topics {
     for (const BrokerId id : brokers) all.push_back(id.value());
     return all;
   }
-  // Everybody is in sync, as the leader says, and the controller looks after its partitions.
+  // The leader adds all replicas to the ISR, and the controller reconciles its partitions.
   void catch_up() {
     AlterPartition request{.id = partition().leader,
                            .epoch = cluster.image().find_broker(partition().leader)->epoch,
@@ -377,7 +378,7 @@ TEST_F(Reassignments, are_taken_back) {
   EXPECT_EQ(move(std::nullopt), ErrorCode::none);
   EXPECT_EQ(ids(partition().replicas()), there);
   EXPECT_TRUE(partition().adding().empty() && partition().removing().empty());
-  EXPECT_GT(partition().leader_epoch, before) << "what the copy has said must not count if it comes again";
+  EXPECT_GT(partition().leader_epoch, before) << "what the replica has reported must not count if it comes again";
 }
 
 // All brokers but the new one have other disks now. What it has read of the partition is all that is left.

@@ -1,4 +1,4 @@
-// Three copies, and all have lost what may have been acknowledged. The controller chooses among what is left.
+// Three replicas, and all have lost what may have been acknowledged. The controller chooses among what is left.
 #include "core/controller/unclean_recovery.h"
 
 #include <gtest/gtest.h>
@@ -16,8 +16,8 @@ using namespace controller_testing;
 
 class UncleanRecoveryTest : public testing::Test {
  protected:
-  // All brokers have lost their power, and are back. Of a persisted topic one copy is left, which was not in sync: the
-  // other brokers have new disks.
+  // All brokers have lost their power, and are back. Of a persisted topic one replica is left, which was not in sync:
+  // the other brokers have new disks.
   void begin(std::string_view durability) {
     wire::CreateTopicsRequest::Config config;
     config.name = "ottla.durability";
@@ -47,30 +47,31 @@ class UncleanRecoveryTest : public testing::Test {
     const BrokerId leader = partition().leader;
     AlterPartition requested{.id = leader, .epoch = cluster.image().find_broker(leader)->epoch, .partitions = {}};
     requested.partitions.push_back({.topic = cluster.image().find_topic("t")->id,
-                                .index = PartitionIndex(0),
-                                .leader_epoch = partition().leader_epoch,
-                                .partition_epoch = partition().partition_epoch,
-                                .isr = {{leader, -1}}});
+                                    .index = PartitionIndex(0),
+                                    .leader_epoch = partition().leader_epoch,
+                                    .partition_epoch = partition().partition_epoch,
+                                    .isr = {{leader, -1}}});
     for (int32_t id = 1; id <= 3; ++id) {
       if (BrokerId(id) == leader) continue;
       if (behind != 0) requested.partitions[0].isr.push_back({BrokerId(id), -1});
       if (behind == 0) behind = id;
     }
-    ASSERT_EQ(std::get<AlterPartitionResult>(cluster.request_and_wait({requested}).what).errors, std::vector{ErrorCode::none});
+    ASSERT_EQ(std::get<AlterPartitionResult>(cluster.request_and_wait({requested}).what).errors,
+              std::vector{ErrorCode::none});
   }
   [[nodiscard]] const PartitionImage& partition() const { return cluster.image().find_topic("t")->partitions[0]; }
 
-  // The brokers say for a while that they live, and where their logs end.
+  // The brokers send heartbeats for a while, and report where their logs end.
   void pass(Duration time) {
     for (const Instant end = cluster.now + time; cluster.now < end;) {
       for (const auto& [id, epoch] : epochs) {
         BrokerHeartbeat heartbeat{.id = BrokerId(id), .epoch = epoch, .metadata_end = cluster.image().end()};
         if (const auto log = logs.find(id); log != logs.end() && needs_unclean_recovery(partition())) {
           heartbeat.log_infos.push_back({.topic = cluster.image().find_topic("t")->id,
-                                    .index = PartitionIndex(0),
-                                    .leader_epoch = partition().leader_epoch,
-                                    .last_epoch = LeaderEpoch(log->second.first),
-                                    .log_end = Offset(log->second.second)});
+                                         .index = PartitionIndex(0),
+                                         .leader_epoch = partition().leader_epoch,
+                                         .last_epoch = LeaderEpoch(log->second.first),
+                                         .log_end = Offset(log->second.second)});
         }
         ASSERT_EQ(cluster.request_and_wait({heartbeat}).error, ErrorCode::none);
       }

@@ -214,7 +214,7 @@ TEST(MetadataImage, an_idle_partition_costs_little) {
   EXPECT_LE(bytes_each(10'000, 1), 250U);
   EXPECT_LE(bytes_each(100, 100), 64U);
 #else
-  GTEST_SKIP() << "the allocator does not tell";
+  GTEST_SKIP() << "the allocator has no statistics";
 #endif
 }
 

@@ -186,7 +186,7 @@ void change_settings(const MetadataImage& image, Prng& prng, RecordList& records
   }
 }
 
-// Random records of the kinds that are only carried.
+// Random records of the opaque kinds.
 void change_opaque(Prng& prng, RecordList& records) {
   wire::Arena arena;
   const std::string name = number_text("", prng.below(6));

@@ -44,7 +44,7 @@ void ReplicationWorld::commit(RecordList records) {
   forget_recovered_brokers();
 }
 
-// A broker counts as lost until it is in sync everywhere, in a new life.
+// A broker counts as lost until it is in sync everywhere, in a new incarnation.
 void ReplicationWorld::forget_recovered_brokers() {
   std::erase_if(lost_, [&](const auto& lost) {
     if (latest_->find_broker(id(lost.first))->epoch == lost.second.epoch) return false;
@@ -72,7 +72,7 @@ AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& 
   return is_refused ? AlterIsrResult::refused : AlterIsrResult::outdated;
 }
 
-// Questions and answers get lost, too. Then the leader hears that nobody knows.
+// Requests and responses get lost, too. Then the leader learns that the outcome is unknown.
 void ReplicationWorld::deliver_alter_isr() {
   for (size_t left = alter_isr_calls_.size(); left > 0; --left) {
     AlterIsrCall question = std::move(alter_isr_calls_.front());
@@ -94,7 +94,7 @@ void ReplicationWorld::deliver_alter_isr() {
   }
 }
 
-// Somebody gives the broker's copies a place on its new disk.
+// Assigns the broker's replicas to its new disk.
 void ReplicationWorld::take_new_disk(size_t broker) {
   RecordList records;
   for (int32_t index = 0; index < kPartitions; ++index) {
@@ -111,7 +111,7 @@ void ReplicationWorld::take_new_disk(size_t broker) {
   commit(std::move(records));
 }
 
-// Less is promised of a replicated topic, for older records, too.
+// A replicated topic has a weaker guarantee, for older records, too.
 bool ReplicationWorld::change_durability() {
   if (persisted_ && lost_.size() >= kMinIsr) return false;
   persisted_ = !persisted_;
@@ -128,12 +128,12 @@ bool ReplicationWorld::change_durability() {
   BytesBuffer body;
   OTTLA_ASSERT(wire::encode(request, 1, body).ok());
   call_controller({ForwardedRequest{.api_key = 44,
-                                   .api_version = 1,
-                                   .body = body.freeze(),
-                                   .principal = {},
-                                   .client_id = {},
-                                   .client_host = {},
-                                   .timeout_ms = 1'000}});
+                                    .api_version = 1,
+                                    .body = body.freeze(),
+                                    .principal = {},
+                                    .client_id = {},
+                                    .client_host = {},
+                                    .timeout_ms = 1'000}});
   return true;
 }
 

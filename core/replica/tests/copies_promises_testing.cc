@@ -1,4 +1,4 @@
-// The producers of ReplicationWorld, and whether what they were promised holds.
+// The producers of ReplicationWorld, and the checks of their acknowledged records.
 #include <algorithm>
 
 #include "core/replica/tests/replication_testing.h"
@@ -38,7 +38,7 @@ void ReplicationWorld::check_producers() {
   });
 }
 
-// Whoever begins to lead must have all that was acknowledged, and so must who joins those in sync.
+// A new leader must have all acknowledged records, and so must a replica that joins the ISR.
 void ReplicationWorld::check_leaders(size_t broker) {
   Broker& it = brokers_[broker];
   for (int32_t index = 0; index < kPartitions; ++index) {
@@ -60,8 +60,8 @@ void ReplicationWorld::check_replica(size_t broker, int32_t index, const std::st
     const auto found = there.find(offset);
     if (found != there.end() && found->second == value) continue;
     return violate("broker " + std::to_string(id(broker).value()) + " " + part + " partition " + std::to_string(index) +
-                 ", whose epoch is " + std::to_string(replica->leader_epoch().value()) + ", without record " + value +
-                 " at " + std::to_string(offset));
+                   ", whose epoch is " + std::to_string(replica->leader_epoch().value()) + ", without record " + value +
+                   " at " + std::to_string(offset));
   }
 }
 

@@ -1,4 +1,4 @@
-// Unused partitions fall asleep while the broker runs: what they cost then, and what wakes them.
+// Unused partitions become dormant while the broker runs: what they cost then, and what wakes them.
 #include <gtest/gtest.h>
 
 #include "core/replica/tests/replica_testing.h"
@@ -13,7 +13,7 @@ LogState state_of(ReplicaWorld& world, int32_t partition) {
   return world.replicas().find_log(*world.image->find_topic("t"), PartitionIndex(partition))->state();
 }
 
-// Passes the time that an idle log takes to fall asleep, in ticks like those of a host.
+// Passes the time that an idle log takes to become dormant, in ticks like those of a host.
 void pass_walks(ReplicaWorld& world) {
   for (int i = 0; i < 6; ++i) {
     world.pass(Duration::from_s(10));

@@ -1,4 +1,4 @@
-// The work on logs that no request asks for: retention and compaction.
+// Background work on logs: retention and compaction.
 #include "core/replica/log_maintenance.h"
 
 #include <gtest/gtest.h>

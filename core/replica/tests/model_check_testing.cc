@@ -31,7 +31,7 @@ int high_watermark(int now, const State& s, int b) {
       next_high_watermark(Offset(now), known(s.brokers[b], partition), needed(partition), partition.persisted).value());
 }
 
-// After anything that moved here: the high watermark may rise, and producers get their answers.
+// After any change here: the high watermark may rise, and producers get their responses.
 void advance(State& s, int b) {
   Broker& broker = s.brokers[b];
   const Partition& partition = image(s, b);
@@ -48,7 +48,7 @@ void advance(State& s, int b) {
   for (int id = 1; id <= s.produced; ++id) {
     Waiting& waiting = s.waiting[id - 1];
     if (!waiting.waits || waiting.broker != b) continue;
-    // The epoch comes first: in a later one the high watermark speaks of another record at that offset.
+    // The epoch comes first: in a later one the high watermark covers another record at that offset.
     const Record there = broker.log[waiting.offset];
     const bool leads_in_its_epoch = leads(s, b) && there.id == id && there.epoch == partition.leader_epoch;
     if (leads_in_its_epoch && broker.high_watermark <= waiting.offset) continue;
@@ -62,8 +62,8 @@ void begin_epoch(Broker& broker) {
   for (Ends& said : broker.said) said = packed(ends_in_new_epoch(ends(said)));
 }
 
-// The controller writes a new version. What was asked for under an older one is refused, and its sender hears so when
-// it hears of the version.
+// The controller writes a new version. A request under an older one is rejected, and its sender learns so with the new
+// version.
 void write(State& s, const Partition& partition) {
   for (int b = 0; b < kBrokers; ++b) {
     const bool joins = has(partition.in_sync & ~latest(s).in_sync & ~s.request.outdated, b);
@@ -74,7 +74,7 @@ void write(State& s, const Partition& partition) {
   s.versions[++s.latest] = partition;
 }
 
-// Whether what was promised must hold when this node loses its memory, or its disk, as well.
+// Whether the invariants must hold when this node loses its memory, or its disk, as well.
 bool is_tolerated(const State& s, int b, Liveness end) {
   bool counts = end == disk_lost;  // a power cut takes nothing from a topic that is, and was, persisted
   for (int v = 0; v <= s.latest; ++v) counts |= !s.versions[v].persisted;
@@ -84,7 +84,7 @@ bool is_tolerated(const State& s, int b, Liveness end) {
 
 // --- What can happen
 
-struct Text {  // put together only when a way is told
+struct Text {  // formatted only when a counterexample is printed
   const char* text;
   int broker = 0;
   int other = 0;
@@ -100,12 +100,13 @@ struct Text {  // put together only when a way is told
 template <class Emit>
 class World {
  public:
-  // In a calm world nothing fails, nobody is suspected or produces: only what heals happens.
+  // In a fault-free world nothing fails, is fenced or produces: only recovery steps happen.
   World(const State& now, const ModelOptions& options, bool fault_free, Emit& tell)
       : now_(now), options_(options), fault_free_(fault_free), emit_(tell) {}
 
   void everything() {
-    const bool room = now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else somebody has to hear first
+    const bool room =
+        now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else a broker has to catch up first
     if (room) controller();
     for (int b = 0; b < kBrokers; ++b) {
       const Broker& broker = now_.brokers[b];
@@ -139,20 +140,18 @@ class World {
     return living;
   }
 
-  // Where the change leaves no leader, whoever may lead does: each in a world of its own, as if the controller had
-  // heard of nobody else. In one more world it has heard of nobody. Members of the in-sync set count as alive, because
-  // it has not noticed anything else.
+  // If the change leaves no leader, each electable replica is elected in a successor state of its own, as if no other
+  // had a session. In one more state none has. Members of the ISR count as alive, because they are not fenced.
   template <class Change = void (*)(State&)>
   void decides(
       Text text, const Partition& changed, Change also = [](State&) {}) {
     bool elected = false;
     for (int b = 0; b < kBrokers && !changed.has_leader; ++b) {
       BrokerId chosen = kNoBroker;
-      const Partition led =
-          after(changed, (living() | changed.in_sync) & only(b), b, [&](LeaderAndIsr& partition) {
-            chosen = choose_leader(partition);
-            if (chosen != kNoBroker) ottla::lead(partition, chosen);
-          });
+      const Partition led = after(changed, (living() | changed.in_sync) & only(b), b, [&](LeaderAndIsr& partition) {
+        chosen = choose_leader(partition);
+        if (chosen != kNoBroker) ottla::lead(partition, chosen);
+      });
       if (chosen != id(b)) continue;
       elected = true;
       can(text, [&](State& next) {
@@ -178,8 +177,8 @@ class World {
     if (fault_free_) return;
     for (int b = 0; b < kBrokers; ++b) {
       if (!has(partition.in_sync, b)) continue;
-      // Perhaps wrongly: it leads on until it hears.
-      decides({"the controller gives up %d", b}, changed([&](auto& state) { remove_from_isr(state, id(b)); }));
+      // Perhaps wrongly: it keeps leading until it gets the metadata.
+      decides({"the controller fences %d", b}, changed([&](auto& state) { remove_from_isr(state, id(b)); }));
       if (partition.has_leader && leader != b) {
         decides({"the controller lets %d lead", b}, changed([&](auto& state) { ottla::lead(state, id(b)); }));
       }
@@ -193,17 +192,17 @@ class World {
     decides({"min.insync.replicas becomes %d", next.min_isr - 1}, next);
   }
 
-  // Nobody has everything for certain. When all have told where their logs end, the one with the most leads.
+  // Unclean recovery: when all replicas have reported where their logs end, the most complete one leads.
   void recover() {
     const Partition& partition = latest(now_);
     if ((partition.in_sync | partition.eligible) != 0) return;
     const auto log_info = [&](int b) {
       const int end = log_end(now_.brokers[b].log);
       return ReplicaLogInfo{.topic = {},
-                     .index = {},
-                     .leader_epoch = {},
-                     .last_epoch = LeaderEpoch(end > 0 ? now_.brokers[b].log[end - 1].epoch : 0),
-                     .log_end = Offset(end)};
+                            .index = {},
+                            .leader_epoch = {},
+                            .last_epoch = LeaderEpoch(end > 0 ? now_.brokers[b].log[end - 1].epoch : 0),
+                            .log_end = Offset(end)};
     };
     int most = -1;
     for (int b = 0; b < kBrokers; ++b) {
@@ -215,16 +214,17 @@ class World {
       ottla::lead(state, id(most));
       state.on_disk = false;
     });
-    can({"the controller lets %d lead, which has the most", most}, [&](State& next) { write(next, led); });
+    can({"the controller lets %d lead, which is the most complete", most}, [&](State& next) { write(next, led); });
   }
 
   void handle_request() {
     const int leader = latest(now_).leader;
     const Set added = now_.request.in_sync & ~latest(now_).in_sync;
     bool grants = true;
-    for (int b = 0; b < kBrokers; ++b) grants &= !has(added, b) || may_add_to_isr(has(now_.request.outdated, b) ? 1 : 2, 2);
+    for (int b = 0; b < kBrokers; ++b)
+      grants &= !has(added, b) || may_add_to_isr(has(now_.request.outdated, b) ? 1 : 2, 2);
     if (!grants) {
-      can({"the controller refuses what %d asked for", leader}, [&](State& next) {
+      can({"the controller rejects the request of %d", leader}, [&](State& next) {
         next.request = {};
         if (may_forget_request(AlterIsrResult::refused)) next.brokers[leader].asked = 0;
       });
@@ -232,8 +232,9 @@ class World {
     }
     Partition next = changed([&](auto& state) { set_isr(state, members(now_.request.in_sync)); });
     next.on_disk = now_.request.on_disk;
-    decides({"the controller does what %d asked for", leader}, next,
-            [&](State& then) { then.brokers[leader].asked = now_.brokers[leader].asked; });  // it has yet to hear
+    decides({"the controller applies the request of %d", leader}, next, [&](State& then) {
+      then.brokers[leader].asked = now_.brokers[leader].asked;
+    });  // it has yet to learn of it
   }
 
   void move() {
@@ -248,17 +249,17 @@ class World {
       });
       if (!may_leave) continue;
       next.assigned ^= only(b);
-      decides({leaves ? "%d is to have no copy" : "%d is to have a copy", b}, next);
+      decides({leaves ? "%d is to have no replica" : "%d is to have a replica", b}, next);
     }
   }
 
   void change_durability() {
     const Partition& partition = latest(now_);
     if (partition.persisted && size(now_.lost) >= partition.min_isr) return;
-    Partition next = changed(
-        [&](auto& state) { partition.persisted ? become_replicated(state) : become_persisted(state); });
+    Partition next =
+        changed([&](auto& state) { partition.persisted ? become_replicated(state) : become_persisted(state); });
     next.persisted = !partition.persisted;
-    const auto policies = [&](State& then) {  // less, where it becomes replicated, for older records as well
+    const auto policies = [&](State& then) {  // weaker, where it becomes replicated, for older records as well
       for (Readable& readable : then.readable) readable.on_disk &= next.persisted;
     };
     decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, policies);
@@ -270,7 +271,7 @@ class World {
       cut(broker, log_left);
       begin_epoch(broker);
       std::fill_n(broker.said, kBrokers, Ends{});
-      broker.high_watermark = 0;  // the worst that its next life can find written down
+      broker.high_watermark = 0;  // the worst that its next incarnation can find in a checkpoint
       broker.incarnation = end;
       const bool loses = end == power_lost && !(options_.persisted && !options_.durability_changes);
       if (end == disk_lost || loses) next.lost |= only(b);
@@ -285,8 +286,7 @@ class World {
     if (broker.incarnation == up) crashes({"the process of %d is killed", b}, b, killed, end);
     if (options_.power_cuts && broker.incarnation <= killed && is_tolerated(now_, b, power_lost)) {
       for (int left = broker.synced_end; left <= end; ++left) {
-        crashes({left < end ? "%d loses power, and what it had not synced" : "%d loses power", b}, b, power_lost,
-                  left);
+        crashes({left < end ? "%d loses power, and what it had not synced" : "%d loses power", b}, b, power_lost, left);
       }
     }
     if (options_.disk_losses && broker.incarnation <= killed && is_tolerated(now_, b, disk_lost)) {
@@ -295,7 +295,8 @@ class World {
   }
 
   void start(int b) {
-    constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost, ShutdownKind::disk_lost};
+    constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost,
+                                      ShutdownKind::disk_lost};
     const ShutdownKind last = kEnds[now_.brokers[b].incarnation];
     const Partition next = changed([&](auto& state) { on_broker_restart(state, id(b), last); });
     decides({"%d starts again", b}, next, [&](State& then) {
@@ -316,7 +317,7 @@ class World {
     if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
     advance(next, b);
     const bool begins = leads(next, b) && !leads(now_, b);
-    emit_(Text{begins ? "%d begins to lead" : "%d hears from the controller", b}, normalize(next, options_));
+    emit_(Text{begins ? "%d begins to lead" : "%d gets new metadata", b}, normalize(next, options_));
   }
 
   void leader(int b) {
@@ -332,12 +333,12 @@ class World {
       });
     }
     if (leader.asked != 0 && may_forget_request(AlterIsrResult::none)) {
-      can({"%d waits no more for an answer", b}, [&](State& next) {
+      can({"%d stops waiting for a response", b}, [&](State& next) {
         next.brokers[b].asked = 0;
         advance(next, b);
       });
     }
-    // One request at a time, for whichever set. With an old image it would ask in vain.
+    // One request at a time, for whichever set. With a stale image it would be rejected.
     if (leader.asked == 0 && !now_.request.under_way && leader.image == now_.latest) ask(b);
   }
 
@@ -349,7 +350,7 @@ class World {
       return may_join_isr(ends(leader.said[f]), Offset(leader.high_watermark), epoch_start, persisted);
     };
     Set may = partition.in_sync;
-    // Nobody is eligible then who has not said so.
+    // With min ISR the ELR is empty, so only the ISR has to report.
     bool synced = partition.persisted && has_min_isr(known(leader, partition), needed(partition));
     for (int f = 0; f < kBrokers; ++f) {
       if (has(partition.in_sync, f)) synced &= may_join(f, true);
@@ -360,7 +361,7 @@ class World {
       const bool on_disk = partition.on_disk || (synced && size(in_sync) >= partition.min_isr);
       if (!has(in_sync, b) || (in_sync & ~may) != 0 || (fault_free_ && (partition.in_sync & ~in_sync) != 0)) continue;
       if (in_sync == partition.in_sync && on_disk == partition.on_disk) continue;
-      can({"%d asks for the in-sync set ", b, 0, in_sync}, [&](State& next) {
+      can({"%d requests the ISR ", b, 0, in_sync}, [&](State& next) {
         next.brokers[b].asked = in_sync;
         next.request = {in_sync, static_cast<uint8_t>(leader.outdated & in_sync), on_disk, 1};
       });
@@ -387,7 +388,7 @@ class World {
     }
     const Ends has_now = packed(ends_to_report(ends(broker), partition.persisted));
     if (std::memcmp(&has_now, &leader.said[b], sizeof has_now) == 0) return;
-    can({"%d tells %d its ends", b, l}, [&](State& next) {
+    can({"%d reports to %d its ends", b, l}, [&](State& next) {
       next.brokers[l].said[b] = has_now;
       advance(next, l);
     });
@@ -400,7 +401,7 @@ class World {
     const EpochEnd own = end_of(broker.log, there.epoch.value());
     const int point = static_cast<int>(truncation_point(Offset(end), there, own).value());
     if (point < end) {
-      can({"%d cuts its log", b}, [&](State& next) {
+      can({"%d truncates its log", b}, [&](State& next) {
         next.truncated_readable = point < broker.high_watermark;
         cut(next.brokers[b], point);
       });
@@ -421,7 +422,7 @@ class World {
   Emit& emit_;
 };
 
-// --- What is promised
+// --- Invariants
 
 bool recovers(State s, const ModelOptions& options) {
   bool moved = true;
@@ -443,8 +444,8 @@ bool recovers(State s, const ModelOptions& options) {
 }
 
 const char* broken(const State& s) {
-  if (s.false_ack) return "a producer hears 'stored' of a record that is gone";
-  if (s.truncated_readable) return "a follower cuts what was readable";
+  if (s.false_ack) return "a producer gets an acknowledgement of a record that is gone";
+  if (s.truncated_readable) return "a follower truncates what was readable";
   for (int b = 0; b < kBrokers; ++b) {
     const Broker& broker = s.brokers[b];
     for (int offset = 0; offset < kRecordsMax; ++offset) {
@@ -464,7 +465,7 @@ const char* broken(const State& s) {
 
 }  // namespace
 
-explore_testing::Found check_model(const ModelOptions& options, uint64_t states_max) {
+explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t states_max) {
   State first;
   std::memset(&first, 0, sizeof first);
   first.versions[0] = {.leader = 0,
@@ -477,7 +478,7 @@ explore_testing::Found check_model(const ModelOptions& options, uint64_t states_
                        .assigned = kAllBrokers,
                        .on_disk = options.persisted};
   const auto steps = [&](const State& s, auto tell) { World(s, options, false, tell).everything(); };
-  uint64_t looked_at = 0;  // the states on its way to health are looked at with it
+  uint64_t looked_at = 0;  // the states on its way to recovery are checked with it
   const auto is_broken = [&](const State& s) -> const char* {
     if (const char* policy = broken(s)) return policy;
     if (++looked_at % 32 != 0 || recovers(s, options)) return nullptr;

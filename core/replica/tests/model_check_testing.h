@@ -1,22 +1,23 @@
-// Tries the rules of replication (rules.h) in every order in which three brokers, a controller and accidents can meet:
-// elections, copying and cutting of logs, in-sync sets, kills, power cuts, lost disks, wrong suspicions, late news.
+// Model checks the rules of replication (replication_rules.h) in every interleaving of three brokers, a controller and
+// faults: elections, replication and truncation, ISR changes, kills, power losses, lost disks, false fencing, stale
+// metadata.
 //
-// The rules are the real ones. The brokers around them are toys that share one partition with a record or two. Failures
-// are not counted: versions of the partition and leader epochs are named from the oldest that still matters, so the
-// world comes back to where it was, and "all" orders are runs of any length.
+// The rules are the real ones. The brokers around them are models that share one partition with a record or two.
+// Failures are not counted: versions of the partition and leader epochs are named from the oldest that still matters,
+// so the world comes back to where it was, and "all" interleavings are runs of any length.
 //
-// Promised are:
+// The invariants:
 //   no loss       an acknowledged record is in the log of every later leader, while fewer than min.insync.replicas
 //                 nodes have lost power (of a persisted topic: their disk). A node counts until it is in sync again
-//   one history   logs agree below every high watermark, a follower never cuts what was readable, and no two leaders
+//   one history   logs agree below every high watermark, a follower never truncates what was readable, and no two leaders
 //                 append in one epoch
-//   true answers  a producer hears "stored" of its own record only
-//   no wedge      once all nodes are up and reach each other, all are in sync and everything is readable. This is
-//                 played through in one state of 32
+//   true acks     a producer gets an acknowledgement of its own record only
+//   liveness           once all nodes are up and reach each other, all are in sync and everything is readable. This is
+//                 checked in one state of 32
 //
-// A batch and a report take one step each. One that is late is one whose step comes late: nobody looks at what is on
-// its way, and a stream ends with the epoch and with either node's life. A node does nothing with its copy before its
-// image has its own registration, which the controller's runtime sees to.
+// A batch and a report take one step each. One that is late is one whose step comes late: messages in flight have no
+// effect, and a stream ends with the epoch and with either node's process. A node does nothing with its replica before
+// its image has its own registration, which the controller's runtime sees to.
 #pragma once
 
 #include <string>
@@ -26,14 +27,14 @@
 
 namespace ottla::replica_testing {
 
-// What is tried, and how far.
+// What the model includes, and its bounds.
 struct ModelOptions {
   int records = 1;
-  int versions = 2;          // of the partition, that are in use at a time: how late a broker may hear
-  bool persisted = false;    // the topic's durability
-  bool power_cuts = true;    // a machine forgets what it had not synced
-  bool disk_losses = false;  // a node comes back with an empty directory
-  bool reassignments = false;        // the assignment changes
+  int versions = 2;            // of the partition, that are in use at a time: how stale a broker's metadata may be
+  bool persisted = false;      // the topic's durability
+  bool power_cuts = true;      // a machine forgets what it had not synced
+  bool disk_losses = false;    // a node comes back with an empty directory
+  bool reassignments = false;  // the assignment changes
   bool durability_changes = false;
   bool min_changes = false;  // min.insync.replicas becomes 1, and 2 again
 };
@@ -43,8 +44,8 @@ struct NamedModel {
   ModelOptions options;
 };
 
-// Stops at the first broken promise.
-explore_testing::Found check_model(const ModelOptions& options, uint64_t states_max = 30'000'000);
+// Stops at the first violated invariant.
+explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t states_max = 30'000'000);
 
 // The orders that show each planted bug of the rules; without the bug, every promise holds in them.
 const std::vector<NamedModel>& orders_that_show_bugs();

@@ -1,5 +1,5 @@
-// The toys of orders_testing.h: a partition, three brokers that have copies of it, and what the rules see of them. All
-// is made of bits, because the explorer keeps millions of states and compares them as bytes.
+// The state of the model in model_check_testing.h: a partition, three brokers that have replicas of it, and what the
+// rules see of them. All is made of bits, because the explorer keeps millions of states and compares them as bytes.
 #pragma once
 
 #include <algorithm>
@@ -48,9 +48,10 @@ enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
 
 struct Broker {
   ToyLog log;
-  Ends said[kBrokers];                                                // to this leader, in its epoch; by itself too
-  uint8_t synced_end : 2, high_watermark : 2, incarnation : 2, follows : 2;  // follows: its log agrees with its leader's
-  uint8_t image : 4, asked : 4;         // the version that it goes by, and the in-sync set that it has asked for
+  Ends said[kBrokers];  // to this leader, in its epoch; by itself too
+  uint8_t synced_end : 2, high_watermark : 2, incarnation : 2,
+      follows : 2;                      // follows: its log agrees with its leader's
+  uint8_t image : 4, asked : 4;         // the version that it goes by, and the ISR that it has requested
   uint8_t followers : 4, outdated : 4;  // who has a stream from it, and who of them has started again since, unnoticed
 };
 
@@ -84,7 +85,7 @@ inline bool leads(const State& s, int b) {
   return s.brokers[b].incarnation == up && image(s, b).has_leader && image(s, b).leader == b;
 }
 
-// --- The toys in the rules' words
+// --- The model in the types of the rules
 
 inline int log_end(const ToyLog& log) {
   return static_cast<int>(std::find_if(log, log + kRecordsMax, [](Record one) { return one.id == 0; }) - log);
@@ -128,15 +129,15 @@ inline Partition after(const Partition& before, Set living, int first, auto chan
     const int b = (first + i) % kBrokers;
     if (!has(before.assigned, b)) continue;
     replicas[count++] = {.broker = id(b),
-                       .in_sync = has(before.in_sync, b),
-                       .eligible = has(before.eligible, b),
-                       .available = has(living, b)};
+                         .in_sync = has(before.in_sync, b),
+                         .eligible = has(before.eligible, b),
+                         .available = has(living, b)};
   }
   LeaderAndIsr state{.replicas = std::span(replicas).first(count),
-                             .leader = before.has_leader ? id(before.leader) : kNoBroker,
-                             .last_leader = before.has_leader ? kNoBroker : id(before.leader),
-                             .on_disk = before.on_disk != 0,
-                             .needed = needed(before)};
+                     .leader = before.has_leader ? id(before.leader) : kNoBroker,
+                     .last_leader = before.has_leader ? kNoBroker : id(before.leader),
+                     .on_disk = before.on_disk != 0,
+                     .needed = needed(before)};
   change(state);
   Partition after = before;
   after.in_sync = after.eligible = 0;

@@ -26,22 +26,22 @@ TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   ASSERT_TRUE(request.has_value());
   EXPECT_EQ(request->last_epoch, LeaderEpoch(0));
   following.on_response({.stream = request->stream,
-                      .verdict = ReplicationResponse::Verdict::accepted,
-                      .epoch_end = leader.epoch_end(LeaderEpoch(0)),
-                      .log_start = Offset(0)},
-                     log, world.now);
+                         .verdict = ReplicationResponse::Verdict::accepted,
+                         .epoch_end = leader.epoch_end(LeaderEpoch(0)),
+                         .log_start = Offset(0)},
+                        log, world.now);
   RecordsReader reader;
   const auto read = reader.read(world.ready("t", 0).log(), Offset(1), Offset(2), 1000);
   ASSERT_TRUE(read.ok() && read->has_value());
   const ReplicationBatches::Partition data{.stream = request->stream,
-                                             .start = Offset(1),
-                                             .batches = (*read)->batches,
-                                             .high_watermark = Offset(1),
-                                             .log_start = Offset(0)};
+                                           .start = Offset(1),
+                                           .batches = (*read)->batches,
+                                           .high_watermark = Offset(1),
+                                           .log_start = Offset(0)};
   EXPECT_TRUE(following.on_batches(data, log, world.wall, world.now));
   EXPECT_EQ(log.log_end(), Offset(2));
   EXPECT_EQ(following.take_progress(log)->ends.log_end, Offset(2));
-  EXPECT_FALSE(following.take_progress(log).has_value());  // nothing has moved
+  EXPECT_FALSE(following.take_progress(log).has_value());  // nothing has changed
 }
 
 }  // namespace

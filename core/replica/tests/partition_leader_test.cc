@@ -1,5 +1,5 @@
-// The leader of a partition with copies on the brokers 2 and 3: whom it believes, for whom it waits, and whom it asks
-// for.
+// The leader of a partition with replicas on the brokers 2 and 3: which reports it trusts, what its high watermark
+// waits for, and which ISR it requests.
 #include "core/replica/partition_leader.h"
 
 #include <gtest/gtest.h>
@@ -50,19 +50,19 @@ class PartitionLeaderTest : public testing::Test {
   }
   Verdict open(int32_t follower, uint64_t stream, int64_t log_end, int64_t log_start = 0) {
     const ReplicationRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
-                                       .leader_epoch = kEpoch,
-                                       .log_start = Offset(log_start),
-                                       .log_end = Offset(log_end),
-                                       .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
+                                              .leader_epoch = kEpoch,
+                                              .log_start = Offset(log_start),
+                                              .log_end = Offset(log_end),
+                                              .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
     return as_leader_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
   Offset on_message(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
-                                           .ends = {Offset(log_end), Offset(synced_end)}};
+                                                  .ends = {Offset(log_end), Offset(synced_end)}};
     as_leader_.on_progress(BrokerId(follower), progress, own());
     return high_watermark_ = as_leader_.next_high_watermark(own());
   }
-  // The members of the set that the leader asks for now.
+  // The ISR that the leader requests now.
   std::vector<int32_t> asks() {
     as_leader_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
@@ -118,7 +118,7 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
   append(1);
   EXPECT_EQ(on_message(2, 1, 5), Offset(4));
-  // The answer is lost, so the same request is repeated, and still counts.
+  // The response is lost, so the same request is retried, and still counts.
   as_leader_.on_alter_isr_result(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
@@ -159,7 +159,7 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
   }
 }
 
-// The topic becomes persisted. What was acknowledged before is in memories.
+// The topic becomes persisted. What was acknowledged before is only in the page caches.
 TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   open(2, 1, 0);
   open(3, 1, 0);
@@ -198,7 +198,7 @@ TEST_F(PartitionLeaderTest, sends_what_a_follower_lacks_and_then_the_high_waterm
   std::vector<BrokerId> woken;
   const auto wake = [&](BrokerId follower, ReplicationWindow, PendingUpdate, bool) { woken.push_back(follower); };
   as_leader_.wake_followers(own(), wake);
-  as_leader_.wake_followers(own(), wake);  // it waits already
+  as_leader_.wake_followers(own(), wake);  // it is queued already
   EXPECT_EQ(woken, std::vector{BrokerId(2)});
   const auto next = [&] { return as_leader_.next_chunk(BrokerId(2), own(), log(), 1 << 20); };
   PartitionLeader::Chunk chunk = next();

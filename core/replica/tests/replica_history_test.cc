@@ -10,7 +10,7 @@ TEST(ReplicaHistory, keeps_every_promise_in_random_lives) {
   for (uint64_t seed = 1; seed <= 1'000; ++seed) {
     ASSERT_EQ(replica_testing::run_random_history(seed, 120, counts), "");
   }
-  std::printf("%lu values appended, %lu crashes, %lu partitions checked against %lu promises\n",
+  std::printf("%lu values appended, %lu crashes, %lu partitions checked against %lu committed values\n",
               static_cast<unsigned long>(counts.appended), static_cast<unsigned long>(counts.crashes),
               static_cast<unsigned long>(counts.checked), static_cast<unsigned long>(counts.committed));
   EXPECT_GT(counts.appended, 20'000U);

@@ -14,7 +14,7 @@ struct Expected {
   bool persisted = false;
   std::map<int64_t, std::set<std::string>> appended;  // an offset may have had several: crashes take tails away
   Values present;                                     // the newest value of each offset
-  Offset committed_end;                                // readers have seen everything below
+  Offset committed_end;                               // readers have seen everything below
   Offset deleted_to;
   // The last batch of its producer, which may send it again.
   std::optional<std::pair<std::vector<std::string>, log_testing::Producing>> last;
@@ -185,7 +185,7 @@ class History {
     if (appended->duplicate) {
       for (const std::string& value : values) {
         const auto at = expected.present.find(offset++);
-        if (at != expected.present.end() && at->second != value) violation_ = "a duplicate answers another batch's offset";
+        if (at != expected.present.end() && at->second != value) violation_ = "a duplicate gets another batch's offset";
       }
       return;
     }
@@ -208,7 +208,7 @@ class History {
     expected.deleted_to = std::max(expected.deleted_to, to);
   }
 
-  // Everything that readers were shown is promised.
+  // Everything that readers were shown is committed.
   void note() {
     if (!world_.running()) return;
     for (auto& [place, expected] : model_) {
@@ -238,7 +238,7 @@ class History {
     started(power_goes);
   }
 
-  // Compares what the start found with what was promised.
+  // Compares what the start found with what was committed.
   void started(bool after_crash) {
     if (!world_.running()) {
       violation_ = "does not start: " + world_.refused();
@@ -280,15 +280,16 @@ class History {
     int64_t next = replica->log_start().value();
     for (const auto& [offset, value] : values) {
       if (offset != next++) violation_ = at + "has a gap before " + std::to_string(offset);
-      if (!expected.appended[offset].contains(value)) violation_ = at + "has at " + std::to_string(offset) + " " + value;
+      if (!expected.appended[offset].contains(value))
+        violation_ = at + "has at " + std::to_string(offset) + " " + value;
       if (!seen.insert(value).second) violation_ = at + "has twice " + value;
     }
     if (next != replica->log_end().value()) violation_ = at + "ends before its end";
     if (replica->log_start() > expected.deleted_to) violation_ = at + "starts above what was deleted";
     const bool all = expected.persisted || !after_crash;
     if (all && replica->log_end() < expected.committed_end) {
-      violation_ = at + "ends at " + std::to_string(replica->log_end().value()) + ", promised was " +
-               std::to_string(expected.committed_end.value());
+      violation_ = at + "ends at " + std::to_string(replica->log_end().value()) + ", committed was " +
+                   std::to_string(expected.committed_end.value());
     }
     for (const auto& [offset, value] : expected.present) {
       if (offset < replica->log_start().value()) continue;

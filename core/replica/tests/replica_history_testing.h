@@ -1,4 +1,4 @@
-// Random lives of a broker's partitions, checked against a model of what was promised: appends, repeated batches,
+// Random histories of a broker's partitions, checked against a model of what was committed: appends, repeated batches,
 // deletions, new epochs, stops, kills, crashes, power cuts, full and failing disks.
 #pragma once
 
@@ -8,7 +8,7 @@
 namespace ottla::replica_testing {
 
 struct HistoryCounts {
-  uint64_t appended = 0;  // values
+  uint64_t appended = 0;   // values
   uint64_t committed = 0;  // values that had to be on the disk when a partition was checked
   uint64_t crashes = 0;
   uint64_t checked = 0;  // partitions compared with the model

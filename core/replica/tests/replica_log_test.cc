@@ -50,7 +50,7 @@ TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
   log.observe(nullptr);
 }
 
-// A state machine that heard of a lost leadership would wait for a new epoch, and none would come.
+// A state machine that was notified of a lost leadership would wait for a new epoch, and none would come.
 TEST(ReplicaLog, keeps_its_leadership_while_the_log_is_rewritten_after_a_failed_sync) {
   ReplicaWorld world(21);
   world.create_topic("t", 1);

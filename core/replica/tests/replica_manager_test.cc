@@ -1,4 +1,4 @@
-// All partitions of a broker: how they follow the image, and the upkeep of their logs.
+// All partitions of a broker: how they follow the image, and the maintenance of their logs.
 #include "core/replica/replica_manager.h"
 
 #include <gtest/gtest.h>
@@ -38,8 +38,8 @@ TEST(ReplicaManager, keep_acknowledged_records_through_stops_and_crashes) {
   world.create_topic("t", 3);
   Values expected;
   for (int incarnation = 0; incarnation < 6; ++incarnation) {
-    ASSERT_TRUE(world.append("t", 1, {"life " + std::to_string(incarnation)}).ok());
-    expected[incarnation] = "life " + std::to_string(incarnation);
+    ASSERT_TRUE(world.append("t", 1, {"run " + std::to_string(incarnation)}).ok());
+    expected[incarnation] = "run " + std::to_string(incarnation);
     world.settle();
     if (incarnation % 3 == 0) world.restart();
     if (incarnation % 3 == 1) world.crash();
@@ -301,8 +301,9 @@ TEST(ReplicaManager, run_the_directories_and_leave_partitions_alone_before_the_f
   const auto open = open_data_directories(options, world.jobs, world.lines, world.marks, entropy, world.now);
   ASSERT_TRUE(open.ok());
   LogDirectory& directory = *open->directories[0].logs;
-  ReplicaManager replicas({.self = BrokerId(1), .node = &world.node}, {{.logs = &directory, .id = open->directories[0].id}},
-                    world.jobs, entropy, world.lines, world.now);
+  ReplicaManager replicas({.self = BrokerId(1), .node = &world.node},
+                          {{.logs = &directory, .id = open->directories[0].id}}, world.jobs, entropy, world.lines,
+                          world.now);
   const auto finish_jobs = [&] {
     while (world.jobs.count() > 0) {
       if (auto done = world.jobs.step()) {

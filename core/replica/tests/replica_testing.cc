@@ -64,8 +64,10 @@ bool ReplicaWorld::start() {
   std::vector<ReplicaManager::Directory> owned;
   for (const OpenDirectory& one : open_.directories) owned.push_back({.logs = one.logs.get(), .id = one.id});
   replicas_ = std::make_unique<ReplicaManager>(
-      ReplicaManager::Options{
-          .self = options_.id, .node = &node, .ephemeral = options_.ephemeral, .replication_window_size = options_.replication_window_size},
+      ReplicaManager::Options{.self = options_.id,
+                              .node = &node,
+                              .ephemeral = options_.ephemeral,
+                              .replication_window_size = options_.replication_window_size},
       std::move(owned), jobs, entropy_, lines, now);
   noticed.clear();
   replicas_->tick(now, wall);
@@ -120,7 +122,7 @@ void ReplicaWorld::settle() {
   for (int turn = 0; turn < 1'000'000; ++turn) {
     if (!step()) return;
   }
-  FAIL() << "does not come to rest";
+  FAIL() << "does not become idle";
 }
 
 void ReplicaWorld::pass(Duration time) {

@@ -1,4 +1,4 @@
-// A broker's partitions on simulated disks, for tests of this room and of those built on it. The test changes the
+// A broker's partitions on simulated disks, for tests of this module and of those built on it. The test changes the
 // metadata image as the metadata log would, and the image outlives crashes.
 //
 //   ReplicaWorld world(seed);
@@ -52,7 +52,7 @@ class ReplicaWorld {
   Timestamp wall = Timestamp::from_ms(1'700'000'000'000);
   std::vector<LogNumber> noticed;  // all notices since the start
 
-  // --- Life
+  // --- Lifecycle
   bool start();
   void kill();
   void crash();
@@ -79,7 +79,7 @@ class ReplicaWorld {
   void delete_topic(const std::string& name);
   void set(const std::string& topic, const std::string& name, const std::string& value);
   void next_epoch(const std::string& name, int32_t partition);
-  // Gives the partition these copies, all in directories of that id. `leader`: another one, in a new epoch.
+  // Gives the partition these replicas, all in directories of that id. `leader`: another one, in a new epoch.
   void assign(const std::string& topic, int32_t partition, const std::vector<int32_t>& replicas,
               const std::vector<int32_t>& in_sync, std::optional<int32_t> leader = std::nullopt,
               const Uuid& directory = kUnassignedDirectory);

@@ -15,7 +15,7 @@ namespace {
 
 ReplicaEnds ends(int64_t log_end, int64_t synced_end) { return {Offset(log_end), Offset(synced_end)}; }
 
-// The leader has 9, an in-sync follower 7, and a third one, which the leader has asked for, 5.
+// The leader has 9, an in-sync follower 7, and a third one, which is in the pending ISR, 5.
 TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
   std::array replicas{KnownReplica{.ends = ends(9, 6), .in_sync = true},
                       KnownReplica{.ends = ends(7, 7), .in_sync = true}, KnownReplica{.ends = ends(5, 5)}};
@@ -51,7 +51,7 @@ LeaderEpochs known_from(const std::vector<int32_t>& records) {
   return result;
 }
 
-// Two logs were equal at first. Then came epochs that only one of them, or neither, heard of. The follower must end up
+// Two logs were equal at first. Then came epochs that only one of them, or neither, saw. The follower must end up
 // with exactly the records that both have.
 TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
   size_t retried = 0;
@@ -82,7 +82,7 @@ TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
       const EpochEnd there = leaders.end_of(own.latest(), leader_end);
       goes_on = end == Offset(0) || (there.epoch == own.latest() && there.end_offset >= end);
       const Offset cut = goes_on ? end : truncation_point(end, there, own.end_of(there.epoch, end));
-      ASSERT_TRUE(goes_on || cut < end) << "seed " << seed << ": it would ask for ever";
+      ASSERT_TRUE(goes_on || cut < end) << "seed " << seed << ": it would retry for ever";
       end = cut;
       own.truncate_end(end);
     }
@@ -106,7 +106,7 @@ TEST(ReplicaRules, keep_their_promises_in_every_order) {
       {"a replicated topic", {}},
       {"a replicated topic, lost disks", {.disk_losses = true}},
       {"a persisted topic, lost disks", {.persisted = true, .disk_losses = true}},
-      {"copies come and go", {.reassignments = true}},
+      {"replicas are reassigned", {.reassignments = true}},
       {"min.insync.replicas changes", {.power_cuts = false, .min_changes = true}},
       {"the durability changes", {.durability_changes = true}},
   };

@@ -1,4 +1,5 @@
-// Lives of partitions with three copies. The real ones, with clients and a metadata quorum, are in core/sim/world.
+// Simulation runs of partitions with three replicas. The full ones, with clients and a metadata quorum, are in
+// core/sim/world.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -15,7 +16,7 @@ TEST(Replication, keep_every_acknowledged_record) {
     EXPECT_EQ(run_replication(seed, counts), "") << "seed " << seed;
   }
   std::printf(
-      "%zu records acknowledged, %zu elections, %zu changes of in-sync sets, %zu power cuts, %zu disks lost, "
+      "%zu records acknowledged, %zu elections, %zu ISR changes, %zu power cuts, %zu disks lost, "
       "%zu changes of durability\n",
       counts.acknowledged, counts.elections, counts.isr_changes, counts.power_cuts, counts.disks_lost,
       counts.durability_changes);
@@ -37,7 +38,7 @@ TEST(Replication, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
   EXPECT_EQ(world.first_partition().isr().size(), 2U);
   EXPECT_EQ(world.broken(), "");
 
-  // Nobody else has everything any more.
+  // No other replica has all acknowledged records any more.
   world.kill(2);
   world.run(Duration::from_s(5));
   world.damage_log(1);

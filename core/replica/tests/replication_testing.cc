@@ -9,7 +9,7 @@ namespace ottla::replica_testing {
 
 namespace {
 
-// In every third life a follower takes only a few batches at a time.
+// In every third run a follower receives only a few batches at a time.
 ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
   ReplicaWorld::Options options{
       .disk_count = 1, .ephemeral = false, .id = id, .disk = {}, .node = {{"min.insync.replicas", "2"}}};
@@ -71,7 +71,7 @@ const PartitionImage& ReplicationWorld::partition(const MetadataImage& image, in
   return *image.find_topic(kTopic)->find(PartitionIndex(index));
 }
 
-// --- Accidents
+// --- Faults
 
 // Opens the directory once, which gives an empty one its id.
 void ReplicationWorld::format(size_t broker) {
@@ -144,7 +144,7 @@ bool ReplicationWorld::cut_power(size_t broker) {
 
 bool ReplicationWorld::lose_disk(size_t broker) {
   if (!tolerates_loss(broker, true)) return false;
-  brokers_[broker].last_shutdown = ShutdownKind::power_lost;  // it does not know better
+  brokers_[broker].last_shutdown = ShutdownKind::power_lost;  // the broker cannot tell a new disk from that
   lost_[broker] = {.epoch = brokers_[broker].epoch, .disk = true};
   end(broker);
   brokers_[broker].world->disks.front() = std::make_unique<sim::SimDisk>(prng.next(), sim::SimDiskOptions());
@@ -162,10 +162,12 @@ void ReplicationWorld::drop_link(size_t one, size_t other) {
 
 void ReplicationWorld::fence_falsely(size_t broker) {
   commit(std::move(fence(context(), id(broker)).records));
-  // It hears of that, and says that it lives.
+  // The broker learns of that, and its next heartbeat unfences it.
 }
 
-void ReplicationWorld::damage_log(size_t broker) { brokers_[broker].world->find(kTopic, 0)->log().quarantine("damage"); }
+void ReplicationWorld::damage_log(size_t broker) {
+  brokers_[broker].world->find(kTopic, 0)->log().quarantine("damage");
+}
 
 // --- Time
 
@@ -188,7 +190,7 @@ void ReplicationWorld::step() {
   check_producers();
 }
 
-// One millisecond of a broker: news from the controller, what has arrived, a few steps of its jobs, and a turn.
+// One millisecond of a broker: new metadata, the messages that have arrived, a few steps of its jobs, and a turn.
 void ReplicationWorld::live(size_t broker) {
   Broker& it = brokers_[broker];
   ReplicaWorld& world = *it.world;
@@ -232,10 +234,10 @@ void ReplicationWorld::send_messages(size_t broker) {
   }
   for (AlterIsrRequest& request : replicas.take_alter_isr_requests()) {
     alter_isr_calls_.push_back({.arrives = now_ + delay(),
-                          .broker = broker,
-                          .incarnation = brokers_[broker].incarnation,
-                          .request = std::move(request),
-                          .answer = {}});
+                                .broker = broker,
+                                .incarnation = brokers_[broker].incarnation,
+                                .request = std::move(request),
+                                .answer = {}});
   }
 }
 

@@ -1,7 +1,7 @@
-// Three brokers that have copies of the same partitions, on simulated disks, with links between them and a controller.
-// The brokers' replicas and the controller's decisions are the real ones. The metadata log is only a list, which each
-// broker reads at its own pace, and producers are calls. A millisecond passes at a time, and the seed decides all the
-// rest.
+// Three brokers that have replicas of the same partitions, on simulated disks, with links between them and a
+// controller. The brokers' replicas and the controller's decisions are the real ones. The metadata log is only a list,
+// which each broker reads at its own pace, and producers are calls. A millisecond passes at a time, and the seed
+// decides all the rest.
 //
 //   ReplicationWorld world(seed, {.persisted = false});
 //   world.run(Duration::from_s(1));
@@ -9,9 +9,10 @@
 //   world.run(Duration::from_s(1));
 //   EXPECT_EQ(world.recover(), "");     // all in sync, with equal logs
 //
-// Promised is what rules.h says: an acknowledged record is in the log of every later leader, at its offset, as long as
-// fewer than min.insync.replicas have lost their memory; or their disks, where the metadata say that all is on disks.
-// copies_promises_testing.cc checks that, and copies_controller_testing.cc has the controller.
+// The invariant is that of replication_rules.h: an acknowledged record is in the log of every later leader, at its
+// offset, as long as fewer than min.insync.replicas have lost their memory; or their disks, where the metadata say that
+// all is on disks.
+//
 #pragma once
 
 #include <array>
@@ -39,7 +40,7 @@ class ReplicationWorld {
   ReplicationWorld(uint64_t seed, const Options& options);
   ~ReplicationWorld();
 
-  // --- Accidents
+  // --- Faults
   void kill(size_t broker);
   // These return false, and do nothing, if an acknowledged record might be lost by it.
   bool cut_power(size_t broker);
@@ -47,7 +48,7 @@ class ReplicationWorld {
   bool change_durability();
   void start(size_t broker);
   void drop_link(size_t one, size_t other);
-  void fence_falsely(size_t broker);  // the controller fences it, though it lives
+  void fence_falsely(size_t broker);  // the controller fences it, though it is alive
   void damage_log(size_t broker);
 
   // --- Time
@@ -82,10 +83,10 @@ class ReplicationWorld {
     Uuid directory{};
     bool has_new_disk = false;
     size_t read = 0;  // of the metadata log
-    // The partitions that it led when it was last looked at.
+    // The partitions that it led when it was last checked.
     std::map<int32_t, LeaderEpoch> led{};
   };
-  // A leader's request to the controller, or the controller's answer.
+  // A leader's request to the controller, or the controller's response.
   struct AlterIsrCall {
     Instant arrives;
     size_t broker = 0;
@@ -163,7 +164,7 @@ struct ReplicationCounts {
   size_t disks_lost = 0;
   size_t durability_changes = 0;
 };
-// A life in which anything may happen that the promise bears. Returns what went wrong, or nothing.
+// A run with random faults that the durability policy tolerates. Returns what went wrong, or nothing.
 std::string run_replication(uint64_t seed, ReplicationCounts& counts);
 
 }  // namespace ottla::replica_testing

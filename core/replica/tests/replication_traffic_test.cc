@@ -1,4 +1,4 @@
-// A broker with copies of partitions that another one has too. The test speaks for the other one.
+// A broker with replicas of partitions that another one has too. The test plays the other one.
 #include "core/replica/replication_traffic.h"
 
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ constexpr BrokerId kOther{2};
 
 class ReplicationTrafficTest : public testing::Test {
  protected:
-  // What this broker says in a turn.
+  // The messages that this broker sends in a turn.
   std::vector<ReplicationMessage> turn() {
     world.take_notices();
     std::vector<ReplicationEnvelope> reported;
@@ -22,7 +22,7 @@ class ReplicationTrafficTest : public testing::Test {
     for (ReplicationEnvelope& one : reported) messages.push_back(std::move(one.message));
     return messages;
   }
-  // What it says of one kind.
+  // Those of one kind.
   template <class Message>
   std::vector<typename Message::Partition> reported() {
     std::vector<typename Message::Partition> all;
@@ -36,7 +36,7 @@ class ReplicationTrafficTest : public testing::Test {
     return {
         .topic = world.image->find_topic("t")->id, .index = PartitionIndex(partition), .number = StreamNumber(number)};
   }
-  // The other broker asks to be sent partitions from their beginning.
+  // The other broker subscribes to partitions from their beginning.
   void follow(int32_t partitions, uint64_t number = 1) {
     ReplicationRequest request{.broker_epoch = 5, .partitions = {}};
     for (int32_t index = 0; index < partitions; ++index) {
@@ -50,9 +50,10 @@ class ReplicationTrafficTest : public testing::Test {
     world.replicas().receive(kOther, request);
   }
 
-  // The other broker tells what it has.
+  // The other broker reports its progress.
   void notify_observer(int32_t partition, const ReplicaEnds& ends, uint64_t leadership_check = 0) {
-    const ReplicationProgress::Partition progress{.stream = stream(partition, 1), .ends = ends, .leadership_check = leadership_check};
+    const ReplicationProgress::Partition progress{
+        .stream = stream(partition, 1), .ends = ends, .leadership_check = leadership_check};
     world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .received = {}});
     world.take_notices();
   }
@@ -60,7 +61,7 @@ class ReplicationTrafficTest : public testing::Test {
   ReplicaWorld world{1};
 };
 
-// It is catching up with a partition when it joins the in-sync set of it. The window for others that catch up is full.
+// It is catching up with a partition when it joins its ISR. The window for others that catch up is full.
 TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_just_joined) {
   constexpr int32_t kPartitions = 30;
   world.create_topic("t", kPartitions);
@@ -84,7 +85,7 @@ TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_
   EXPECT_FALSE(next.front().batches.empty());
 }
 
-// The log is being written again after a failed sync when the copy is added.
+// The log is being written again after a failed sync when the replica is added.
 TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_was_not_ready) {
   world.create_topic("t", 1);
   const Replica& replica = world.ready("t");
@@ -101,7 +102,7 @@ TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_w
   EXPECT_EQ(responses.front().verdict, ReplicationResponse::Verdict::accepted);
 }
 
-// Before it hears the answer, the controller may have added the follower and elected it.
+// Before the response arrives, the controller may have added the follower and elected it.
 TEST_F(ReplicationTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_leads) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1});
@@ -150,7 +151,7 @@ TEST_F(ReplicationTrafficTest, lets_a_new_high_watermark_wait_for_the_next_recor
   EXPECT_TRUE(last.front().batches.empty());
 }
 
-// So whoever has confirmed a question knows of all that was deleted before it.
+// So a follower that has confirmed a leadership check knows of all that was deleted before it.
 TEST_F(ReplicationTrafficTest, tells_a_new_log_start_together_with_the_next_question) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1, 2});
@@ -187,10 +188,10 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
     const ReplicationBatches::Partition data{.stream = asked.front().stream,
-                                               .start = {},
-                                               .batches = changed.freeze(),
-                                               .high_watermark = {},
-                                               .log_start = {}};
+                                             .start = {},
+                                             .batches = changed.freeze(),
+                                             .high_watermark = {},
+                                             .log_start = {}};
     world.replicas().receive(kOther, ReplicationBatches{.partitions = {data}});
     world.settle();
   };
