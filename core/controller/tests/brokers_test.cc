@@ -138,7 +138,7 @@ TEST_F(Brokers, with_a_new_disk_do_not_lead_what_the_old_one_had) {
   EXPECT_EQ(partition("b").leader, BrokerId(1));
 }
 
-TEST_F(Brokers, with_a_new_disk_copy_again_what_another_one_leads) {
+TEST_F(Brokers, with_a_new_disk_replicate_again_what_another_one_leads) {
   for (const int32_t id : {1, 2}) cluster.start_broker(id);
   create("a", 4, 2);
   cluster.restart(LeaderEpoch(5));
@@ -155,7 +155,7 @@ TEST_F(Brokers, with_a_new_disk_copy_again_what_another_one_leads) {
   }
 }
 
-TEST_F(Brokers, that_come_back_lead_what_may_lose_records) {
+TEST_F(Brokers, that_come_back_are_elected_uncleanly_where_that_is_enabled) {
   ASSERT_TRUE(cluster.node.set("unclean.leader.election.enable", "true", SettingOrigin::start).ok());
   const int64_t first = cluster.start_broker(1);
   const int64_t second = cluster.start_broker(2);
@@ -260,7 +260,7 @@ TEST_F(Brokers, a_stopping_broker_hands_over_its_leaderships) {
   EXPECT_FALSE(heartbeat(1, again).fenced);
 }
 
-TEST_F(Brokers, a_taken_id_is_refused_while_its_broker_is_heard) {
+TEST_F(Brokers, a_taken_id_is_refused_while_its_broker_has_a_session) {
   const int64_t first = cluster.start_broker(1);
   RegisterBroker other = TestCluster::registration(1, 99);
   other.listeners[0].host = "10.0.0.2";
@@ -277,7 +277,7 @@ TEST_F(Brokers, a_taken_id_is_refused_while_its_broker_is_heard) {
   EXPECT_FALSE(heartbeat(1, second).fenced);
 }
 
-TEST_F(Brokers, a_silent_broker_is_fenced) {
+TEST_F(Brokers, a_broker_that_misses_heartbeats_is_fenced) {
   const int64_t first = cluster.start_broker(1);
   cluster.start_broker(2);
   create("shared", 2, 2);
@@ -292,7 +292,7 @@ TEST_F(Brokers, a_silent_broker_is_fenced) {
   for (size_t index = 0; index < 2; ++index) EXPECT_EQ(partition("shared", index).leader, BrokerId(1));
 }
 
-TEST_F(Brokers, a_new_controller_fences_at_once_who_has_ended) {
+TEST_F(Brokers, a_new_controller_fences_exited_brokers_at_once) {
   for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
   cluster.log.lose();
   for (const int32_t id : {1, 2}) {
@@ -306,7 +306,7 @@ TEST_F(Brokers, a_new_controller_fences_at_once_who_has_ended) {
   for (const int32_t id : {2, 3}) EXPECT_FALSE(cluster.image().find_broker(BrokerId(id))->fenced) << id;
 }
 
-TEST_F(Brokers, a_new_controller_counts_silence_from_its_own_beginning) {
+TEST_F(Brokers, a_new_controller_starts_sessions_with_a_full_timeout) {
   cluster.start_broker(1);
   cluster.pass(Duration::from_ms(1'400));
   cluster.log.lose();
@@ -318,7 +318,7 @@ TEST_F(Brokers, a_new_controller_counts_silence_from_its_own_beginning) {
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced);
 }
 
-TEST_F(Brokers, the_silence_of_the_former_controller_counts_from_its_last_message) {
+TEST_F(Brokers, the_session_of_the_former_controller_counts_from_its_last_message) {
   for (const auto& [idle_ms, left_ms] : {std::pair(1'000, 500), std::pair(1'600, 250)}) {
     TestCluster three(3);
     three.log.lose();
@@ -355,7 +355,7 @@ TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
   }
 }
 
-TEST_F(Brokers, lead_as_soon_as_a_new_controller_hears_them) {
+TEST_F(Brokers, lead_as_soon_as_a_new_controller_gets_their_heartbeat) {
   for (const int32_t id : {1, 2}) cluster.start_broker(id);
   create("t", 2, 2);
   cluster.log.lose();
@@ -409,7 +409,7 @@ TEST_F(Brokers, that_were_away_may_lead_a_new_partition_that_never_had_enough_in
 }
 
 // After a stopped process goes on, the others' heartbeats still have to be read.
-TEST_F(Brokers, time_in_which_the_controller_did_not_run_is_no_silence) {
+TEST_F(Brokers, sessions_do_not_expire_while_the_controller_is_paused) {
   const int64_t epoch = cluster.start_broker(1);
   cluster.now = cluster.now + Duration::from_s(1000);
   for (int tick = 0; tick < 3; ++tick) cluster.runtime->tick(cluster.now, Timestamp::from_ms(1));
@@ -419,7 +419,7 @@ TEST_F(Brokers, time_in_which_the_controller_did_not_run_is_no_silence) {
 }
 
 // It sends its next heartbeat only when it has its response.
-TEST_F(Brokers, a_broker_that_waits_for_its_answer_is_not_silent) {
+TEST_F(Brokers, a_session_does_not_expire_while_a_response_is_pending) {
   const int64_t epoch = cluster.start_broker(1);
   (void)cluster.send({BrokerHeartbeat{BrokerId(1), epoch, cluster.image().end(), true, false}});
   for (int step = 0; step < 200; ++step) {
@@ -462,7 +462,7 @@ TEST_F(Brokers, every_block_of_producer_ids_is_given_once) {
             ErrorCode::broker_id_not_registered);
 }
 
-TEST_F(Brokers, a_leader_changes_the_in_sync_set_of_the_version_that_it_knows) {
+TEST_F(Brokers, a_leader_changes_the_isr_of_the_partition_epoch_that_it_knows) {
   const int64_t first = cluster.start_broker(1);
   const int64_t second = cluster.start_broker(2);
   create("a", 1, 2);

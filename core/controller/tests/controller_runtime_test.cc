@@ -36,7 +36,7 @@ TEST(ControllerRuntime, a_new_log_begins_with_the_level_of_its_records) {
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
 
-TEST(ControllerRuntime, answers_when_the_records_are_committed_and_published) {
+TEST(ControllerRuntime, responds_when_the_records_are_committed_and_published) {
   TestCluster cluster;
   const ControllerRequestId id = cluster.send({creation("a")});
   cluster.publish();
@@ -150,7 +150,7 @@ TEST(ControllerRuntime, the_first_image_has_the_registration_of_the_nodes_own_br
 }
 
 // The first image comes only when this broker is registered, so the refusal must not wait for it.
-TEST(ControllerRuntime, tells_the_nodes_own_broker_at_once_that_the_disk_is_full) {
+TEST(ControllerRuntime, reports_a_full_disk_to_the_nodes_own_broker_at_once) {
   TestCluster cluster;
   const RegisterBroker self = TestCluster::registration(1, 77);
   cluster.incarnation = self.incarnation;

@@ -67,7 +67,7 @@ TEST_F(CreateTopics, defaults_come_from_the_node) {
   EXPECT_EQ(cluster.image().find_topic("a")->partitions.size(), 3U);
 }
 
-TEST_F(CreateTopics, answers_contain_the_settings_from_version_5_on) {
+TEST_F(CreateTopics, responses_contain_the_settings_from_version_5_on) {
   EXPECT_EQ(create({topic_of("old")}, 4).topics[0].configs.or_empty().size(), 0U);
   Request::Config config;
   config.name = "retention.ms";
@@ -178,7 +178,7 @@ TEST_F(CreateTopics, a_partition_has_three_replicas_or_as_many_as_there_are_brok
   EXPECT_EQ(factor("on-four"), 3);
 }
 
-TEST_F(CreateTopics, a_default_that_somebody_has_set_is_kept_to) {
+TEST_F(CreateTopics, an_explicit_default_replication_factor_is_not_lowered) {
   ASSERT_TRUE(cluster.node.set("default.replication.factor", "2", SettingOrigin::start).ok());
   EXPECT_EQ(error_of(topic_of("two", 1, -1)), ErrorCode::invalid_replication_factor);
   cluster.start_broker(2);
@@ -304,7 +304,7 @@ TEST(ReplicaPlacer, spreads_leaders_and_racks_evenly) {
   }
 }
 
-TEST(ReplicaPlacer, spreads_leaders_where_every_broker_has_a_copy) {
+TEST(ReplicaPlacer, spreads_leaders_where_every_broker_has_a_replica) {
   TestCluster cluster(3);
   Request::Topic topic = topic_of("everywhere", 9, 3);
   Request request;

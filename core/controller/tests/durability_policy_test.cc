@@ -126,7 +126,7 @@ TEST_F(DurabilityPolicyTest, shared_settings_are_those_of_its_file_as_long_as_a_
   EXPECT_EQ(of_all(), ConfigMap());
 }
 
-TEST_F(DurabilityPolicyTest, shared_settings_are_the_founders_when_another_broker_comes) {
+TEST_F(DurabilityPolicyTest, shared_settings_are_the_first_nodes_when_another_broker_joins) {
   node_sets("min.insync.replicas", "2");
   ASSERT_EQ(change({{kBroker, "", "unclean.leader.election.enable", "true"}}), ErrorCode::none);
   cluster.start_broker(2);
@@ -216,7 +216,7 @@ TEST_F(DurabilityPolicyTest, shared_settings_decide_together_with_a_topics_own_v
 }
 
 // The new replica is still empty, and the old one is only away for a moment.
-TEST_F(DurabilityPolicyTest, an_only_copy_that_moves_is_waited_for_even_where_records_may_be_lost) {
+TEST_F(DurabilityPolicyTest, a_single_replica_in_reassignment_is_not_replaced_by_an_unclean_election) {
   cluster.start_broker(2);
   make_topic("t", 1, "unclean.leader.election.enable", "true");
   const BrokerId old = partition("t").leader;
@@ -241,7 +241,7 @@ TEST_F(DurabilityPolicyTest, an_only_copy_that_moves_is_waited_for_even_where_re
   EXPECT_EQ(partition("t").leader, old);
 }
 
-TEST_F(DurabilityPolicyTest, persisted_partitions_are_on_disk_from_birth) {
+TEST_F(DurabilityPolicyTest, persisted_partitions_are_on_disk_from_their_creation) {
   cluster.start_broker(2);
   make_topic("usual", 2);
   make_topic("memory", 2, "ottla.durability", "replicated");
@@ -263,7 +263,7 @@ TEST_F(DurabilityPolicyTest, persisted_partitions_are_on_disk_from_birth) {
 }
 
 // While the topic was replicated, records were acknowledged that no disk had.
-TEST_F(DurabilityPolicyTest, disks_are_believed_anew_when_a_topic_becomes_persisted) {
+TEST_F(DurabilityPolicyTest, on_disk_needs_a_new_report_when_a_topic_becomes_persisted) {
   cluster.start_broker(2);
   make_topic("t", 2, "ottla.durability", "persisted");
   const int32_t first = partition("t").partition_epoch;
@@ -281,7 +281,7 @@ TEST_F(DurabilityPolicyTest, disks_are_believed_anew_when_a_topic_becomes_persis
   EXPECT_TRUE(partition("t").on_disk);
 }
 
-TEST_F(DurabilityPolicyTest, disks_are_not_believed_where_the_default_becomes_replicated) {
+TEST_F(DurabilityPolicyTest, on_disk_is_cleared_where_the_default_becomes_replicated) {
   cluster.start_broker(2);
   make_topic("usual", 2);
   make_topic("own", 2, "ottla.durability", "persisted");

@@ -111,7 +111,7 @@ TEST(PartitionChange, follows_the_table) {
   }
 }
 
-TEST(PartitionChange, lets_any_copy_lead_only_where_records_may_be_lost) {
+TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
   const PartitionImage partition = partition_of({"", {2}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(3)}};
   EXPECT_FALSE(change(partition, live, {.needed = 2}, {What::election}).has_value());
@@ -121,7 +121,7 @@ TEST(PartitionChange, lets_any_copy_lead_only_where_records_may_be_lost) {
   EXPECT_EQ(elected->recovering, true);
 }
 
-TEST(PartitionChange, lets_the_copy_with_the_most_lead_if_that_is_known) {
+TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
   const auto leader = [&](int32_t most) {
@@ -134,7 +134,7 @@ TEST(PartitionChange, lets_the_copy_with_the_most_lead_if_that_is_known) {
 }
 
 // The replicas lie in the directories 11, 12 and 13. Broker 2 has lost its disk.
-TEST(PartitionChange, lets_nobody_lead_without_the_directory_that_has_its_copy) {
+TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replica) {
   const auto directory = [](uint8_t number) { return Uuid{{number}}; };
   const auto partition = [&](const Ids& in_sync, int32_t leader) {
     PartitionImage made = partition_of({"", in_sync, leader, {}, What::gone, kNone, ""});
@@ -158,7 +158,7 @@ TEST(PartitionChange, lets_nobody_lead_without_the_directory_that_has_its_copy) 
 }
 
 // A power loss takes nothing from a replica that is on the disk, as long as its broker still has that disk.
-TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
+TEST(PartitionChange, keeps_a_replica_in_the_elr_after_a_power_loss_if_it_is_on_disk) {
   const auto becomes = [](bool on_disk, ShutdownKind last_shutdown, uint8_t has) {
     PartitionImage partition = partition_of({"", {1, 2}, 1, {}, What::restarted, kNone, ""});
     ReplicaSets sets = *partition.sets;
@@ -179,7 +179,7 @@ TEST(PartitionChange, lets_a_copy_lead_after_a_power_cut_if_it_is_on_the_disk) {
 
 // The only replica waits for its broker, and stays in the ISR. That holds during a reassignment, too, until the new one
 // has joined.
-TEST(PartitionChange, keeps_a_single_copy_where_it_is) {
+TEST(PartitionChange, keeps_a_single_replica_in_the_isr) {
   const auto directory = [](uint8_t number) { return Uuid{{number}}; };
   const auto becomes = [&](int32_t leader, What what, uint8_t has, bool moves = false) {
     ReplicaSets sets;

@@ -231,7 +231,7 @@ TEST_F(Topics, a_preferred_leader_is_not_elected_without_need_or_while_it_is_awa
   EXPECT_EQ(elect(index), ErrorCode::preferred_leader_not_available);
 }
 
-TEST_F(Topics, get_more_copies_when_brokers_come_unless_somebody_named_a_number) {
+TEST_F(Topics, with_the_default_replication_factor_get_more_replicas_when_brokers_join) {
   create("any", 2, -1);
   create("one", 2, 1);
   cluster.start_broker(2);
@@ -370,7 +370,7 @@ TEST_F(Reassignments, a_replica_leaves_when_the_new_one_is_in_sync) {
   EXPECT_EQ(partition().leader, BrokerId(third));
 }
 
-TEST_F(Reassignments, are_taken_back) {
+TEST_F(Reassignments, are_cancelled) {
   const Ids there = ids(partition().replicas());
   EXPECT_EQ(move(std::nullopt), ErrorCode::no_reassignment_in_progress);
   EXPECT_EQ(move(Ids{6 - there[0] - there[1]}), ErrorCode::none);
@@ -382,7 +382,7 @@ TEST_F(Reassignments, are_taken_back) {
 }
 
 // All brokers but the new one have other disks now. What it has read of the partition is all that is left.
-TEST_F(Reassignments, are_not_taken_back_from_the_last_copy_that_is_left) {
+TEST_F(Reassignments, keep_the_last_replica_that_is_left_when_they_are_cancelled) {
   const Ids there = ids(partition().replicas());
   const BrokerId third(6 - there[0] - there[1]);
   EXPECT_EQ(move(Ids{there[0], there[1], third.value()}), ErrorCode::none);

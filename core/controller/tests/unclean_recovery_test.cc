@@ -85,7 +85,7 @@ class UncleanRecoveryTest : public testing::Test {
   int32_t behind = 0;
 };
 
-TEST_F(UncleanRecoveryTest, the_longest_log_leads_once_all_were_heard) {
+TEST_F(UncleanRecoveryTest, the_longest_log_leads_once_all_have_reported) {
   begin("replicated");
   logs = {{1, {0, 5}}, {2, {0, 9}}};
   pass(Duration::from_s(10));
@@ -103,7 +103,7 @@ TEST_F(UncleanRecoveryTest, a_newer_epoch_counts_more_than_a_longer_log) {
   EXPECT_EQ(partition().leader, BrokerId(3));
 }
 
-TEST_F(UncleanRecoveryTest, nobody_is_waited_for_longer_than_30_s) {
+TEST_F(UncleanRecoveryTest, waits_at_most_30_s_for_reports) {
   begin("replicated");
   logs = {{1, {0, 5}}, {2, {0, 4}}};
   pass(Duration::from_s(29));
@@ -113,7 +113,7 @@ TEST_F(UncleanRecoveryTest, nobody_is_waited_for_longer_than_30_s) {
 }
 
 // The lost disks may still be found.
-TEST_F(UncleanRecoveryTest, a_person_decides_about_a_persisted_topic) {
+TEST_F(UncleanRecoveryTest, an_operator_decides_about_a_persisted_topic) {
   begin("persisted");
   logs = {{behind, {0, 5}}};
   pass(Duration::from_s(60));

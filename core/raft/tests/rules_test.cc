@@ -56,7 +56,7 @@ TEST(Rules, leave_room_for_the_voters_that_are_wanted) {
 }
 
 // Each line is complete: every state within its bounds was seen.
-TEST(Rules, keep_their_promises_in_every_order) {
+TEST(Rules, keep_their_invariants_in_every_order) {
   const raft_testing::Tried kTried[] = {
       {"one", {.founders = 1, .epochs = 6, .entries = 6}},
       {"two found, one joins", {.founders = 2, .joiners = 1, .epochs = 4, .disks = 1, .removals = true}},

@@ -167,7 +167,7 @@ TEST(MetaProperties, reads_what_kafka_writes) {
   EXPECT_TRUE(decode_meta_properties(BytesView::of(std::string(kText) + "later.release=knows\n")).ok());
 }
 
-TEST(MetaProperties, say_that_the_node_has_joined) {
+TEST(MetaProperties, record_that_the_node_has_joined) {
   const auto read = decode_meta_properties(BytesView::of(std::string(kText) + "ottla.joined=true\n"));
   ASSERT_TRUE(read.ok());
   EXPECT_TRUE(read->joined);

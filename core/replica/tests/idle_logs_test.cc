@@ -46,7 +46,7 @@ TEST(IdleLogs, frees_an_idle_replica_and_makes_it_again) {
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}, {1, "b"}}));
 }
 
-TEST(IdleLogs, spares_replicas_that_are_asked_for_or_have_a_state_machine) {
+TEST(IdleLogs, spares_replicas_that_are_used_or_have_a_state_machine) {
   ReplicaWorld world(2);
   world.create_topic("t", 2);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());

@@ -90,7 +90,7 @@ TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {
   EXPECT_EQ(on_message(3, 1, 4), Offset(4));
 }
 
-TEST_F(PartitionLeaderTest, believes_nothing_that_belongs_to_an_older_stream) {
+TEST_F(PartitionLeaderTest, ignores_progress_of_an_older_stream) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
   on_message(2, 1, 4);
@@ -101,14 +101,14 @@ TEST_F(PartitionLeaderTest, believes_nothing_that_belongs_to_an_older_stream) {
 }
 
 // An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
-TEST_F(PartitionLeaderTest, gives_its_whole_log_to_an_empty_copy_that_starts_later) {
+TEST_F(PartitionLeaderTest, sends_its_whole_log_to_an_empty_replica_that_starts_later) {
   apply_image({1, 2}, 11);
   EXPECT_EQ(open(3, 1, 3, 3), Verdict::needs_full_truncation);
   EXPECT_EQ(open(3, 2, 0, 0), Verdict::accepted);
   EXPECT_EQ(open(2, 1, 3, 3), Verdict::accepted) << "it may be elected, so its end must not fall";
 }
 
-TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
+TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_is_in_the_pending_isr) {
   apply_image({1, 2}, 11);
   open(2, 1, 0);
   open(3, 1, 0);
@@ -127,7 +127,7 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_asks_for_it) {
   EXPECT_EQ(on_message(2, 1, 5), Offset(5));
 }
 
-TEST_F(PartitionLeaderTest, gives_up_a_follower_that_stays_behind) {
+TEST_F(PartitionLeaderTest, removes_a_lagging_follower_from_the_isr) {
   open(2, 1, 0);
   open(3, 1, 0);
   on_message(2, 1, 4);
@@ -160,7 +160,7 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
 }
 
 // The topic becomes persisted. What was acknowledged before is only in the page caches.
-TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
+TEST_F(PartitionLeaderTest, reports_when_all_disks_have_what_was_acknowledged) {
   open(2, 1, 0);
   open(3, 1, 0);
   on_message(2, 1, 4);
@@ -186,7 +186,7 @@ TEST_F(PartitionLeaderTest, says_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(asks(), (Ids{1, 2, 3}));
 }
 
-TEST_F(PartitionLeaderTest, tells_a_follower_where_it_differs) {
+TEST_F(PartitionLeaderTest, reports_to_a_follower_where_it_diverges) {
   EXPECT_EQ(open(2, 1, 9), Verdict::diverged);
   ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
   EXPECT_EQ(open(2, 2, 2), Verdict::needs_full_truncation);

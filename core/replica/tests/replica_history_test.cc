@@ -5,7 +5,7 @@
 namespace ottla {
 namespace {
 
-TEST(ReplicaHistory, keeps_every_promise_in_random_lives) {
+TEST(ReplicaHistory, keeps_every_invariant_in_random_histories) {
   replica_testing::HistoryCounts counts;
   for (uint64_t seed = 1; seed <= 1'000; ++seed) {
     ASSERT_EQ(replica_testing::run_random_history(seed, 120, counts), "");

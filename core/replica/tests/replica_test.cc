@@ -88,7 +88,7 @@ TEST(Replica, does_not_wait_for_the_disk_in_an_ephemeral_directory) {
   EXPECT_EQ(world.find("t")->high_watermark(), Offset(1));
 }
 
-TEST(Replica, is_noticed_once_for_all_that_moved_in_a_turn) {
+TEST(Replica, gives_one_notice_for_all_changes_of_a_turn) {
   ReplicaWorld world(6);
   world.create_topic("t", 2);
   const LogNumber first = world.find("t", 0)->number();
@@ -279,7 +279,7 @@ TEST(Replica, serves_reads_and_refuses_appends_while_the_disk_is_full) {
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}, {1, "b"}}));
 }
 
-TEST(Replica, answers_a_storage_error_when_its_log_is_damaged) {
+TEST(Replica, returns_a_storage_error_when_its_log_is_damaged) {
   ReplicaWorld world(17);
   world.create_topic("t", 1);
   world.create_topic("u", 1);

@@ -16,7 +16,7 @@ namespace {
 ReplicaEnds ends(int64_t log_end, int64_t synced_end) { return {Offset(log_end), Offset(synced_end)}; }
 
 // The leader has 9, an in-sync follower 7, and a third one, which is in the pending ISR, 5.
-TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
+TEST(ReplicaRules, wait_for_the_maximal_isr) {
   std::array replicas{KnownReplica{.ends = ends(9, 6), .in_sync = true},
                       KnownReplica{.ends = ends(7, 7), .in_sync = true}, KnownReplica{.ends = ends(5, 5)}};
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 2, false), Offset(7));
@@ -28,7 +28,7 @@ TEST(ReplicaRules, wait_for_those_in_sync_and_those_asked_for) {
   EXPECT_EQ(next_high_watermark(Offset(2), replicas, 3, false), Offset(2));
 }
 
-TEST(ReplicaRules, need_no_more_in_sync_than_there_were_before_copies_are_added) {
+TEST(ReplicaRules, keep_the_effective_min_isr_while_replicas_are_added) {
   EXPECT_EQ(effective_min_isr(2, 3, 0), 2U);
   EXPECT_EQ(effective_min_isr(2, 1, 0), 1U);
   EXPECT_EQ(effective_min_isr(2, 3, 2), 1U);
@@ -36,7 +36,7 @@ TEST(ReplicaRules, need_no_more_in_sync_than_there_were_before_copies_are_added)
   EXPECT_EQ(effective_min_isr(2, 2, 2), 1U);
 }
 
-TEST(ReplicaRules, begin_at_the_leaders_start_where_nothing_can_be_compared) {
+TEST(ReplicaRules, truncate_fully_where_nothing_can_be_compared) {
   EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(4), Offset(5)));
   EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(5), Offset(5)));
   EXPECT_FALSE(needs_full_truncation(Offset(5), Offset(5), Offset(5)));
@@ -53,7 +53,7 @@ LeaderEpochs known_from(const std::vector<int32_t>& records) {
 
 // Two logs were equal at first. Then came epochs that only one of them, or neither, saw. The follower must end up
 // with exactly the records that both have.
-TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
+TEST(ReplicaRules, truncate_a_log_where_it_diverges_from_the_leaders) {
   size_t retried = 0;
   for (uint64_t seed = 1; seed <= 2'000; ++seed) {
     Prng prng(seed);
@@ -92,7 +92,7 @@ TEST(ReplicaRules, cut_a_log_where_it_begins_to_differ_from_the_leaders) {
   EXPECT_GT(retried, 0U);
 }
 
-TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
+TEST(ReplicaRules, let_a_single_replica_wait_for_its_broker) {
   std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true}};
   LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
   on_broker_restart(partition, BrokerId(1), ShutdownKind::power_lost);
@@ -101,7 +101,7 @@ TEST(ReplicaRules, let_a_copy_wait_for_its_broker_if_there_is_no_other) {
 }
 
 // Every state within the bounds of each line was seen.
-TEST(ReplicaRules, keep_their_promises_in_every_order) {
+TEST(ReplicaRules, keep_their_invariants_in_every_order) {
   const replica_testing::NamedModel kModels[] = {
       {"a replicated topic", {}},
       {"a replicated topic, lost disks", {.disk_losses = true}},

@@ -28,7 +28,7 @@ TEST(Replication, keep_every_acknowledged_record) {
   EXPECT_GT(counts.durability_changes, kSeeds);
 }
 
-TEST(Replication, are_led_by_another_broker_when_the_leaders_log_is_damaged) {
+TEST(Replication, fails_over_when_the_leaders_log_is_damaged) {
   ReplicationWorld world(1, {});
   world.run(Duration::from_s(1));
   ASSERT_EQ(world.first_partition().leader, BrokerId(1));

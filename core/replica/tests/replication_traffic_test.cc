@@ -86,7 +86,7 @@ TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_
 }
 
 // The log is being written again after a failed sync when the replica is added.
-TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_was_not_ready) {
+TEST_F(ReplicationTrafficTest, serves_a_replica_that_was_added_while_the_log_was_not_ready) {
   world.create_topic("t", 1);
   const Replica& replica = world.ready("t");
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
@@ -103,7 +103,7 @@ TEST_F(ReplicationTrafficTest, begins_with_a_copy_that_was_added_while_the_log_w
 }
 
 // Before the response arrives, the controller may have added the follower and elected it.
-TEST_F(ReplicationTrafficTest, asks_whoever_it_wants_in_sync_whether_it_still_leads) {
+TEST_F(ReplicationTrafficTest, includes_the_pending_isr_in_a_leadership_check) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1});
   Replica& replica = world.ready("t");
@@ -152,7 +152,7 @@ TEST_F(ReplicationTrafficTest, lets_a_new_high_watermark_wait_for_the_next_recor
 }
 
 // So a follower that has confirmed a leadership check knows of all that was deleted before it.
-TEST_F(ReplicationTrafficTest, tells_a_new_log_start_together_with_the_next_question) {
+TEST_F(ReplicationTrafficTest, sends_a_new_log_start_together_with_the_next_leadership_check) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1, 2});
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -201,7 +201,7 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
   EXPECT_EQ(world.ready("t").state(), ReplicaState::following);
 }
 
-TEST_F(ReplicationTrafficTest, asks_less_and_less_often_while_the_leader_is_not_ready) {
+TEST_F(ReplicationTrafficTest, backs_off_while_the_leader_is_not_ready) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {2}, 2);
   world.ready("t");
