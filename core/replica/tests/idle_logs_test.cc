@@ -106,7 +106,7 @@ TEST(IdleLogs, is_interrupted_by_retention_and_resumed) {
   EXPECT_EQ(world.replicas().in_use_count(), 0U);
 }
 
-TEST(ReplicaManager, create_thousands_of_partitions_step_by_step_and_those_asked_for_at_once) {
+TEST(ReplicaManager, creates_thousands_of_partitions_step_by_step_and_requested_ones_at_once) {
   ReplicaWorld world(8, {.disk = {.files_open_max = 1'000}});
   world.create_topic("t", 3'000);
   EXPECT_LT(world.directory().partition_count(), 3'000U);

@@ -23,7 +23,7 @@ std::vector<std::string> folders(Disk& disk) {
   return names;
 }
 
-TEST(ReplicaManager, hold_nothing_in_memory_for_an_unused_partition) {
+TEST(ReplicaManager, holds_nothing_in_memory_for_an_unused_partition) {
   ReplicaWorld world(1);
   world.create_topic("t", 100);
   world.restart();
@@ -33,7 +33,7 @@ TEST(ReplicaManager, hold_nothing_in_memory_for_an_unused_partition) {
   EXPECT_EQ(world.replicas().in_use_count(), 1U);
 }
 
-TEST(ReplicaManager, keep_acknowledged_records_through_stops_and_crashes) {
+TEST(ReplicaManager, keeps_acknowledged_records_through_stops_and_crashes) {
   ReplicaWorld world(2);
   world.create_topic("t", 3);
   Values expected;
@@ -48,7 +48,7 @@ TEST(ReplicaManager, keep_acknowledged_records_through_stops_and_crashes) {
   }
 }
 
-TEST(ReplicaManager, delete_the_folders_of_a_deleted_topic) {
+TEST(ReplicaManager, deletes_the_directories_of_a_deleted_topic) {
   ReplicaWorld world(3);
   world.create_topic("t", 2);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -66,7 +66,7 @@ TEST(ReplicaManager, delete_the_folders_of_a_deleted_topic) {
   EXPECT_TRUE(folders(world.disk()).empty());
 }
 
-TEST(ReplicaManager, begin_empty_when_a_deleted_topic_is_created_again) {
+TEST(ReplicaManager, begins_empty_when_a_deleted_topic_is_created_again) {
   ReplicaWorld world(4);
   world.create_topic("t", 1);
   ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
@@ -82,7 +82,7 @@ TEST(ReplicaManager, begin_empty_when_a_deleted_topic_is_created_again) {
   EXPECT_EQ(world.values("t"), (Values{{0, "new"}}));
 }
 
-TEST(ReplicaManager, set_aside_partitions_that_the_metadata_does_not_know) {
+TEST(ReplicaManager, sets_aside_partitions_that_the_metadata_does_not_know) {
   ReplicaWorld world(5);
   const ImagePtr nothing = world.image;
   world.create_topic("t", 1);
@@ -101,7 +101,7 @@ TEST(ReplicaManager, set_aside_partitions_that_the_metadata_does_not_know) {
   EXPECT_EQ(folders(world.disk()).size(), 1U);
 }
 
-TEST(ReplicaManager, set_aside_a_log_of_another_topic_of_the_same_name) {
+TEST(ReplicaManager, sets_aside_a_log_of_another_topic_of_the_same_name) {
   for (const bool checkpoint_lost : {false, true}) {
     ReplicaWorld world(6);
     const ImagePtr nothing = world.image;
@@ -123,7 +123,7 @@ TEST(ReplicaManager, set_aside_a_log_of_another_topic_of_the_same_name) {
 }
 
 // The disk refused to rename the folder when the topic was deleted.
-TEST(ReplicaManager, set_aside_an_old_log_that_could_not_be_deleted) {
+TEST(ReplicaManager, sets_aside_an_old_log_that_could_not_be_deleted) {
   ReplicaWorld world(26);
   world.create_topic("t", 1);
   ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
@@ -140,7 +140,7 @@ TEST(ReplicaManager, set_aside_an_old_log_that_could_not_be_deleted) {
 }
 
 // The topic was deleted, created again and written to since the last checkpoint, which still has the old topic's id.
-TEST(ReplicaManager, trust_a_partitions_own_file_over_an_old_checkpoint) {
+TEST(ReplicaManager, trusts_a_partitions_own_file_over_an_old_checkpoint) {
   ReplicaWorld world(25);
   world.create_topic("t", 1);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
@@ -157,7 +157,7 @@ TEST(ReplicaManager, trust_a_partitions_own_file_over_an_old_checkpoint) {
   EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").trouble();
 }
 
-TEST(ReplicaManager, leave_the_metadata_log_alone) {
+TEST(ReplicaManager, leaves_the_metadata_log_alone) {
   ReplicaWorld world(7);
   const auto made = world.directory().create({"__cluster_metadata", PartitionIndex(0)}, Uuid{{1}},
                                              std::make_shared<const LogSettings>());
@@ -169,7 +169,7 @@ TEST(ReplicaManager, leave_the_metadata_log_alone) {
   EXPECT_EQ(world.directory().find({"__cluster_metadata", PartitionIndex(0)})->state(), LogState::dormant);
 }
 
-TEST(ReplicaManager, create_a_log_again_that_a_crash_took) {
+TEST(ReplicaManager, creates_a_log_again_that_a_crash_took) {
   ReplicaWorld world(8);
   world.create_topic("t", 1);
   world.crash();
@@ -179,7 +179,7 @@ TEST(ReplicaManager, create_a_log_again_that_a_crash_took) {
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}}));
 }
 
-TEST(ReplicaManager, spread_over_data_directories_by_count_unless_the_image_names_one) {
+TEST(ReplicaManager, spreads_over_data_directories_by_count_unless_the_image_names_one) {
   ReplicaWorld world(9, {.disk_count = 3});
   world.create_topic("t", 6);
   for (size_t index = 0; index < 3; ++index) EXPECT_EQ(world.directory(index).partition_count(), 2U);
@@ -200,7 +200,7 @@ TEST(ReplicaManager, spread_over_data_directories_by_count_unless_the_image_name
 }
 
 // It is on a disk that is not mounted, or lost. An empty log elsewhere would pass for the whole partition.
-TEST(ReplicaManager, make_no_log_for_a_partition_whose_directory_is_missing) {
+TEST(ReplicaManager, makes_no_log_for_a_partition_whose_directory_is_missing) {
   ReplicaWorld world(9, {.disk_count = 2});
   world.create_topic("t", 1, {}, Uuid{{7, 7}});
   EXPECT_EQ(world.directory(0).partition_count() + world.directory(1).partition_count(), 0U);
@@ -208,7 +208,7 @@ TEST(ReplicaManager, make_no_log_for_a_partition_whose_directory_is_missing) {
   EXPECT_EQ(world.lines.count_of("a data directory is missing"), 1U);
 }
 
-TEST(ReplicaManager, copy_a_partition_again_once_it_has_another_directory) {
+TEST(ReplicaManager, replicates_a_partition_again_once_it_has_another_directory) {
   ReplicaWorld world(9);
   world.create_topic("t", 1, {}, Uuid{{7, 7}});
   world.assign("t", 0, {1, 2}, {2}, 2, Uuid{{7, 7}});
@@ -223,7 +223,7 @@ TEST(ReplicaManager, copy_a_partition_again_once_it_has_another_directory) {
   EXPECT_EQ(world.replicas().in_use_count(), 1U);
 }
 
-TEST(ReplicaManager, apply_changed_settings) {
+TEST(ReplicaManager, applies_changed_settings) {
   ReplicaWorld world(10);
   world.create_topic("t", 1, {{"ottla.durability", "replicated"}});
   world.create_topic("u", 1);
@@ -250,14 +250,14 @@ TEST(ReplicaManager, apply_changed_settings) {
   EXPECT_EQ(world.ready("u").log().settings().retention_size, 500);
 }
 
-TEST(ReplicaManager, ignore_unknown_settings) {
+TEST(ReplicaManager, ignores_unknown_settings) {
   ReplicaWorld world(11);
   world.create_topic("t", 1, {{"of.a.later.release", "1"}, {"retention.bytes", "7"}});
   EXPECT_EQ(world.ready("t").log().settings().retention_size, 7);
   EXPECT_EQ(world.lines.count_of("ignored a topic setting"), 1U);
 }
 
-TEST(ReplicaManager, create_a_log_as_soon_as_a_full_disk_has_room) {
+TEST(ReplicaManager, creates_a_log_as_soon_as_a_full_disk_has_room) {
   ReplicaWorld world(12);
   world.settle();
   world.disk().set_capacity(0);
@@ -268,7 +268,7 @@ TEST(ReplicaManager, create_a_log_as_soon_as_a_full_disk_has_room) {
   EXPECT_TRUE(world.append("t", 0, {"a"}).ok());
 }
 
-TEST(ReplicaManager, load_a_log_again_after_a_passing_error) {
+TEST(ReplicaManager, loads_a_log_again_after_a_passing_error) {
   ReplicaWorld world(13);
   world.create_topic("t", 1);
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
@@ -287,7 +287,7 @@ TEST(ReplicaManager, load_a_log_again_after_a_passing_error) {
 }
 
 // The metadata log lives in the first directory and has to be recovered before there is an image.
-TEST(ReplicaManager, run_the_directories_and_leave_partitions_alone_before_the_first_image) {
+TEST(ReplicaManager, runs_the_directories_and_leaves_partitions_alone_before_the_first_image) {
   ReplicaWorld world(14);
   world.create_topic("t", 1, {{"retention.ms", "1000"}});
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());

@@ -63,7 +63,7 @@ TEST(Replica, syncs_a_replicated_topic_only_with_a_checkpoint) {
   EXPECT_EQ(world.find("t")->high_watermark(), Offset(2));
 }
 
-TEST(ReplicaManager, sync_replicated_topics_before_too_many_files_are_open) {
+TEST(ReplicaManager, syncs_replicated_topics_before_too_many_files_are_open) {
   ReplicaWorld world(22);
   world.create_topic("t", 400, {{"ottla.durability", "replicated"}});
   const size_t most = LogDirectoryOptions().unsynced_files_max + 2;

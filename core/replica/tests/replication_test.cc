@@ -9,7 +9,7 @@
 namespace ottla::replica_testing {
 namespace {
 
-TEST(Replication, keep_every_acknowledged_record) {
+TEST(Replication, keeps_every_acknowledged_record) {
   ReplicationCounts counts;
   constexpr uint64_t kSeeds = 100;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
