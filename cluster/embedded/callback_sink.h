@@ -1,4 +1,4 @@
-// Passes log lines to a function, one at a time, from whichever thread they come.
+// Passes log lines to a function, one at a time, from any thread.
 #pragma once
 
 #include <atomic>

@@ -9,11 +9,11 @@
 #include "cluster/embedded/ephemeral_directory.h"
 #include "cluster/embedded/loop_thread.h"
 #include "cluster/net/job_threads.h"
+#include "cluster/node/config/data_directory.h"
 #include "cluster/node/config/divide_settings.h"
 #include "cluster/node/local/local_nodes.h"
-#include "cluster/node/log_line.h"
 #include "cluster/node/local/under_replicated.h"
-#include "cluster/node/config/data_directory.h"
+#include "cluster/node/log_line.h"
 #include "cluster/node/security/secure_files.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -25,11 +25,11 @@ namespace ottla {
 namespace {
 
 constexpr size_t kJobThreads = 2;  // one for syncs and one for reads
-// Longest time that close() waits for clients that do not read their answers. It is short, because these clients belong
-// to the same program. Acknowledged records are synced in any case.
+// Longest time that close() waits for clients that do not read their responses. It is short, because these clients
+// belong to the same program. Acknowledged records are synced in any case.
 constexpr Duration kDrainMax = Duration::from_ms(50);
 
-bool is_said(const SettingValues& settings, std::string_view name) {
+bool is_configured(const SettingValues& settings, std::string_view name) {
   return settings.origin(name) == SettingOrigin::start;
 }
 
@@ -94,11 +94,11 @@ struct EmbeddedCluster::Parts {
 };
 
 Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
-  if (is_said(settings, settings::kLogDirs.name) || is_said(settings, "log.dir")) return {};
+  if (is_configured(settings, settings::kLogDirs.name) || is_configured(settings, "log.dir")) return {};
   auto made = EphemeralDirectory::make();
   if (!made.ok()) return Failure(ClusterError{code_of(made.error().cause), made.error().text});
   directory.emplace(std::move(*made));
-  // Several nodes make folders of their own.
+  // With several nodes, each creates its own subdirectory.
   const std::string data = directory->path() + (node_count == 1 ? "/" + node_folder(1) : "");
   const auto set = settings.set(settings::kLogDirs.name, data, SettingOrigin::start);
   // A comma in TMPDIR would split the path into two directories.
@@ -134,7 +134,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
         options.ephemeral = true;
         options.open_disk = open_without_syncs;
       }
-      if (secure) secure->lend_to(options);
+      if (secure) secure->apply_to(options);
       auto started = LocalNodes::start(loop, options, node_count);
       if (!started.ok()) {
         if (secure) secure->undo();
@@ -164,8 +164,8 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_node(size_t number) {
     started = true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     const std::vector<Node*> running = nodes->nodes();
-    const auto awake = std::count_if(running.begin(), running.end(), [](const Node* node) { return !node->paused(); });
-    const bool may_wait = static_cast<size_t>(awake) * 2 > nodes->count() && !nodes->network().has_cuts();
+    const auto active = std::count_if(running.begin(), running.end(), [](const Node* node) { return !node->paused(); });
+    const bool may_wait = static_cast<size_t>(active) * 2 > nodes->count() && !nodes->network().has_cuts();
     return failure.has_value() || !may_wait || nodes->ready();
   });
   if (failure) return Failure(std::move(*failure));
@@ -174,14 +174,14 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_node(size_t number) {
 
 Result<void, ClusterError> EmbeddedCluster::Parts::stop_nodes() {
   std::optional<ClusterError> failure;
-  bool asked = false;
+  bool is_stopping = false;
   thread->run_until([&](Loop&) {
     if (nodes == nullptr) return true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     // Nodes in a temporary directory need not stop cleanly, and one that has failed cannot.
     if (!directory && !failure) {
-      if (!asked) nodes->stop(kDrainMax);
-      asked = true;
+      if (!is_stopping) nodes->stop(kDrainMax);
+      is_stopping = true;
       if (!nodes->stopped()) return false;
     }
     nodes.reset();
@@ -216,7 +216,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
 
 Result<void, ClusterError> EmbeddedCluster::start() {
   OTTLA_TRY_DONE(parts_->choose_directory());
-  if (SecureFiles::are_wanted(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
+  if (SecureFiles::is_enabled(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
   SettingList directories = parts_->settings.get(settings::kLogDirs);
   data_directory_ = absolute(directories.next().value_or(""));
   try {
@@ -293,11 +293,11 @@ Result<void, ClusterError> EmbeddedCluster::change(
 }
 
 Result<EmbeddedCluster::NodeState, ClusterError> EmbeddedCluster::node_state(int32_t number) {
-  NodeState state = NodeState::runs;
+  NodeState state = NodeState::running;
   OTTLA_TRY_DONE(change([&](const LocalNodes& nodes) -> Result<void, ClusterError> {
     OTTLA_TRY(const size_t found, find_number(nodes, number));
     const Node* node = nodes.node(found);
-    state = node == nullptr ? NodeState::killed : node->paused() ? NodeState::paused : NodeState::runs;
+    state = node == nullptr ? NodeState::killed : node->paused() ? NodeState::paused : NodeState::running;
     return {};
   }));
   return state;

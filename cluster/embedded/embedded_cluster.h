@@ -45,27 +45,27 @@ class EmbeddedCluster {
   // waits for the callback.
   [[nodiscard]] bool is_logging_here() const { return sink_.is_calling_here(); }
 
-  // --- One node, by its number from 1 on
-  enum class NodeState : uint8_t { runs, paused, killed };
+  // --- One node. Nodes are numbered from 1
+  enum class NodeState : uint8_t { running, paused, killed };
   Result<NodeState, ClusterError> node_state(int32_t number);
-  // Ends it as kill -9 ends a process.
+  // Kills the node, like kill -9.
   Result<void, ClusterError> kill_node(int32_t number);
-  // Starts it again, with its data and at its port. Returns when it serves clients, or at once if most nodes are still
-  // missing or a link is cut.
+  // Restarts the node with its data and its port. Returns when it serves clients, or at once if a majority of the nodes
+  // is not running or a link is cut.
   Result<void, ClusterError> start_node(int32_t number);
-  // A paused node does nothing, as a process that was stopped by a signal.
+  // A paused node does nothing, like a process after SIGSTOP.
   Result<void, ClusterError> pause_node(int32_t number);
   Result<void, ClusterError> resume_node(int32_t number);
 
-  // --- The link between two nodes. Clients reach both all the same.
+  // --- The link between two nodes. Clients still reach both nodes
   Result<void, ClusterError> cut_link(int32_t one, int32_t other);
   Result<void, ClusterError> heal_link(int32_t one, int32_t other);
 
-  // Names a partition that lacks a copy, and says why; empty if all copies are in sync.
+  // Names an under-replicated partition and the reason; empty if all replicas are in the ISR.
   std::string under_replicated_partition();
 
-  // With a permanent directory, answers the requests that have begun and syncs all data. With a temporary one, just
-  // ends. The cluster is closed even when this fails. Call it once.
+  // With a permanent directory, completes the requests in progress and syncs all data. With a temporary one, stops at
+  // once. The cluster is closed even when this fails. Call it once.
   Result<void, ClusterError> close();
 
  private:

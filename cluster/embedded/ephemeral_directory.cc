@@ -30,8 +30,8 @@ Failure<Error> failed(const std::string& path, const IoError& cause) {
 }
 
 std::string parent_directory() {
-  const char* said = ::getenv("TMPDIR");
-  return said != nullptr && *said != '\0' ? said : "/tmp";
+  const char* tmpdir = ::getenv("TMPDIR");
+  return tmpdir != nullptr && *tmpdir != '\0' ? tmpdir : "/tmp";
 }
 
 // Locks the directory; nothing when it is in use or cannot be opened.

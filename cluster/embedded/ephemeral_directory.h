@@ -1,7 +1,7 @@
 // A directory that is deleted with its owner: ottla-cluster-XXXXXX under TMPDIR or /tmp. A lock (flock) on the
 // directory itself shows that it is in use. The system releases the lock when the process ends, however it ends. So
 // make() can first remove the directories that killed processes left behind, and never touches one that is in use. Such
-// directories contain the file ".ottla-ephemeral", because a person's own directory might have a similar name.
+// directories contain the file ".ottla-ephemeral", because a user's own directory might have a similar name.
 //
 // Between its creation and its locking a new directory looks abandoned, and another process may remove it. make()
 // notices that and creates another one.

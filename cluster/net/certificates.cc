@@ -13,8 +13,8 @@ namespace ottla {
 namespace {
 
 constexpr long kDay = 24L * 3600;
-constexpr int kAuthorityDays = 100 * 365;
-constexpr int kNodeDays = 99 * 365;
+constexpr int kCaValidityDays = 100 * 365;
+constexpr int kNodeValidityDays = 99 * 365;
 
 std::string pem_of(const X509* certificate) {
   const SslMemory text;
@@ -27,7 +27,7 @@ std::string pem_of(const EVP_PKEY* key) {
              : "";
 }
 
-// Says in a certificate what it is good for.
+// Adds an X.509 extension to a certificate.
 bool add(X509* to, X509* issuer, int what, const std::string& value) {
   const OpenSsl& ssl = OpenSsl::get();
   X509V3_CTX context;
@@ -37,15 +37,15 @@ bool add(X509* to, X509* issuer, int what, const std::string& value) {
   return extension != nullptr && ssl.X509_add_ext(to, extension.get(), -1) == 1;
 }
 
-struct Wanted {
+struct CertificateSpec {
   std::string name;
-  std::string uses{};   // empty: it is an authority, which vouches for itself
-  std::string names{};  // by which it is called
+  std::string uses{};   // extended key usage; empty: a self-signed CA
+  std::string names{};  // subject alternative names
   int days = 0;
 };
 
-Result<std::string, std::string> certify(const std::string& authority, const std::string& public_key,
-                                         const Wanted& wanted) {
+Result<std::string, std::string> issue_certificate(const std::string& authority, const std::string& public_key,
+                                                   const CertificateSpec& wanted) {
   OTTLA_TRY_DONE(OpenSsl::load());
   const OpenSsl& ssl = OpenSsl::get();
   const auto& [name, uses, names, days] = wanted;
@@ -58,7 +58,7 @@ Result<std::string, std::string> certify(const std::string& authority, const std
   if (issuer_key == nullptr || (issuer == nullptr) != uses.empty())
     return Failure(std::string("the authority cannot be read"));
   X509_NAME* subject = ssl.X509_get_subject_name(made.get());
-  constexpr size_t kNameMax = 64;  // longer ones are not allowed here; the list of names has them whole
+  constexpr size_t kNameMax = 64;  // the limit for a common name; the alternative names are not shortened
   const std::string short_name = name.substr(0, kNameMax);
   const auto* text = reinterpret_cast<const unsigned char*>(short_name.c_str());
   uint64_t number = 0;
@@ -72,17 +72,17 @@ Result<std::string, std::string> certify(const std::string& authority, const std
   // The clocks of clients may be behind.
   ssl.X509_gmtime_adj(ssl.X509_getm_notBefore(made.get()), -kDay);
   ssl.X509_gmtime_adj(ssl.X509_getm_notAfter(made.get()), days * kDay);
-  X509* vouches = issuer == nullptr ? made.get() : issuer.get();
-  is_good = is_good && add(made.get(), vouches, NID_subject_key_identifier, "hash");
+  X509* signer = issuer == nullptr ? made.get() : issuer.get();
+  is_good = is_good && add(made.get(), signer, NID_subject_key_identifier, "hash");
   if (issuer == nullptr) {
-    is_good = is_good && add(made.get(), vouches, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
-              add(made.get(), vouches, NID_key_usage, "critical,keyCertSign,cRLSign");
+    is_good = is_good && add(made.get(), signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+              add(made.get(), signer, NID_key_usage, "critical,keyCertSign,cRLSign");
   } else {
-    is_good = is_good && add(made.get(), vouches, NID_basic_constraints, "critical,CA:FALSE") &&
-              add(made.get(), vouches, NID_key_usage, "critical,digitalSignature") &&
-              add(made.get(), vouches, NID_ext_key_usage, uses) &&
-              add(made.get(), vouches, NID_authority_key_identifier, "keyid") &&
-              (names.empty() || add(made.get(), vouches, NID_subject_alt_name, names));
+    is_good = is_good && add(made.get(), signer, NID_basic_constraints, "critical,CA:FALSE") &&
+              add(made.get(), signer, NID_key_usage, "critical,digitalSignature") &&
+              add(made.get(), signer, NID_ext_key_usage, uses) &&
+              add(made.get(), signer, NID_authority_key_identifier, "keyid") &&
+              (names.empty() || add(made.get(), signer, NID_subject_alt_name, names));
   }
   if (!is_good || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
     ssl.ERR_clear_error();
@@ -105,7 +105,7 @@ Result<KeyPair, std::string> make_key_pair() {
 Result<std::string, std::string> make_authority(const std::string& name) {
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
-            certify(keys.private_key, keys.public_key, {.name = name, .days = kAuthorityDays}));
+            issue_certificate(keys.private_key, keys.public_key, {.name = name, .days = kCaValidityDays}));
   return certificate + keys.private_key;
 }
 
@@ -117,7 +117,7 @@ Result<void, std::string> check_host_name(const std::string& name) {
 }
 
 Result<std::string, std::string> issue_server_certificate(const std::string& authority, const std::string& public_key,
-                                                const std::vector<std::string>& names, int days) {
+                                                          const std::vector<std::string>& names, int days) {
   if (names.empty() || names.size() > limits::kCertificateNamesMax)
     return Failure("a certificate needs 1 to " + std::to_string(limits::kCertificateNamesMax) + " names");
   std::string list;
@@ -125,12 +125,14 @@ Result<std::string, std::string> issue_server_certificate(const std::string& aut
     OTTLA_TRY_DONE(check_host_name(name));
     list += (list.empty() ? "" : ",") + std::string(is_ip_address(name) ? "IP:" : "DNS:") + name;
   }
-  return certify(authority, public_key, {.name = names.front(), .uses = "serverAuth", .names = list, .days = days});
+  return issue_certificate(authority, public_key,
+                           {.name = names.front(), .uses = "serverAuth", .names = list, .days = days});
 }
 
 Result<std::string, std::string> issue_node_certificate(const std::string& authority, const std::string& public_key,
-                                              const std::string& name) {
-  return certify(authority, public_key, {.name = name, .uses = "serverAuth,clientAuth", .days = kNodeDays});
+                                                        const std::string& name) {
+  return issue_certificate(authority, public_key,
+                           {.name = name, .uses = "serverAuth,clientAuth", .days = kNodeValidityDays});
 }
 
 Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
@@ -143,7 +145,7 @@ Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
     return Failure(std::string("expects a certificate in PEM"));
   }
   return CertificateInfo{pem_of(read.get()), subject_of(read.get()), fingerprint_of(read.get()),
-                          Duration::from_s(int64_t{days} * kDay + seconds)};
+                         Duration::from_s(int64_t{days} * kDay + seconds)};
 }
 
 Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password) {

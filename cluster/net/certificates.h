@@ -1,4 +1,4 @@
-// Makes certificates, so that nobody has to, and reads those of others. Texts are PEM.
+// Issues and reads X.509 certificates. All texts are PEM.
 #pragma once
 
 #include <string>
@@ -15,16 +15,16 @@ struct KeyPair {
 };
 Result<KeyPair, std::string> make_key_pair();
 
-// An authority is its certificate, followed by its private key. It vouches for others, for a hundred years.
+// Returns the certificate of a new CA, followed by its private key. It is valid for a hundred years.
 Result<std::string, std::string> make_authority(const std::string& name);
-// Whether a name or address can stand in a certificate.
+// Whether a name or address can be used in a certificate.
 Result<void, std::string> check_host_name(const std::string& name);
-// For a server that clients call by these names or addresses.
+// For a server that clients reach at these names or addresses.
 Result<std::string, std::string> issue_server_certificate(const std::string& authority, const std::string& public_key,
-                                                const std::vector<std::string>& names, int days);
+                                                          const std::vector<std::string>& names, int days);
 // For both ends of links between nodes, for 99 years.
 Result<std::string, std::string> issue_node_certificate(const std::string& authority, const std::string& public_key,
-                                              const std::string& name);
+                                                        const std::string& name);
 
 struct CertificateInfo {
   std::string pem;  // the certificate alone
@@ -32,10 +32,10 @@ struct CertificateInfo {
   std::string fingerprint;
   Duration time_left;
 };
-// Of the first certificate in a text.
+// Reads the first certificate in a text.
 Result<CertificateInfo, std::string> read_certificate(const std::string& text);
 
-// What a key store or trust store holds, which may be PEM already, or PKCS12. The error for JKS says how to convert it.
+// Converts a key store or trust store in PEM or PKCS12 to PEM. The error for JKS says how to convert it.
 Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password);
 
 }  // namespace ottla

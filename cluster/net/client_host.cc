@@ -53,7 +53,7 @@ Client::Options ClientHost::with_entropy(Client::Options options) {
 }
 
 template <class Call>
-auto ClientHost::outside(Call&& call) {
+auto ClientHost::unlocked(Call&& call) {
   if (sharing_ == nullptr) return call();
   sharing_->release_lock();
   auto result = call();
@@ -92,10 +92,10 @@ void ClientHost::perform() {
 }
 
 void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) {
-  // A name server may take seconds to answer.
-  const auto address = outside([&] { return look_up(endpoint.host, endpoint.port); });
+  // A name server may take seconds to respond.
+  const auto address = unlocked([&] { return look_up(endpoint.host, endpoint.port); });
   if (!address.ok()) return fail_to_connect(id, endpoint, address.error().text);
-  auto socket = connect_to(*address, kSilenceMax);
+  auto socket = connect_to(*address, kKeepaliveTimeout);
   if (!socket.ok()) return fail_to_connect(id, endpoint, std::strerror(socket.error()));
   const auto& wanted = client_.network().encryption();
   if (wanted && tls_ == nullptr) {
@@ -107,26 +107,26 @@ void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) 
 }
 
 void ClientHost::wait(Instant until) {
-  std::vector<pollfd> looks;
+  std::vector<pollfd> polled;
   std::vector<ClientConnectionId> ids;
   for (const auto& [id, socket] : sockets_) {
     const bool writes = socket.connecting ? socket.writes_next : !socket.output.empty();
-    looks.push_back({socket.descriptor.number(), static_cast<short>(writes ? POLLIN | POLLOUT : POLLIN), 0});
+    polled.push_back({socket.descriptor.number(), static_cast<short>(writes ? POLLIN | POLLOUT : POLLIN), 0});
     ids.push_back(id);
   }
   // Rounded up, since a turn before the deadline would do nothing.
   const Duration left = std::max(until - monotonic_now(), Duration());
   const int64_t ms = std::min<int64_t>((left + Duration::from_ns(999'999)).ms(), 1000);
-  const int found = sharing_ != nullptr ? sharing_->sleep(looks, static_cast<int>(ms))
-                                        : ::poll(looks.data(), looks.size(), static_cast<int>(ms));
+  const int found = sharing_ != nullptr ? sharing_->sleep(polled, static_cast<int>(ms))
+                                        : ::poll(polled.data(), polled.size(), static_cast<int>(ms));
   if (found <= 0) return;
   client_.tick(monotonic_now());
   for (size_t at = 0; at < ids.size(); ++at) {
-    if (looks[at].revents != 0) look_at(ids[at], looks[at].revents);
+    if (polled[at].revents != 0) handle_events(ids[at], polled[at].revents);
   }
 }
 
-void ClientHost::look_at(ClientConnectionId id, short events) {
+void ClientHost::handle_events(ClientConnectionId id, short events) {
   const auto at = sockets_.find(id);
   if (at == sockets_.end()) return;
   if (at->second.connecting && !finish_connecting(id, at->second)) return;
@@ -141,30 +141,30 @@ bool ClientHost::continue_handshake(ClientConnectionId id, Socket& socket) {
   if (outcome == Outcome::done) return true;
   socket.writes_next = outcome == Outcome::wants_write;
   if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) {
-    std::string why = "TLS: " + socket.tls->trouble();
+    std::string why = "TLS: " + socket.tls->error();
     if (why.ends_with("local issuer certificate"))
-      why += "; ssl.truststore.location must name its authority, which a secure node keeps in ottla.secure/trust.pem";
+      why += "; ssl.truststore.location must name its CA, which a secure node keeps in ottla.secure/trust.pem";
     fail_to_connect(id, ClientEndpoint(socket.endpoint), why);
   }
   return false;
 }
 
 bool ClientHost::finish_connecting(ClientConnectionId id, Socket& socket) {
-  if (socket.tls != nullptr) return continue_handshake(id, socket) && begin_talking(id, socket);
+  if (socket.tls != nullptr) return continue_handshake(id, socket) && on_connected(id, socket);
   int error = 0;
   socklen_t size = sizeof(error);
   if (::getsockopt(socket.descriptor.number(), SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0) {
     fail_to_connect(id, ClientEndpoint(socket.endpoint), std::strerror(error));
     return false;
   }
-  if (tls_ == nullptr) return begin_talking(id, socket);
+  if (tls_ == nullptr) return on_connected(id, socket);
   socket.tls = tls_->connect(socket.descriptor.number(), socket.endpoint.host);
-  return continue_handshake(id, socket) && begin_talking(id, socket);
+  return continue_handshake(id, socket) && on_connected(id, socket);
 }
 
-bool ClientHost::begin_talking(ClientConnectionId id, Socket& socket) {
-  trouble_.clear();
-  troubles_.erase(socket.endpoint);
+bool ClientHost::on_connected(ClientConnectionId id, Socket& socket) {
+  connect_error_.clear();
+  connect_errors_.erase(socket.endpoint);
   socket.connecting = false;
   client_.network().connected(id);
   return true;
@@ -178,11 +178,11 @@ int64_t ClientHost::receive(Socket& socket) {
   }
   size_t size = 0;
   while (size < buffer_.size()) {
-    const TlsSession::Moved moved = socket.tls->read(std::span(buffer_).subspan(size));
-    size += moved.size;
-    if (moved.outcome == TlsSession::Outcome::done) continue;
+    const TlsSession::Transfer transfer = socket.tls->read(std::span(buffer_).subspan(size));
+    size += transfer.size;
+    if (transfer.outcome == TlsSession::Outcome::done) continue;
     const bool waits =
-        moved.outcome == TlsSession::Outcome::wants_read || moved.outcome == TlsSession::Outcome::wants_write;
+        transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write;
     if (size == 0 && waits) return errno = EAGAIN, -1;
     break;
   }
@@ -193,14 +193,14 @@ void ClientHost::read_from(ClientConnectionId id) {
   Socket& socket = sockets_.at(id);
   while (true) {
     int error = 0;
-    const int64_t size = outside([&] {
+    const int64_t size = unlocked([&] {
       const int64_t received = receive(socket);
       error = errno;
       return received;
     });
-    // With TLS 1.3 a client hears only now that the broker refuses its certificate.
-    if (size == 0 && socket.tls != nullptr && socket.tls->trouble().find("alert") != std::string::npos) {
-      return fail_to_connect(id, ClientEndpoint(socket.endpoint), "TLS: " + socket.tls->trouble());
+    // With TLS 1.3 a client learns only now that the broker rejects its certificate.
+    if (size == 0 && socket.tls != nullptr && socket.tls->error().find("alert") != std::string::npos) {
+      return fail_to_connect(id, ClientEndpoint(socket.endpoint), "TLS: " + socket.tls->error());
     }
     if (size == 0 || (size < 0 && error != EAGAIN)) return lose(id);
     if (size < 0) return;
@@ -215,7 +215,7 @@ bool ClientHost::send_to(Socket& socket) {
     return socket.tls != nullptr ? socket.output.send(*socket.tls, SIZE_MAX)
                                  : socket.output.send(socket.descriptor.number(), SIZE_MAX);
   };
-  return outside([&] { return send().state; }) != OutputQueue::State::broken;
+  return unlocked([&] { return send().state; }) != OutputQueue::State::broken;
 }
 
 void ClientHost::lose(ClientConnectionId id) {
@@ -224,8 +224,8 @@ void ClientHost::lose(ClientConnectionId id) {
 }
 
 void ClientHost::fail_to_connect(ClientConnectionId id, const ClientEndpoint& endpoint, std::string why) {
-  troubles_[endpoint] = why;
-  trouble_ = std::move(why);
+  connect_errors_[endpoint] = why;
+  connect_error_ = std::move(why);
   lose(id);
 }
 

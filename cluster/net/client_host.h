@@ -1,5 +1,5 @@
 // Drives a Client (core/client) on its own sockets, in the thread that waits for it. This suits programs that do one
-// thing after another, such as the verbs of `ottla` and tests.
+// thing after another, such as the commands of `ottla` and tests.
 //
 //   ClientHost host(client);
 //   host.run_until([&] { return created.has_value(); }, Duration::from_s(10));
@@ -21,7 +21,7 @@ namespace ottla {
 
 class ClientHost {
  public:
-  // For programs whose threads share the client: lets the others in while the system works for this one.
+  // For programs whose threads share the client: releases their lock while this thread is in a system call.
   class Sharing {
    public:
     virtual ~Sharing() = default;
@@ -32,39 +32,40 @@ class ClientHost {
   };
 
   explicit ClientHost(Client& client, Sharing* sharing = nullptr);
-  // Adds the system's entropy, which a client needs to log in.
+  // Adds the system's entropy, which a client needs for SASL.
   static Client::Options with_entropy(Client::Options options);
 
-  // Takes turns until `done` says so after one of them. Returns false when `limit` passes first.
+  // Takes turns until `done` returns true after one of them. Returns false when `limit` passes first.
   bool run_until(const std::function<bool()>& done, Duration limit);
-  // Why the last attempt to connect failed, as the system says it; empty if none has failed since one succeeded.
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  // Why the last attempt to connect failed, as the system reports it; empty if none has failed since one succeeded.
+  [[nodiscard]] const std::string& connect_error() const { return connect_error_; }
   // The same for each address where the last attempt failed.
-  [[nodiscard]] const std::map<ClientEndpoint, std::string>& troubles() const { return troubles_; }
+  [[nodiscard]] const std::map<ClientEndpoint, std::string>& connect_errors() const { return connect_errors_; }
 
  private:
   static constexpr size_t kReadMax = size_t{256} * 1024;
-  static constexpr Duration kSilenceMax = Duration::from_s(10);  // of a machine, before its connections break
+  static constexpr Duration kKeepaliveTimeout =
+      Duration::from_s(10);  // until the connections to an unresponsive host break
   struct Socket {
     FileDescriptor descriptor;
     ClientEndpoint endpoint;
-    bool connecting = true;  // or shaking hands
+    bool connecting = true;  // or in the TLS handshake
     OutputQueue output;
     std::unique_ptr<TlsSession> tls{};  // null: plain text
     bool writes_next = true;            // what the connection or its handshake waits for
   };
   using Sockets = std::map<ClientConnectionId, Socket>;
 
-  // What `call` returns. Others may use the client during the call, but not this object.
+  // Returns what `call` returns. Other threads may use the client during the call, but not this object.
   template <class Call>
-  auto outside(Call&& call);
+  auto unlocked(Call&& call);
   void perform();
   void connect(ClientConnectionId id, const ClientEndpoint& endpoint);
   void wait(Instant until);
-  void look_at(ClientConnectionId id, short events);
+  void handle_events(ClientConnectionId id, short events);
   bool finish_connecting(ClientConnectionId id, Socket& socket);
   bool continue_handshake(ClientConnectionId id, Socket& socket);
-  bool begin_talking(ClientConnectionId id, Socket& socket);
+  bool on_connected(ClientConnectionId id, Socket& socket);
   int64_t receive(Socket& socket);
   void read_from(ClientConnectionId id);
   bool send_to(Socket& socket);
@@ -76,8 +77,8 @@ class ClientHost {
   Sockets sockets_;
   std::vector<uint8_t> buffer_;
   std::shared_ptr<TlsClient> tls_;
-  std::string trouble_;
-  std::map<ClientEndpoint, std::string> troubles_;
+  std::string connect_error_;
+  std::map<ClientEndpoint, std::string> connect_errors_;
   Sharing* const sharing_;
 };
 

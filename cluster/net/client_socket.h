@@ -10,7 +10,7 @@ namespace ottla {
 
 class ClientSocket final : public StreamSocket {
  public:
-  // Called when there is something to read or room to send again.
+  // Called when there is something to read, or space in the send buffer again.
   class Owner {
    public:
     virtual void became_ready(ClientSocket& connection) = 0;
@@ -35,9 +35,9 @@ class ClientSocket final : public StreamSocket {
   bool reading_stopped = false;
   bool closing = false;        // the connection ends once everything is sent
   bool scheduled = false;      // it is in the owner's list of connections with work
-  bool shakes_hands = false;   // its TLS handshake is not finished
-  bool may_be_peer = false;    // its first bytes will say whether it comes from another node
-  bool is_beyond_cap = false;  // it may stay only if it comes from another node
+  bool in_handshake = false;   // its TLS handshake is not finished
+  bool may_be_peer = false;    // its first bytes will show whether it comes from another node
+  bool is_over_quota = false;  // it may stay only if it comes from another node
 
  private:
   void became_ready() override { owner_.became_ready(*this); }

@@ -16,7 +16,7 @@ void ConnectionQuotas::Counter::add(Instant now) {
   ++in_window;
 }
 
-Instant ConnectionQuotas::Counter::room_at(int64_t open_max, int64_t rate_max, Instant now) const {
+Instant ConnectionQuotas::Counter::available_at(int64_t open_max, int64_t rate_max, Instant now) const {
   if (open >= open_max) return Instant::never();
   const bool counts = now - window_start < kWindow;
   return counts && in_window >= std::max<int64_t>(rate_max, 1) ? window_start + kWindow : now;
@@ -24,13 +24,15 @@ Instant ConnectionQuotas::Counter::room_at(int64_t open_max, int64_t rate_max, I
 
 Instant ConnectionQuotas::may_accept_at(std::string_view listener, Instant now) const {
   if (settings_ == nullptr) return now;
-  const Instant room = all_.room_at(settings_->get(settings::kMaxConnections),
-                                    settings_->get(settings::kMaxConnectionCreationRate), now);
+  const Instant available = all_.available_at(settings_->get(settings::kMaxConnections),
+                                              settings_->get(settings::kMaxConnectionCreationRate), now);
   const auto at = listeners_.find(listener);
-  if (at == listeners_.end()) return room;
-  // If the listener has no limit of its own, get() returns the node's. That one allows no less than `room` does.
-  return std::max(room, at->second.room_at(settings_->get(settings::kMaxConnections, listener),
-                                           settings_->get(settings::kMaxConnectionCreationRate, listener), now));
+  if (at == listeners_.end()) return available;
+  // If the listener has no limit of its own, get() returns the node's. That one allows no less than the node-wide check
+  // does.
+  return std::max(available,
+                  at->second.available_at(settings_->get(settings::kMaxConnections, listener),
+                                          settings_->get(settings::kMaxConnectionCreationRate, listener), now));
 }
 
 bool ConnectionQuotas::count_opened(std::string_view listener, const std::string& address, Instant now) {

@@ -1,11 +1,12 @@
 // Kafka's limits on how many connections there may be and how fast new ones may come. They are read from the node's
 // settings at each new connection, since they may change while the node runs.
 //
-//   max.connections                     for the node, and for a listener by its prefix; a new client waits for a place
+//   max.connections                     for the node, and for a listener by its prefix; a new client waits for a free slot
 //   max.connections.per.ip(.overrides)  for one address; a new client is refused
 //   max.connection.creation.rate        per second, for the node and for a listener; a new client waits
 //
-// The nodes of a secure cluster call at its TLS listeners. So a client beyond max.connections is refused there at once.
+// The nodes of a secure cluster connect to its TLS listeners. So a client beyond max.connections is rejected there at
+// once.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +41,7 @@ class ConnectionQuotas {
     int64_t in_window = 0;
 
     void add(Instant now);
-    [[nodiscard]] Instant room_at(int64_t open_max, int64_t rate_max, Instant now) const;
+    [[nodiscard]] Instant available_at(int64_t open_max, int64_t rate_max, Instant now) const;
   };
   [[nodiscard]] int64_t address_max(std::string_view address) const;
 

@@ -8,18 +8,18 @@
 namespace ottla {
 
 Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink)
-    : loop_(loop), handler_(handler), sink_(sink), caps_(settings), submitter_(threads, [&loop] { loop.wake(); }) {
+    : loop_(loop), handler_(handler), sink_(sink), quotas_(settings), submitter_(threads, [&loop] { loop.wake(); }) {
   loop_.join(*this);
 }
 
 Host::~Host() { loop_.leave(*this); }
 
 void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
-                  ListenerSecurity guard) {
+                  ListenerSecurity security) {
   listener_names_.emplace(id.value(), name);
   listeners_.push_back(std::make_unique<Listener>(id, std::move(name), std::move(socket), options, loop_.port(),
                                                   [this] { poked_ = true; }));
-  listeners_.back()->guard = std::move(guard);
+  listeners_.back()->security = std::move(security);
   poked_ = true;
 }
 
@@ -38,7 +38,7 @@ HostCounts Host::counts() const {
 
 bool Host::wants_turn() const {
   if (paused_) return false;
-  return poked_ || !scheduled_.empty() || !shaking_.empty() || submitter_.any_finished() ||
+  return poked_ || !scheduled_.empty() || !handshaking_.empty() || submitter_.any_finished() ||
          (peers_ != nullptr && peers_->has_events());
 }
 
@@ -68,7 +68,7 @@ void Host::turn(Instant now) {
     serve(*connection);
   }
   serving_.clear();
-  continue_handshake();
+  run_handshakes();
   handler_.take_effects(effects_);
   perform(now);
   handler_.turn_ended(monotonic_now());
@@ -83,33 +83,33 @@ void Host::finish_jobs() {
 void Host::schedule(ClientSocket& connection) {
   if (connection.scheduled) return;
   connection.scheduled = true;
-  if (connection.shakes_hands && !connection.may_be_peer) {
-    shaking_.push_back(connection.id());
+  if (connection.in_handshake && !connection.may_be_peer) {
+    handshaking_.push_back(connection.id());
   } else {
     scheduled_.push_back(connection.id());
   }
 }
 
-void Host::continue_handshake() {
-  if (shaking_.empty()) return;
+void Host::run_handshakes() {
+  if (handshaking_.empty()) return;
   const Instant until = monotonic_now() + kHandshakesEachTurn;
-  while (!shaking_.empty() && monotonic_now() < until) {
-    ClientSocket* connection = find(shaking_.front());
-    shaking_.pop_front();
+  while (!handshaking_.empty() && monotonic_now() < until) {
+    ClientSocket* connection = find(handshaking_.front());
+    handshaking_.pop_front();
     if (connection == nullptr) continue;
     connection->scheduled = false;
     const ClientSocket::Handshake outcome = connection->continue_handshake();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
-      if (connection->tls()->is_refused() && refusals_.may_log(monotonic_now())) {
+      if (connection->tls()->is_rejected() && rejection_log_.may_log(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->error()},
-                                              {"untold", refusals_.take_suppressed_count()}});
+                                              {"untold", rejection_log_.take_suppressed_count()}});
       }
       drop(*connection);
       continue;
     }
-    connection->shakes_hands = false;
+    connection->in_handshake = false;
     ClientAddress address = connection->address();
     address.certified_name = connection->tls()->peer_name();
     handler_.client_opened(connection->id(), connection->listener(), address);
@@ -117,7 +117,7 @@ void Host::continue_handshake() {
   }
 }
 
-// Drops a connection that the brain has not closed.
+// Drops a connection that the handler has not closed.
 void Host::drop(ClientSocket& connection) {
   handler_.client_closed(connection.id());
   forget(connection);
@@ -128,15 +128,15 @@ void Host::drop(ClientSocket& connection) {
 void Host::accept_clients(Listener& listener, Instant now) {
   if (!listener.ready()) return;
   for (int taken = 0; taken < kAcceptMax; ++taken) {
-    const Instant room_at = caps_.may_accept_at(listener.name(), now);
-    // The nodes of a secure cluster call at the clients' port, and must not wait until a client leaves.
-    const bool takes_nodes = listener.guard.tls != nullptr && peers_ != nullptr && peers_->authenticates_peers();
-    const bool is_beyond_cap = takes_nodes && room_at == Instant::never();
-    listener.not_before = is_beyond_cap ? now : room_at;
+    const Instant available_at = quotas_.may_accept_at(listener.name(), now);
+    // The nodes of a secure cluster connect to the client port, and must not wait until a client leaves.
+    const bool accepts_peers = listener.security.tls != nullptr && peers_ != nullptr && peers_->authenticates_peers();
+    const bool is_over_quota = accepts_peers && available_at == Instant::never();
+    listener.not_before = is_over_quota ? now : available_at;
     if (listener.not_before > now) return;
     auto accepted = listener.accept();
     if (accepted.ok()) {
-      open(listener, std::move(accepted).value(), now, is_beyond_cap);
+      open(listener, std::move(accepted).value(), now, is_over_quota);
       continue;
     }
     if (accepted.error() == AcceptError::none_waiting) return;
@@ -152,15 +152,15 @@ void Host::accept_clients(Listener& listener, Instant now) {
   poked_ = true;  // more clients may be waiting
 }
 
-void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_beyond_cap) {
+void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota) {
   ++counts_.accepted;
-  if (!is_beyond_cap && !caps_.count_opened(listener.name(), accepted.address.text, now)) {
-    ++counts_.turned_away;
+  if (!is_over_quota && !quotas_.count_opened(listener.name(), accepted.address.text, now)) {
+    ++counts_.rejected;
     sink_.debug("refused a connection because its address has too many", {{"address", accepted.address.text}});
     return;
   }
   const ConnectionId id(next_id_++);
-  const TlsServer* const tls = listener.guard.tls.get();
+  const TlsServer* const tls = listener.security.tls.get();
   if (tls == nullptr) handler_.client_opened(id, listener.id(), accepted.address);
   ClientSocket::Owner& owner = *this;
   const int socket = accepted.socket.number();
@@ -168,12 +168,12 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
                                                    std::move(accepted.socket), loop_.port(), owner);
   if (tls != nullptr) {
     connection->encrypt(tls->accept(socket));
-    connection->shakes_hands = true;
+    connection->in_handshake = true;
     handler_.client_arrived(id, connection->address());
   }
-  connection->is_beyond_cap = is_beyond_cap;
+  connection->is_over_quota = is_over_quota;
   connection->may_be_peer =
-      peers_ != nullptr && (peers_->authenticates_peers() || (tls == nullptr && !listener.guard.has_sasl));
+      peers_ != nullptr && (peers_->authenticates_peers() || (tls == nullptr && !listener.security.has_sasl));
   schedule(*connection);
   connections_.emplace(id.value(), std::move(connection));
 }
@@ -185,36 +185,37 @@ ClientSocket* Host::find(ConnectionId id) {
 
 void Host::forget(ClientSocket& connection) {
   // The listener may be closed by now, but its counters remain.
-  if (!connection.is_beyond_cap)
-    caps_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
-  for (const auto& listener : listeners_) listener->not_before = Instant();  // there may be room again
+  if (!connection.is_over_quota)
+    quotas_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
+  for (const auto& listener : listeners_) listener->not_before = Instant();  // a slot may be free again
   connections_.erase(connection.id().value());
 }
 
 // --- Bytes
 
-// Sends before it reads: answers that leave make room for new requests.
+// Sends before it reads: responses that are sent free memory for new requests.
 void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
-  if (connection.is_beyond_cap) {
-    ++counts_.turned_away;
-    if (refusals_.may_log(monotonic_now())) {
+  if (connection.is_over_quota) {
+    ++counts_.rejected;
+    if (rejection_log_.may_log(monotonic_now())) {
       sink_.warn("refused a client, because max.connections is reached",
-                 {{"client", connection.address().text}, {"untold", refusals_.take_suppressed_count()}});
+                 {{"client", connection.address().text}, {"untold", rejection_log_.take_suppressed_count()}});
     }
     return drop(connection);
   }
-  if (connection.shakes_hands) return schedule(connection);
+  if (connection.in_handshake) return schedule(connection);
   if (connection.can_send() && !send_to(connection)) return;
   if (connection.closing || connection.reading_stopped || !connection.readable()) return;
   if (!read_from(connection)) drop(connection);
 }
 
-// Returns true when the connection is another node's, and has left this host, or when that is not clear yet.
+// Returns true if the connection comes from another node and was handed to the peer transport, or if that is not known
+// yet.
 bool Host::came_from_peer(ClientSocket& connection) {
   if (!connection.readable()) return true;
   std::array<uint8_t, kPeerGreeting.size()> first{};
-  const ClientSocket::Read seen = connection.look(first);
+  const ClientSocket::Read seen = connection.peek(first);
   const bool fits = !seen.ended && std::equal(first.begin(), first.begin() + seen.size, kPeerGreeting.begin());
   if (fits && seen.size == first.size()) {
     AcceptedSocket socket{connection.release(), connection.address()};
@@ -235,7 +236,7 @@ bool Host::read_from(ClientSocket& connection) {
     }
     const std::span<uint8_t> into = handler_.receive_buffer(connection.id());
     if (into.empty()) {
-      schedule(connection);  // the brain may have room in the next turn
+      schedule(connection);  // the handler may have buffer space in the next turn
       return true;
     }
     const ClientSocket::Read read = connection.read(into);
@@ -251,7 +252,7 @@ bool Host::send_to(ClientSocket& connection) {
   const OutputQueue::Sent sent = connection.send(kSendMax);
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
-    // The brain may want to read from this client again, or may have waited for this.
+    // The handler may want to read from this client again, or may have waited for this.
     if (connection.reading_stopped || draining_) poked_ = true;
   }
   if (sent.state == OutputQueue::State::more) schedule(connection);

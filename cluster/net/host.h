@@ -3,14 +3,14 @@
 //
 // In each turn the host
 //
-//   1. tells the brain the time, the jobs that finished and the clients that connected
-//   2. sends waiting bytes where the system has room again
-//   3. reads into the brain's buffers, a portion from each connection, so that a fast client does not delay the others
-//   4. carries out the brain's effects: it begins jobs and sends outputs as far as the system takes them
+//   1. passes the handler the time, the jobs that finished and the clients that connected
+//   2. sends waiting bytes to sockets that are writable again
+//   3. reads into the handler's buffers, a portion from each connection, so that a fast client does not delay the others
+//   4. carries out the handler's effects: it begins jobs and sends outputs as far as the system takes them
 //
-// The host keeps whatever the system does not take yet. The brain limits how much that becomes: it hears what was sent,
-// and stops reading from clients that do not read. A connection that the brain closes ends when everything is sent, or
-// after kClosingMax.
+// The host keeps whatever the system does not take yet. The handler limits how much that becomes: it is notified of
+// what was sent, and stops reading from clients that do not read. A connection that the handler closes ends when
+// everything is sent, or after kClosingMax.
 #pragma once
 
 #include <deque>
@@ -20,22 +20,22 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/net/protocol_handler.h"
 #include "cluster/net/client_socket.h"
 #include "cluster/net/connection_quotas.h"
 #include "cluster/net/job_threads.h"
 #include "cluster/net/listener.h"
 #include "cluster/net/loop.h"
 #include "cluster/net/peer_transport.h"
-#include "core/base/log_sink.h"
+#include "cluster/net/protocol_handler.h"
 #include "core/base/log_rate_limiter.h"
+#include "core/base/log_sink.h"
 
 namespace ottla {
 
 struct HostCounts {
   size_t connections = 0;
   uint64_t accepted = 0;
-  uint64_t turned_away = 0;    // their address or their listener had too many connections
+  uint64_t rejected = 0;       // their address or their listener had too many connections
   uint64_t accept_failed = 0;  // for lack of descriptors or memory
   uint64_t turns = 0;
 };
@@ -50,18 +50,19 @@ class Host final : public LoopMember, private ClientSocket::Owner {
 
   // Accepts clients from a listening socket (socket.h).
   void listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
-              ListenerSecurity guard = {});
+              ListenerSecurity security = {});
   void stop_listening() { listeners_.clear(); }
-  // The same, but the ports stay open: another host can go on with the sockets.
+  // The same, but the ports stay open: another host can take over the sockets.
   std::vector<FileDescriptor> release_listeners();
-  // From now on, every listener also takes connections from other nodes. The carrier must outlive the host.
+  // From now on, every listener also accepts connections from other nodes. The transport must outlive the host.
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }
 
-  // Gives the brain a turn soon. Call it after asking something of the brain between turns.
+  // Gives the handler a turn soon. Call it after a call to the handler between turns.
   void poke() { poked_ = true; }
-  // Gives the brain a turn after everything that is sent. A brain that stops waits for its last answers to leave.
+  // Gives the handler a turn after everything that is sent. A handler that stops waits for its last responses to be
+  // sent.
   void drain() { draining_ = poked_ = true; }
-  // A paused host gives its brain no turns, as if its process were stopped. What others send waits in their sockets.
+  // A paused host gives its handler no turns, as if its process were stopped. What others send waits in their sockets.
   void pause() { paused_ = true; }
   void resume() {
     paused_ = false;
@@ -80,19 +81,19 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   static constexpr size_t kSendMax = size_t{4} * 1024 * 1024;
   static constexpr int kAcceptMax = 64;
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
-  // A handshake costs as much as a hundred small requests. So a crowd of new clients gets only a part of each turn,
-  // after those that are known.
+  // A handshake costs as much as a hundred small requests. So handshakes get only a part of each turn, after the
+  // established connections.
   static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);
 
   using Connections = std::unordered_map<uint64_t, std::unique_ptr<ClientSocket>>;
 
   void became_ready(ClientSocket& connection) override { schedule(connection); }
   void schedule(ClientSocket& connection);
-  void continue_handshake();
+  void run_handshakes();
   void drop(ClientSocket& connection);
   void finish_jobs();
   void accept_clients(Listener& listener, Instant now);
-  void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_beyond_cap);
+  void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota);
   void serve(ClientSocket& connection);
   bool came_from_peer(ClientSocket& connection);
   bool read_from(ClientSocket& connection);
@@ -106,19 +107,19 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   ProtocolHandler& handler_;
   LogSink& sink_;
   PeerTransport* peers_ = nullptr;
-  ConnectionQuotas caps_;
+  ConnectionQuotas quotas_;
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unordered_map<uint32_t, std::string> listener_names_;  // also of listeners that are closed
   Connections connections_;
-  std::vector<ConnectionId> scheduled_;  // connections with work
-  std::vector<ConnectionId> serving_;    // the connections served in this turn
-  std::vector<ConnectionId> touched_;    // connections with new outputs
-  std::deque<ConnectionId> shaking_;     // connections whose handshake can go on
+  std::vector<ConnectionId> scheduled_;   // connections with work
+  std::vector<ConnectionId> serving_;     // the connections served in this turn
+  std::vector<ConnectionId> touched_;     // connections with new outputs
+  std::deque<ConnectionId> handshaking_;  // connections whose handshake can continue
   // Connections that are closing, each with its deadline, in order of time.
   std::vector<std::pair<Instant, ConnectionId>> closing_;
-  LogRateLimiter refusals_;
+  LogRateLimiter rejection_log_;
   Effects effects_;
   HostCounts counts_;
   uint64_t next_id_ = 1;

@@ -41,7 +41,7 @@ void JobThreads::work() {
       queue_.push_back(std::move(entry));
     } else {
       submitter.finished_.emplace_back(entry.id, std::move(entry.job));
-      if (!submitter.any_finished_.exchange(true, std::memory_order_release)) submitter.tell_();
+      if (!submitter.any_finished_.exchange(true, std::memory_order_release)) submitter.notify_();
     }
     --submitter.stepping_;
     if (submitter.closed_) stepped_.notify_all();

@@ -1,4 +1,4 @@
-// The threads beside the loop, where jobs run. Each owner of jobs has a desk, where it starts them and takes the
+// The threads beside the loop, where jobs run. Each owner of jobs has a Submitter, which starts them and collects the
 // finished ones.
 //
 // A job with many steps, such as a compaction, goes to the end of the queue after each step. So a sync round waits for
@@ -26,7 +26,7 @@ class JobThreads {
 
   // Throws std::system_error when the system has no more threads.
   explicit JobThreads(size_t count);
-  ~JobThreads();  // call it when every desk is gone
+  ~JobThreads();  // call it when every submitter is destroyed
   JobThreads(const JobThreads&) = delete;
   JobThreads& operator=(const JobThreads&) = delete;
 
@@ -48,14 +48,14 @@ class JobThreads {
   std::vector<std::thread> threads_;
 };
 
-// Only the owner's thread may use a desk.
+// Only the owner's thread may use a submitter.
 class JobThreads::Submitter {
  public:
   using Finished = std::vector<std::pair<JobId, JobResult>>;
 
-  // `tell` is called on one of the threads when the first job is ready for take_finished().
-  Submitter(JobThreads& threads, std::function<void()> tell) : threads_(threads), tell_(std::move(tell)) {}
-  // Drops the jobs that wait, and waits for the steps that run. `tell` is not called any more.
+  // `notify` is called on one of the threads when the first job is ready for take_finished().
+  Submitter(JobThreads& threads, std::function<void()> notify) : threads_(threads), notify_(std::move(notify)) {}
+  // Drops the jobs that wait, and waits for the steps that run. `notify` is not called any more.
   ~Submitter();
   Submitter(const Submitter&) = delete;
   Submitter& operator=(const Submitter&) = delete;
@@ -68,7 +68,7 @@ class JobThreads::Submitter {
  private:
   friend class JobThreads;
   JobThreads& threads_;
-  std::function<void()> tell_;
+  std::function<void()> notify_;
   std::atomic<bool> any_finished_{false};
   // Guarded by the threads' mutex:
   Finished finished_;

@@ -1,4 +1,4 @@
-// A listening socket on the loop. It says when clients may be waiting, and accepts them.
+// A listening socket on the loop. It reports when clients may be waiting, and accepts them.
 #pragma once
 
 #include <kj/async-unix.h>
@@ -14,11 +14,11 @@
 
 namespace ottla {
 
-// Keeps strangers out. A listener with TLS or logins accepts links between nodes only if these have a guard of their
-// own.
+// How a listener keeps out unauthenticated clients. A listener with TLS or SASL accepts connections from other nodes
+// only if the peer transport authenticates them.
 struct ListenerSecurity {
-  std::shared_ptr<const TlsServer> tls{};  // null: plain text. The brain hears of a client after its handshake
-  bool has_sasl = false;                 // which are the brain's affair
+  std::shared_ptr<const TlsServer> tls{};  // null: plain text. The handler gets a client after its handshake
+  bool has_sasl = false;                   // the handler performs the authentication
 };
 
 class Listener {
@@ -38,10 +38,10 @@ class Listener {
   // A client may be waiting.
   [[nodiscard]] bool ready() const { return ready_; }
 
-  // Gives the socket away, still open, which ends this one.
+  // Hands over the open socket. This object cannot be used afterwards.
   FileDescriptor release() { return std::move(socket_); }
 
-  ListenerSecurity guard;
+  ListenerSecurity security;
 
   // The owner accepts no client before this time. never() means until it changes this.
   Instant not_before;

@@ -63,15 +63,15 @@ void Loop::leave(LoopMember& member) {
 }
 
 void Loop::run_until(const std::function<bool()>& done) {
-  bool has_looked = true;  // at the sockets, since the last turns
+  bool has_polled = true;  // at the sockets, since the last turns
   while (true) {
     events_.run(kEventsMax);
     take_turns();
     if (done()) return;
-    // What the members have just said to other nodes needs another round before it leaves. Somebody waits for it, so it
-    // comes before whatever has arrived meanwhile.
-    if (std::exchange(has_looked, false) && events_.isRunnable()) continue;
-    has_looked = true;
+    // What the members have just sent to other nodes needs another round before it is written. Somebody waits for it,
+    // so it comes before whatever has arrived meanwhile.
+    if (std::exchange(has_polled, false) && events_.isRunnable()) continue;
+    has_polled = true;
     if (anyone_wants_turn() || events_.isRunnable()) {
       port_.poll();
     } else {

@@ -1,6 +1,6 @@
 // The event loop of a thread: KJ's, run in turns. KJ polls the system and runs its events, then every member with work
-// takes a turn, and then KJ runs again. So a member sees everything that became ready at once, and answers it in one
-// go: with one sync round, and one gathered write for each connection. Neither side starves the other, since KJ runs a
+// takes a turn, and then KJ runs again. So a member sees everything that became ready at once, and handles it together:
+// with one sync round, and one gathered write for each connection. Neither side starves the other, since KJ runs a
 // limited number of events between two turns and polls the system after each.
 //
 // A loop belongs to the thread that made it and does not survive a fork. A thread has one loop at most, and several
@@ -43,7 +43,7 @@ class Loop {
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);
-  // Ends the loop's sleep, so that it asks its members again. Any thread may call this.
+  // Ends the loop's sleep, so that it polls its members again. Any thread may call this.
   void wake() const { port_.wake(); }
 
   // KJ's port, on which descriptors and signals are observed.
@@ -63,7 +63,7 @@ class Loop {
    private:
     // Held from before the action is read until it is put back. Otherwise a second loop that begins at the same time
     // could take KJ's action for the original one. A fork waits for the lock too: the child would inherit KJ's action,
-    // and a lock that no thread there can open.
+    // and a lock that no thread there can release.
     std::unique_lock<std::mutex> turn_;
     struct sigaction action_ {};
     bool was_blocked_ = false;
@@ -81,7 +81,7 @@ class Loop {
   kj::EventLoop events_;
   kj::WaitScope scope_;
   std::vector<LoopMember*> members_;
-  // KJ's timer. When a deadline moves away, the timer stays and rings too early, which is cheaper than moving it each
+  // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each
   // time.
   kj::Promise<void> alarm_ = nullptr;
   Instant alarm_at_ = Instant::never();

@@ -28,20 +28,20 @@ void MetricsHandler::client_opened(ConnectionId connection, ListenerId, const Cl
 
 void MetricsHandler::client_received(ConnectionId connection, size_t size) {
   const auto at = requests_.find(connection.value());
-  if (at == requests_.end()) return;  // it is answered already
+  if (at == requests_.end()) return;  // the response is sent already
   std::string& head = at->second.head;
   head.append(reinterpret_cast<const char*>(buffer_.data()), size);
   if (head.find("\r\n\r\n") == std::string::npos) {
     if (head.size() < kRequestMax) return;
     send(connection, "431 Request Header Fields Too Large", "", false);
   } else {
-    answer(connection, std::string_view(head).substr(0, head.find("\r\n")));
+    respond(connection, std::string_view(head).substr(0, head.find("\r\n")));
   }
   effects_.close.push_back(connection);
   requests_.erase(connection.value());
 }
 
-void MetricsHandler::answer(ConnectionId connection, std::string_view request_line) {
+void MetricsHandler::respond(ConnectionId connection, std::string_view request_line) {
   const size_t blank = request_line.find(' ');
   const std::string_view method = request_line.substr(0, blank);
   std::string_view target = blank == std::string_view::npos ? std::string_view() : request_line.substr(blank + 1);

@@ -1,5 +1,5 @@
-// Serves one page of text over HTTP, for programs that scrape metrics. GET and HEAD of its path are answered with the
-// page, anything else with an error, and each answer closes the connection. Use it on loopback only: it has no login.
+// Serves one page of text over HTTP, for programs that scrape metrics. GET and HEAD of its path get the page, anything
+// else gets an error, and each response closes the connection. Use it on loopback only: it has no authentication.
 #pragma once
 
 #include <array>
@@ -15,9 +15,10 @@ namespace ottla {
 class MetricsHandler final : public ProtocolHandler {
  public:
   // `page` is called for each request, and returns text in Prometheus' format 0.0.4.
-  MetricsHandler(std::string path, std::function<std::string()> page) : path_(std::move(path)), page_(std::move(page)) {}
+  MetricsHandler(std::string path, std::function<std::string()> page)
+      : path_(std::move(path)), page_(std::move(page)) {}
 
-  void tick(Instant now, Timestamp wall) override;
+  void tick(Instant now, Timestamp wall_time) override;
   [[nodiscard]] Instant next_deadline() const override;
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override;
   std::span<uint8_t> receive_buffer(ConnectionId) override { return buffer_; }
@@ -40,7 +41,7 @@ class MetricsHandler final : public ProtocolHandler {
     Instant deadline;
   };
 
-  void answer(ConnectionId connection, std::string_view request_line);
+  void respond(ConnectionId connection, std::string_view request_line);
   void send(ConnectionId connection, std::string_view status, std::string_view body, bool head_only);
 
   std::string path_;

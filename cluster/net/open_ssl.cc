@@ -27,10 +27,10 @@ Result<OpenSsl, std::string> load_once() {
 
 void free_bio(BIO* bio) { (void)OpenSsl::get().BIO_free(bio); }
 
-// Without this, OpenSSL would ask at the terminal.
-int give_password(char* into, int room, int, void* password) {
+// Without this, OpenSSL would prompt at the terminal.
+int password_callback(char* into, int capacity, int, void* password) {
   const auto* text = static_cast<const std::string*>(password);
-  if (text == nullptr || text->size() > static_cast<size_t>(room)) return -1;
+  if (text == nullptr || text->size() > static_cast<size_t>(capacity)) return -1;
   return static_cast<int>(text->copy(into, text->size()));
 }
 
@@ -59,16 +59,18 @@ std::string SslMemory::written() const {
 }
 
 SslOwned<X509> SslMemory::next_certificate() const {
-  return {OpenSsl::get().PEM_read_bio_X509(bio(), nullptr, &give_password, nullptr), OpenSsl::get().X509_free};
+  return {OpenSsl::get().PEM_read_bio_X509(bio(), nullptr, &password_callback, nullptr), OpenSsl::get().X509_free};
 }
 
 SslOwned<EVP_PKEY> SslMemory::private_key(const std::optional<std::string>& password) const {
   auto* given = const_cast<std::string*>(password ? &*password : nullptr);
-  return {OpenSsl::get().PEM_read_bio_PrivateKey(bio(), nullptr, &give_password, given), OpenSsl::get().EVP_PKEY_free};
+  return {OpenSsl::get().PEM_read_bio_PrivateKey(bio(), nullptr, &password_callback, given),
+          OpenSsl::get().EVP_PKEY_free};
 }
 
 SslOwned<EVP_PKEY> SslMemory::public_key() const {
-  return {OpenSsl::get().PEM_read_bio_PUBKEY(bio(), nullptr, &give_password, nullptr), OpenSsl::get().EVP_PKEY_free};
+  return {OpenSsl::get().PEM_read_bio_PUBKEY(bio(), nullptr, &password_callback, nullptr),
+          OpenSsl::get().EVP_PKEY_free};
 }
 
 std::string subject_of(const X509* certificate) {

@@ -32,7 +32,7 @@ OutputQueue::Sent OutputQueue::send(int socket, size_t size_max) {
 }
 
 // Sends as many outputs from memory as one call takes. If a slice follows, MSG_MORE makes the bytes wait for it, so
-// that an answer and its records leave in full packets.
+// that a response and its records leave in full packets.
 int64_t OutputQueue::send_bytes(int socket) {
   iovec parts[kGatheredMax];
   size_t count = 0;
@@ -65,7 +65,7 @@ int64_t OutputQueue::send_slice(int socket, size_t size_max) {
     }
     sent = *read == 0 ? 0 : retry_interrupted([&] { return ::send(socket, copy.data(), *read, MSG_NOSIGNAL); });
   }
-  if (sent == 0) {  // the file is shorter than the slice that was promised
+  if (sent == 0) {  // the file is shorter than the slice
     errno = EIO;
     return -1;
   }
@@ -91,13 +91,13 @@ OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
     if (bytes.empty()) return errno = EIO, Sent{State::broken, total};
     const bool more_follows = first_ + 1 < outputs_.size() || skipped_ + bytes.size() < outputs_[first_].size();
     while (!bytes.empty()) {
-      const TlsSession::Moved moved = tls.write(bytes, more_follows);
-      if (moved.outcome == TlsSession::Outcome::wants_read || moved.outcome == TlsSession::Outcome::wants_write)
+      const TlsSession::Transfer transfer = tls.write(bytes, more_follows);
+      if (transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write)
         return {State::blocked, total};
-      if (moved.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};
-      total += moved.size;
-      bytes = bytes.from(moved.size);
-      consume(moved.size);
+      if (transfer.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};
+      total += transfer.size;
+      bytes = bytes.from(transfer.size);
+      consume(transfer.size);
     }
   }
   return {State::empty, total};

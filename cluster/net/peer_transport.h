@@ -1,5 +1,5 @@
-// What a Host needs of the links to other nodes (cluster/rpc/links.h). A host without them belongs to a node that is
-// alone.
+// The interface between a Host and the links to other nodes (cluster/rpc/links.h). A host without one belongs to a
+// single node.
 #pragma once
 
 #include <array>
@@ -20,11 +20,11 @@ class PeerTransport {
 
   // Takes over a connection that begins with the greeting, which is still unread.
   virtual void take(AcceptedSocket connection) = 0;
-  // Whether links prove who is at their ends. Then every listener may take them.
+  // Whether links authenticate both ends. Then every listener may accept them.
   [[nodiscard]] virtual bool authenticates_peers() const { return false; }
-  // Whether deliver_events() has something to tell.
+  // Whether deliver_events() has something to deliver.
   [[nodiscard]] virtual bool has_events() const = 0;
-  // Tells the broker what came from other nodes. The host calls it in its turn, after tick().
+  // Passes the messages and link changes from other nodes to the broker. The host calls it in its turn, after tick().
   virtual void deliver_events() = 0;
   // Sends these, or drops what it cannot send. Leaves the vector empty.
   virtual void send(std::vector<PeerEnvelope>& messages) = 0;

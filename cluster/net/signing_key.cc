@@ -30,7 +30,7 @@ std::string der_pair(std::string_view first, std::string_view second) {
   return der(DerTag::sequence, der_number(first) + der_number(second));
 }
 
-// The names of the two kinds of keys (RFC 3279 and RFC 5480).
+// The algorithm identifiers of the two kinds of keys (RFC 3279 and RFC 5480).
 constexpr std::string_view kRsaKind("\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00", 13);
 constexpr std::string_view kP256Kind("\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07");
 

@@ -1,4 +1,4 @@
-// The public key of somebody who signs tokens: RSA or the curve P-256, both with SHA-256 (RS256 and ES256 in RFC 7518).
+// The public key of a token issuer: RSA or the curve P-256, both with SHA-256 (RS256 and ES256 in RFC 7518).
 #pragma once
 
 #include <memory>
@@ -13,7 +13,7 @@ namespace ottla {
 
 class SigningKey {
  public:
-  // The numbers are bytes, the highest first.
+  // The numbers are big-endian.
   static Result<SigningKey, std::string> rsa(std::string_view modulus, std::string_view exponent);
   static Result<SigningKey, std::string> p256(std::string_view x, std::string_view y);
 

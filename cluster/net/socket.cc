@@ -168,24 +168,23 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) 
   return result;
 }
 
-Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration silence_max) {
+Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout) {
   FileDescriptor socket(::socket(to.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
   if (!socket.is_open()) return Failure(errno);
   set(socket.number(), IPPROTO_TCP, TCP_NODELAY, kOn);
-  set_keepalive_timeout(socket, silence_max);
+  set_keepalive_timeout(socket, timeout);
   const auto* address = reinterpret_cast<const sockaddr*>(&to.address);
   if (::connect(socket.number(), address, to.size) != 0 && errno != EINPROGRESS) return Failure(errno);
   return socket;
 }
 
-// The first option is for a connection on which something waits for its acknowledgement, the others are for a quiet
-// one.
-void set_keepalive_timeout(const FileDescriptor& socket, Duration silence_max) {
-  set(socket.number(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(silence_max.ms()));
+// The first option covers a connection with unacknowledged data, and the others an idle one.
+void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout) {
+  set(socket.number(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(timeout.ms()));
   set(socket.number(), SOL_SOCKET, SO_KEEPALIVE, kOn);
   set(socket.number(), IPPROTO_TCP, TCP_KEEPIDLE, kOn);
   set(socket.number(), IPPROTO_TCP, TCP_KEEPINTVL, kOn);
-  set(socket.number(), IPPROTO_TCP, TCP_KEEPCNT, static_cast<int>(silence_max.s()) - 1);
+  set(socket.number(), IPPROTO_TCP, TCP_KEEPCNT, static_cast<int>(timeout.s()) - 1);
 }
 
 }  // namespace ottla

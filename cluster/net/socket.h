@@ -1,4 +1,4 @@
-// The system's calls on sockets, with errors that a person can read. Every socket is non-blocking and closed on exec.
+// System calls on sockets, with readable errors. Every socket is non-blocking and closed on exec.
 #pragma once
 
 #include <sys/socket.h>
@@ -52,15 +52,15 @@ struct SocketAddress {
   sockaddr_storage address{};
   socklen_t size = 0;
 };
-// Whether a host is an address and no name.
+// Whether a host is an IP address and not a name.
 bool is_ip_address(const std::string& host);
 // Looks up a name, which may take seconds. An address or a name of this machine takes no time.
 Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // Begins to connect. The socket has nothing to read and takes nothing until it is connected, and is broken if that
-// fails. It also breaks when the other machine answers nothing for `silence_max`. That is a whole number of seconds.
+// fails. It also breaks when the other machine is unresponsive for `timeout`. That is a whole number of seconds.
 // Returns errno if it cannot even begin.
-Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration silence_max);
-// An accepted socket breaks then, too.
-void set_keepalive_timeout(const FileDescriptor& socket, Duration silence_max);
+Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout);
+// Sets the same timeout on an accepted socket.
+void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout);
 
 }  // namespace ottla

@@ -13,7 +13,7 @@ StreamSocket::StreamSocket(FileDescriptor socket, kj::UnixEventPort& port)
       observer_(port, socket_.number(), kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE) {}
 
 StreamSocket::~StreamSocket() {
-  tls_.reset();  // says good-bye
+  tls_.reset();  // sends close_notify
   if (socket_.is_open()) ::shutdown(socket_.number(), SHUT_RDWR);
 }
 
@@ -26,17 +26,17 @@ StreamSocket::Handshake StreamSocket::continue_handshake() {
   return Handshake::waits;
 }
 
-// Decrypted bytes may wait inside the session, so it is asked until it wants more from the socket.
+// Decrypted bytes may wait inside the session, so it is read until it wants more from the socket.
 StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
   using Outcome = TlsSession::Outcome;
-  const TlsSession::Moved moved = tls_->read(into);
-  if (moved.outcome == Outcome::done) return {moved.size, false};
-  if (moved.outcome == Outcome::wants_read) wait_until_readable();
-  if (moved.outcome == Outcome::wants_write) {
+  const TlsSession::Transfer transfer = tls_->read(into);
+  if (transfer.outcome == Outcome::done) return {transfer.size, false};
+  if (transfer.outcome == Outcome::wants_read) wait_until_readable();
+  if (transfer.outcome == Outcome::wants_write) {
     readable_ = false;
     wait_until_writable();
   }
-  return {0, moved.outcome != Outcome::wants_read && moved.outcome != Outcome::wants_write};
+  return {0, transfer.outcome != Outcome::wants_read && transfer.outcome != Outcome::wants_write};
 }
 
 StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {
@@ -61,7 +61,7 @@ StreamSocket::Read StreamSocket::read(std::span<uint8_t> into) {
   return got;
 }
 
-StreamSocket::Read StreamSocket::look(std::span<uint8_t> into) { return receive(into, MSG_PEEK); }
+StreamSocket::Read StreamSocket::peek(std::span<uint8_t> into) { return receive(into, MSG_PEEK); }
 
 bool StreamSocket::wait_for_more() {
   if (is_at_end()) return false;

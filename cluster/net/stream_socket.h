@@ -1,9 +1,9 @@
-// A socket to somebody else, connected or still connecting. It reads, sends, and knows when the system has more to read
-// or room to send. While it connects there is simply nothing to read and no room.
+// A TCP socket, connected or still connecting. It reads, sends, and tracks whether it is readable and writable. While
+// it connects it is neither.
 //
 // KJ reports each change once, and only to a promise that waits for it. So the socket waits only after the system has
-// said that there is nothing (EAGAIN, or fewer bytes than asked for). Until then it assumes that there may be more. The
-// promises do nothing but note the change, so they may be dropped at any time.
+// reported that there is nothing (EAGAIN, or fewer bytes than asked for). Until then it assumes that there may be more.
+// The promises do nothing but note the change, so they may be dropped at any time.
 #pragma once
 
 #include <kj/async-unix.h>
@@ -33,14 +33,14 @@ class StreamSocket {
   };
   Read read(std::span<uint8_t> into);
   // Reads, but leaves the bytes where they are. It does not decrypt them.
-  Read look(std::span<uint8_t> into);
-  // After a look that showed too little. Returns false if no more can come.
+  Read peek(std::span<uint8_t> into);
+  // Call it after a peek() that returned too little. Returns false if no more can come.
   bool wait_for_more();
-  // True also when the system has not been asked yet.
+  // True also before the first read.
   [[nodiscard]] bool readable() const { return readable_; }
 
   OutputQueue& output() { return output_; }
-  // Sends as much as the system takes, and then waits for room.
+  // Sends as much as the system takes, and then waits until the socket is writable.
   OutputQueue::Sent send(size_t size_max);
   [[nodiscard]] bool can_send() const { return !output_.empty() && writable_; }
 
@@ -50,16 +50,16 @@ class StreamSocket {
   Handshake continue_handshake();
   [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text
 
-  // Why it is broken, as errno says it; 0 if it is not, or if the other side has closed it.
+  // The errno that broke the connection; 0 if it is not, or if the other side has closed it.
   [[nodiscard]] int error() const { return error_; }
-  // Gives the socket away, which ends this one.
+  // Hands over the socket. This object cannot be used afterwards.
   FileDescriptor release() { return std::move(socket_); }
 
  protected:
   // Shuts the connection down, so that the other side sees the end even if a forked child has a copy of the socket.
   ~StreamSocket();
 
-  // There is something to read or room to send again.
+  // The socket has become readable or writable.
   virtual void became_ready() = 0;
 
  private:

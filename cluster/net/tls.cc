@@ -16,7 +16,7 @@ namespace {
 // A record has 16 KiB at most, and a handshake hardly more.
 constexpr size_t kReceiveMax = size_t{64} * 1024;
 
-// A refused write is repeated from wherever the bytes are then, and an idle session keeps no buffers.
+// A blocked write is repeated from wherever the bytes are then, and an idle session keeps no buffers.
 constexpr long kMode = SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS;
 
 // OpenSSL keeps a list of errors for each thread. The first one is the cause.
@@ -130,7 +130,7 @@ struct SocketBio {
     return *static_cast<TlsSession::Wire*>(OpenSsl::get().BIO_get_data(bio));
   }
 
-  static int moved(BIO* bio, int64_t size, int direction) {
+  static int transfer(BIO* bio, int64_t size, int direction) {
     const OpenSsl& ssl = OpenSsl::get();
     ssl.BIO_clear_flags(bio, BIO_FLAGS_RWS | BIO_FLAGS_SHOULD_RETRY);
     if (size < 0 && errno == EAGAIN) ssl.BIO_set_flags(bio, direction | BIO_FLAGS_SHOULD_RETRY);
@@ -140,18 +140,18 @@ struct SocketBio {
     const TlsSession::Wire& wire = wire_of(bio);
     const int flags = MSG_NOSIGNAL | (wire.more_follows ? MSG_MORE : 0);
     const auto send = [&] { return ::send(wire.socket, bytes, static_cast<size_t>(size), flags); };
-    return moved(bio, retry_interrupted(send), BIO_FLAGS_WRITE);
+    return transfer(bio, retry_interrupted(send), BIO_FLAGS_WRITE);
   }
   static int receive(BIO* bio, char* into, int size) {
     TlsSession::Wire& wire = wire_of(bio);
     if (wire.may_receive == 0) {
       errno = EMSGSIZE;
-      return moved(bio, -1, BIO_FLAGS_READ);
+      return transfer(bio, -1, BIO_FLAGS_READ);
     }
     const auto receive = [&] { return ::recv(wire.socket, into, static_cast<size_t>(size), 0); };
     const int64_t got = retry_interrupted(receive);
     if (got > 0) wire.may_receive -= std::min(wire.may_receive, static_cast<size_t>(got));
-    return moved(bio, got, BIO_FLAGS_READ);
+    return transfer(bio, got, BIO_FLAGS_READ);
   }
   static long control(BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1 : 0; }
 
@@ -184,11 +184,11 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  std::string wrong = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
-  if (wrong.empty()) wrong = use_certificates(context, options.certificates);
-  if (wrong.empty()) wrong = use_key(context, options.key, options.key_password);
-  if (wrong.empty() && options.trusted) {
-    wrong = trust(context, *options.trusted);
+  std::string problem = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  if (problem.empty()) problem = use_certificates(context, options.certificates);
+  if (problem.empty()) problem = use_key(context, options.key, options.key_password);
+  if (problem.empty() && options.trusted) {
+    problem = trust(context, *options.trusted);
     // A client with several certificates chooses by these names.
     for (const SslMemory reader(*options.trusted); const auto one = reader.next_certificate();)
       ssl.SSL_CTX_add_client_CA(context, one.get());
@@ -200,7 +200,7 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
     ssl.SSL_CTX_set_num_tickets(context, 0);
     ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, nullptr);
   }
-  if (!wrong.empty()) return Failure(std::move(wrong));
+  if (!problem.empty()) return Failure(std::move(problem));
   return server;
 }
 
@@ -224,19 +224,19 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   std::shared_ptr<TlsClient> client(new TlsClient(context, options.checks_name));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  std::string wrong = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
-  if (!wrong.empty()) return Failure(std::move(wrong));
+  std::string problem = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  if (!problem.empty()) return Failure(std::move(problem));
   if (!options.pinned.empty()) {
     client->pinned_ = options.pinned;
     ssl.SSL_CTX_set_cert_verify_callback(context, &check_pinned, &client->pinned_);
   } else if (!options.trusted.empty()) {
-    wrong = trust(context, options.trusted);
+    problem = trust(context, options.trusted);
   } else if (ssl.SSL_CTX_set_default_verify_paths(context) != 1) {
-    wrong = "this system names no certificates to trust; ssl.truststore.location can";
+    problem = "this system names no certificates to trust; ssl.truststore.location can";
   }
-  if (wrong.empty() && !options.own.empty()) wrong = use_certificates(context, options.own);
-  if (wrong.empty() && !options.own.empty()) wrong = use_key(context, options.own, options.key_password);
-  if (!wrong.empty()) return Failure(std::move(wrong));
+  if (problem.empty() && !options.own.empty()) problem = use_certificates(context, options.own);
+  if (problem.empty() && !options.own.empty()) problem = use_key(context, options.own, options.key_password);
+  if (!problem.empty()) return Failure(std::move(problem));
   return client;
 }
 
@@ -265,12 +265,12 @@ TlsSession::TlsSession(ssl_ctx_st* context, int socket, Side side)
 
 TlsSession::~TlsSession() {
   const OpenSsl& ssl = OpenSsl::get();
-  if (error_.empty()) ssl.SSL_shutdown(ssl_);  // tells the other side that nothing was cut off
+  if (error_.empty()) ssl.SSL_shutdown(ssl_);  // close_notify: nothing was truncated
   ssl.SSL_free(ssl_);
   ssl.ERR_clear_error();
 }
 
-TlsSession::Outcome TlsSession::judge(int result) {
+TlsSession::Outcome TlsSession::classify(int result) {
   switch (OpenSsl::get().SSL_get_error(ssl_, result)) {
     case SSL_ERROR_NONE: return Outcome::done;
     case SSL_ERROR_WANT_READ: return Outcome::wants_read;
@@ -282,7 +282,7 @@ TlsSession::Outcome TlsSession::judge(int result) {
   // A certificate that is not trusted has a reason of its own.
   const long verified = OpenSsl::get().SSL_get_verify_result(ssl_);
   if (verified != X509_V_OK) error_ = OpenSsl::get().X509_verify_cert_error_string(verified);
-  is_refused_ = !error_.empty() && !error_.starts_with("unexpected eof");
+  is_rejected_ = !error_.empty() && !error_.starts_with("unexpected eof");
   if (error_.empty()) error_ = "the connection was lost";
   return Outcome::failed;
 }
@@ -290,7 +290,7 @@ TlsSession::Outcome TlsSession::judge(int result) {
 TlsSession::Outcome TlsSession::continue_handshake() {
   OpenSsl::get().ERR_clear_error();
   wire_.may_receive = kReceiveMax;
-  return judge(OpenSsl::get().SSL_do_handshake(ssl_));
+  return classify(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
 std::string TlsSession::peer_name() const {
@@ -299,23 +299,23 @@ std::string TlsSession::peer_name() const {
                                                                                            : subject_of(certificate);
 }
 
-TlsSession::Moved TlsSession::read(std::span<uint8_t> into) {
+TlsSession::Transfer TlsSession::read(std::span<uint8_t> into) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
   wire_.may_receive = kReceiveMax;
   const int size = static_cast<int>(std::min<size_t>(into.size(), INT_MAX));
   const int got = ssl.SSL_read(ssl_, into.data(), size);
-  return {judge(got), got > 0 ? static_cast<size_t>(got) : 0};
+  return {classify(got), got > 0 ? static_cast<size_t>(got) : 0};
 }
 
-TlsSession::Moved TlsSession::write(BytesView bytes, bool more_follows) {
+TlsSession::Transfer TlsSession::write(BytesView bytes, bool more_follows) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
   wire_.more_follows = more_follows || bytes.size() > SSL3_RT_MAX_PLAIN_LENGTH;
   const int wrote =
       ssl.SSL_write(ssl_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), SSL3_RT_MAX_PLAIN_LENGTH)));
   wire_.more_follows = false;
-  return {judge(wrote), wrote > 0 ? static_cast<size_t>(wrote) : 0};
+  return {classify(wrote), wrote > 0 ? static_cast<size_t>(wrote) : 0};
 }
 
 }  // namespace ottla

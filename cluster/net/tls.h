@@ -1,5 +1,5 @@
-// TLS for the sockets of clients and nodes, on both sides. A session reads and writes the socket itself, and says when
-// it has to wait.
+// TLS for the sockets of clients and nodes, on both sides. A session reads and writes the socket itself, and reports
+// when it has to wait.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ namespace ottla {
 class TlsSession {
  public:
   enum class Outcome : uint8_t { done, wants_read, wants_write, ended, failed };
-  struct Moved {
+  struct Transfer {
     Outcome outcome;
     size_t size = 0;  // with `done`
   };
@@ -35,23 +35,23 @@ class TlsSession {
 
   // The handshake must be done before anything else is called.
   Outcome continue_handshake();
-  Moved read(std::span<uint8_t> into);
+  Transfer read(std::span<uint8_t> into);
   // Writes one record at most. After wants_write, the caller must offer the same bytes again, or more. The system holds
-  // the record back to fill its packets if bytes are left, or if the caller promises that more follow.
-  Moved write(BytesView bytes, bool more_follows = false);
-  // The subject of the other side's certificate, for which somebody trusted vouches; empty if it has shown none.
+  // the record back to fill its packets if bytes are left, or if `more_follows` is set.
+  Transfer write(BytesView bytes, bool more_follows = false);
+  // The subject of the other side's certificate, which a trusted CA has signed; empty if it has presented none.
   [[nodiscard]] std::string peer_name() const;
   // Why it failed; empty if the other side only went away.
   [[nodiscard]] const std::string& error() const { return error_; }
-  // Whether one side has refused the other. Otherwise a failure is only a lost connection.
-  [[nodiscard]] bool is_refused() const { return is_refused_; }
+  // Whether one side has rejected the other. Otherwise a failure is only a lost connection.
+  [[nodiscard]] bool is_rejected() const { return is_rejected_; }
 
  private:
   friend class TlsClient;
-  Outcome judge(int result);
+  Outcome classify(int result);
 
-  // What OpenSSL reads at once is limited. It goes on by itself after messages that carry no data, and a stranger could
-  // send those without an end.
+  // What OpenSSL reads at once is limited. It keeps reading after messages that carry no data, and an unauthenticated
+  // client could send those endlessly.
   struct Wire {
     int socket;
     size_t may_receive = 0;
@@ -62,26 +62,26 @@ class TlsSession {
   Wire wire_;
   ssl_st* ssl_;
   std::string error_;
-  bool is_refused_ = false;
+  bool is_rejected_ = false;
 };
 
 // The certificate and the private key of a server.
 class TlsServer {
  public:
   struct Options {
-    std::string certificates;  // PEM: the server's own one first, then those that vouch for it
+    std::string certificates;  // PEM: the server's own one first, then its chain
     std::string key;           // PEM
     std::optional<std::string> key_password{};
     bool knows_1_2 = true;  // beside TLS 1.3
     bool knows_1_3 = true;
-    std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate for which one of these vouches
+    std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate that one of these CAs has signed
     bool needs_certificate = false;        // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);
-  // Answers with this certificate from now on; connections that are open keep theirs. Returns what is wrong with it,
+  // Presents this certificate from now on; connections that are open keep theirs. Returns what is wrong with it,
   // and nothing has changed then.
   std::string renew(const Options& options);
   ~TlsServer();
@@ -102,11 +102,10 @@ class TlsClient {
  public:
   struct Options {
     std::string trusted{};    // PEM; empty: those that the system trusts
-    bool checks_name = true;  // a server must have a certificate for the name by which it was called
-    std::string own{};        // PEM: the key and the certificates for servers that ask
+    bool checks_name = true;  // a server must have a certificate for the host name that the client used
+    std::string own{};        // PEM: the key and the certificates for servers that request them
     std::optional<std::string> key_password{};
-    // In place of `trusted`: the fingerprint of the only authority that counts. The server has to send that authority
-    // along.
+    // In place of `trusted`: the fingerprint of the only trusted CA. The server has to include that CA in its chain.
     std::string pinned{};
     bool knows_1_2 = true;  // these three as for a server
     bool knows_1_3 = true;

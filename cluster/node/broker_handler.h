@@ -1,4 +1,4 @@
-// Lets a Host drive the broker, and the links tell it what other nodes say.
+// Adapts the broker to a Host, and passes it the messages from other nodes.
 #pragma once
 
 #include <functional>
@@ -14,12 +14,12 @@ namespace ottla {
 
 class BrokerHandler final : public ProtocolHandler, public PeerListener {
  public:
-  using Claimed = std::function<void(const PeerNode& stranger)>;
-  // `claimed` hears of nodes of other clusters that take this one for theirs.
-  BrokerHandler(Broker& broker, const SettingValues& settings, Claimed claimed)
-      : broker_(broker), settings_(settings), claimed_(std::move(claimed)) {}
+  using ForeignNodeCallback = std::function<void(const PeerNode& foreign_node)>;
+  // `on_foreign` is called when a node of another cluster treats this one as a member of its cluster.
+  BrokerHandler(Broker& broker, const SettingValues& settings, ForeignNodeCallback on_foreign)
+      : broker_(broker), settings_(settings), on_foreign_node_(std::move(on_foreign)) {}
 
-  void tick(Instant now, Timestamp wall) override { broker_.tick(now, wall); }
+  void tick(Instant now, Timestamp wall_time) override { broker_.tick(now, wall_time); }
   [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
   void client_arrived(ConnectionId connection, const ClientAddress& address) override {
     broker_.client_arrived(connection, address);
@@ -36,8 +36,8 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   void peer_opened(BrokerId peer, const Incarnation& incarnation) override { broker_.peer_opened(peer, incarnation); }
   void peer_closed(BrokerId peer, PeerLoss loss) override { broker_.peer_closed(peer, loss); }
   void peer_message(BrokerId from, PeerMessage message) override { broker_.peer_message(from, std::move(message)); }
-  // Every port of a node takes calls of others. If the nodes have names for listeners that are meant for that, they
-  // have the same ones.
+  // Every port of a node accepts connections from other nodes. If the settings name listeners for that purpose, all
+  // nodes use the same names.
   [[nodiscard]] std::string registered_address(BrokerId peer) const override {
     const BrokerImage* registered = broker_.image()->find_broker(peer);
     if (registered == nullptr || registered->listeners.empty()) return {};
@@ -50,7 +50,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     return address_text(at->host, at->port);
   }
   [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
-  void on_foreign_node(const PeerNode& stranger) override { claimed_(stranger); }
+  void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
   void completed(JobId id, JobResult result) override { broker_.completed(id, std::move(result)); }
   void take_effects(Effects& effects) override { broker_.take_effects(effects); }
   void turn_ended(Instant now) override { broker_.turn_ended(now); }
@@ -58,7 +58,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
  private:
   Broker& broker_;
   const SettingValues& settings_;
-  Claimed claimed_;
+  ForeignNodeCallback on_foreign_node_;
 };
 
 }  // namespace ottla

@@ -13,7 +13,7 @@ constexpr std::string_view kLevels[] = {"debug", "info", "warn", "error"};
 
 std::string_view level_name(LogLevel level) { return kLevels[static_cast<size_t>(level)]; }
 
-bool stands_bare(std::string_view text) {
+bool needs_no_quotes(std::string_view text) {
   return !text.empty() && std::all_of(text.begin(), text.end(),
                                       [](char c) { return c > ' ' && c < 0x7f && c != '"' && c != '=' && c != '\\'; });
 }
@@ -22,7 +22,7 @@ void add_pair(std::string& line, std::string_view name, std::string_view text) {
   if (!line.empty()) line += ' ';
   line += name;
   line += '=';
-  if (stands_bare(text)) {
+  if (needs_no_quotes(text)) {
     line += text;
   } else {
     JsonWriter(line).string(text);  // programs that read logfmt understand JSON's escapes

@@ -7,12 +7,12 @@
 #include "cluster/net/host.h"
 #include "cluster/net/metrics_handler.h"
 #include "cluster/net/socket.h"
-#include "cluster/node/membership/address_book.h"
 #include "cluster/node/broker_handler.h"
-#include "cluster/node/security/certificate_reloader.h"
-#include "cluster/node/membership/membership.h"
 #include "cluster/node/config/data_directory.h"
+#include "cluster/node/membership/address_book.h"
+#include "cluster/node/membership/membership.h"
 #include "cluster/node/process_metrics.h"
+#include "cluster/node/security/certificate_reloader.h"
 #include "core/io/io_error.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -24,7 +24,7 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kYouth = Duration::from_s(60);  // of a node after its start
+constexpr Duration kStartupPeriod = Duration::from_s(60);  // in which a foreign node can stop this one
 
 StartError cannot_open(const std::string& directory, const IoError& error) {
   if (error == IoError::wrong_kind) {
@@ -67,12 +67,12 @@ struct Node::Parts {
   std::string bootstrap;
   std::string local_address;
   std::string metrics_address;
-  NodeOrigin origin = NodeOrigin::returned;
+  NodeOrigin origin = NodeOrigin::rejoined;
 
-  std::optional<StartError> claimed;  // another cluster takes this node for its own
+  std::optional<StartError> claimed;  // another cluster treats this node as its member
 
   void use(SettingValues& settings, ClaimedDirectory own);
-  void be_claimed(const PeerNode& stranger, const SettingValues& settings, Instant started);
+  void on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started);
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
@@ -85,20 +85,20 @@ void Node::Parts::use(SettingValues& settings, ClaimedDirectory own) {
   disks.push_back(std::move(own.disk));
 }
 
-// A node that founds clusters does so on a new disk, too, although others may have joined it before. These call it
-// then. It must not go on as a second cluster that its clients take for the first. But a cluster that has lived for a
-// while is not stopped by a node that turns up from somewhere.
-void Node::Parts::be_claimed(const PeerNode& stranger, const SettingValues& settings, Instant started) {
-  const bool is_young = origin == NodeOrigin::founded || monotonic_now() < started + kYouth;
-  // A node that has just started may not know yet who its cluster has.
-  if (claimed.has_value() || !is_young || !broker->ready() || broker->image()->brokers().size() > 1) return;
+// A node without --join bootstraps a cluster on a new disk, too, although other nodes may have joined it before. They
+// connect to it then. It must not continue as a second cluster that clients mistake for the first. But a foreign node
+// does not stop a cluster that has been running for a while.
+void Node::Parts::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started) {
+  const bool is_starting = origin == NodeOrigin::bootstrapped || monotonic_now() < started + kStartupPeriod;
+  // A node that has just started may not know yet which nodes its cluster has.
+  if (claimed.has_value() || !is_starting || !broker->ready() || broker->image()->brokers().size() > 1) return;
   const std::string id = std::to_string(settings.get(settings::kNodeId));
-  const std::string other = "node " + std::to_string(stranger.id.value()) + " at " + stranger.address;
-  claimed = StartError{other + " belongs to cluster " + stranger.cluster + " and takes this node for node " + id +
-                           " of it, but this node has founded a cluster of its own, " + broker->cluster_id() +
+  const std::string other = "node " + std::to_string(foreign_node.id.value()) + " at " + foreign_node.address;
+  claimed = StartError{other + " belongs to cluster " + foreign_node.cluster + " and takes this node for node " + id +
+                           " of it, but this node has bootstrapped a cluster of its own, " + broker->cluster_id() +
                            ". To bring it back to the others, move " +
                            std::filesystem::absolute(disks.front()->name()).string() +
-                           " away and start it with --join " + stranger.address + " --set node.id=" + id +
+                           " away and start it with --join " + foreign_node.address + " --set node.id=" + id +
                            ". What clients wrote to the new cluster is only in that directory. To keep the new "
                            "cluster, stop the other node",
                        ErrorCode::bad_setting};
@@ -118,7 +118,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                               ErrorCode::unsupported_setting});
   }
   const bool joins = !cluster_to_join(settings).empty();
-  // Nodes of one process know each other, and take no calls.
+  // Nodes of one process know each other, and accept no connections from other nodes.
   const bool is_reachable = options.links != nullptr && options.cluster == nullptr;
   if (!is_reachable && (joins || !first_voters(settings).empty())) {
     return Failure(StartError{"the settings name other nodes, and an embedded cluster cannot reach any",
@@ -190,11 +190,11 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   std::vector<ListenerKeys> certificates;
   for (const BoundListener& client : clients) certificates.push_back(client.keys);
   parts->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
-                                                            std::move(certificates), options.renew_certificate);
+                                                              std::move(certificates), options.renew_certificate);
 
   Parts& all = *parts;
-  const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& stranger) {
-    all.be_claimed(stranger, settings, started);
+  const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& foreign_node) {
+    all.on_foreign_node(foreign_node, settings, started);
   };
   parts->handler.emplace(*parts->broker, settings, claimed);
   parts->host = std::make_unique<Host>(loop, *parts->handler, *options.threads, &settings, *options.sink);

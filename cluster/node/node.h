@@ -1,4 +1,4 @@
-// A node is a broker on an event loop, with its data directories, its listeners and its page of metrics. The program
+// A node is a broker on an event loop, with its data directories, its listeners and its metrics endpoint. The program
 // runs one node. An embedded cluster can run several on one loop.
 //
 //   start() -> ready() -> stop() -> stopped(), all while the loop runs
@@ -30,11 +30,11 @@ Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingV
 // What nodes that share a process know of their cluster, so that they need not look for each other.
 struct SharedCluster {
   std::string id;
-  std::vector<BrokerId> voters;  // that found it together
+  std::vector<BrokerId> voters;  // that bootstrap it together
 };
 
-// How a node came to be part of its cluster. `returned`: it belonged to the cluster before it started.
-enum class NodeOrigin : uint8_t { founded, joined, returned };
+// How a node came to be part of its cluster. `rejoined`: it belonged to the cluster before it started.
+enum class NodeOrigin : uint8_t { bootstrapped, joined, rejoined };
 
 struct NodeOptions {
   SettingValues* settings = nullptr;  // must have passed check_node_settings
@@ -45,34 +45,35 @@ struct NodeOptions {
   bool ephemeral = false;  // the data directories are deleted with the process, so nothing is synced
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
-  const SharedCluster* cluster = nullptr;    // null: the settings say who the others are
+  const SharedCluster* cluster = nullptr;    // null: the settings name the other nodes
   std::optional<AdminCredentials> admin{};   // makes the cluster secure
   std::string login_secret{};                // as in BrokerOptions
   std::optional<Incarnation> incarnation{};  // by which the cluster knows an invited node already
   // Called now and then on another thread: makes a new certificate if that is due. Returns what went wrong.
   std::function<std::string()> renew_certificate = nullptr;
-  // Ends the start of a node that still looks for its cluster.
-  std::function<bool()> gives_up = nullptr;
+  // Cancels the start of a node that still looks for its cluster.
+  std::function<bool()> is_cancelled = nullptr;
 };
 
 class Node {
  public:
   // The loop and everything in the options must outlive the node. Blocks while data directories are locked and read. A
-  // new node of several runs the loop until it has found its cluster. The settings name its id and directories then.
+  // new node of a multi-node cluster runs the loop until it has found its cluster. The settings name its id and
+  // directories then.
   static Result<std::unique_ptr<Node>, StartError> start(Loop& loop, const NodeOptions& options);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Whether the node has the metadata and answers requests.
+  // Whether the node has the metadata and serves requests.
   [[nodiscard]] bool ready() const;
-  // Set when the node cannot go on. Stop it then.
+  // Set when the node has failed. Stop it then.
   [[nodiscard]] const std::optional<StartError>& failed() const;
-  // Accepts no more connections, answers requests that have begun for at most `drain`, then syncs and checkpoints.
+  // Accepts no more connections, completes requests in progress for at most `drain`, then syncs and checkpoints.
   void stop(Duration drain, Broker::Stop what = Broker::Stop::one_node);
   [[nodiscard]] bool stopped() const;
 
-  // A paused node does nothing, as a process that was stopped by a signal. It keeps its ports and connections.
+  // A paused node does nothing, like a process after SIGSTOP. It keeps its ports and connections.
   void pause();
   void resume();
   [[nodiscard]] bool paused() const;
@@ -84,7 +85,7 @@ class Node {
   [[nodiscard]] const std::string& bootstrap() const;
   // Where programs of this machine reach that listener, also if its advertised name means nothing here.
   [[nodiscard]] const std::string& local_address() const;
-  // Where the metadata say that a node takes calls of others; empty if they do not.
+  // The registered address at which a node accepts connections from other nodes; empty if it is not registered.
   [[nodiscard]] std::string address_of(BrokerId node) const;
   // "http://127.0.0.1:9100/metrics"; empty when metrics are not served.
   [[nodiscard]] const std::string& metrics_address() const;

@@ -45,9 +45,9 @@ double open_descriptors() {
 void write_host_metrics(std::string& page, const HostCounts& counts) {
   add(page, "ottla_sockets", "gauge", "Open connections.", static_cast<double>(counts.connections));
   add(page, "ottla_sockets_accepted_total", "counter", "Connections accepted.", static_cast<double>(counts.accepted));
-  add(page, "ottla_sockets_turned_away_total", "counter",
+  add(page, "ottla_sockets_rejected_total", "counter",
       "Connections closed at once, because there were too many from their address or at their listener.",
-      static_cast<double>(counts.turned_away));
+      static_cast<double>(counts.rejected));
   add(page, "ottla_sockets_accept_failures_total", "counter",
       "Connections that had to wait because descriptors or memory were missing.",
       static_cast<double>(counts.accept_failed));
@@ -57,30 +57,29 @@ void write_host_metrics(std::string& page, const HostCounts& counts) {
 void write_link_metrics(std::string& page, const LinkCounts& counts) {
   add(page, "ottla_links", "gauge", "Open links to other nodes.", static_cast<double>(counts.open));
   add(page, "ottla_links_opened_total", "counter", "Links opened by either node.", static_cast<double>(counts.opened));
-  add(page, "ottla_link_calls_failed_total", "counter",
-      "Calls of this node that opened no link: nobody was there, or the other node refused.",
-      static_cast<double>(counts.connects_failed));
-  add(page, "ottla_link_calls_refused_total", "counter", "Calls of other nodes that this one refused.",
-      static_cast<double>(counts.connects_rejected));
+  add(page, "ottla_link_connects_failed_total", "counter",
+      "Connection attempts to other nodes that failed or were rejected.", static_cast<double>(counts.connects_failed));
+  add(page, "ottla_link_connects_rejected_total", "counter",
+      "Connection attempts from other nodes that this one rejected.", static_cast<double>(counts.connects_rejected));
   const auto by_kind = [&](const char* name, const char* help, uint64_t LinkCounts::Traffic::*number) {
     page += std::string("# HELP ") + name + " " + help + "\n# TYPE " + name + " counter\n";
     const auto line = [&](const char* labels, const LinkCounts::Traffic& traffic) {
       page += std::string(name) + labels + std::to_string(traffic.*number) + "\n";
     };
-    line("{connection=\"control\",way=\"out\"} ", counts.control_sent);
-    line("{connection=\"control\",way=\"in\"} ", counts.control_received);
-    line("{connection=\"data\",way=\"out\"} ", counts.data_sent);
-    line("{connection=\"data\",way=\"in\"} ", counts.data_received);
+    line("{connection=\"control\",direction=\"out\"} ", counts.control_sent);
+    line("{connection=\"control\",direction=\"in\"} ", counts.control_received);
+    line("{connection=\"data\",direction=\"out\"} ", counts.data_sent);
+    line("{connection=\"data\",direction=\"in\"} ", counts.data_received);
   };
   by_kind("ottla_link_messages_total", "Messages between this node and others.", &LinkCounts::Traffic::messages);
   by_kind("ottla_link_bytes_total", "Bytes of these messages.", &LinkCounts::Traffic::bytes);
   char text[512];
   (void)std::snprintf(text, sizeof(text),
-                      "# HELP %s Time until this node heard that the other one had a message. Such news may wait 5 ms "
+                      "# HELP %s Time until the other node acknowledged a message. An acknowledgement may wait 5 ms "
                       "for others.\n# TYPE %s summary\n"
                       "%s_sum %.9g\n%s_count %llu\n",
-                      kRoundTrip, kRoundTrip, kRoundTrip, static_cast<double>(counts.ack_time.ns()) * 1e-9,
-                      kRoundTrip, static_cast<unsigned long long>(counts.arrivals));
+                      kRoundTrip, kRoundTrip, kRoundTrip, static_cast<double>(counts.ack_time.ns()) * 1e-9, kRoundTrip,
+                      static_cast<unsigned long long>(counts.acks));
   page += text;
 }
 

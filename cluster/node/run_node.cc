@@ -11,11 +11,11 @@
 
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
-#include "cluster/node/security/node_authenticator.h"
 #include "cluster/node/local/local_nodes.h"
+#include "cluster/node/membership/start_report.h"
+#include "cluster/node/security/node_authenticator.h"
 #include "cluster/node/security/secure_start.h"
 #include "cluster/node/spdlog_sink.h"
-#include "cluster/node/membership/start_report.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 #include "core/os/posix_clock.h"
@@ -50,7 +50,7 @@ LogLevel level_of(std::string_view name) {
   return name == "error" ? LogLevel::error : LogLevel::info;
 }
 
-int complain(const std::string& text, int code) {
+int print_error(const std::string& text, int code) {
   (void)std::fprintf(stderr, "ottla: %s\n", text.c_str());
   return code;
 }
@@ -81,7 +81,7 @@ class Program {
     auto interrupted = on_signal(SIGINT);
     if (const auto started = start_nodes(); !started.ok()) {
       if (secure_.files) secure_.files->undo();
-      return stopping_ ? kNodeStopped : complain(started.error(), kNodeFailed);
+      return stopping_ ? kNodeStopped : print_error(started.error(), kNodeFailed);
     }
     std::optional<StartReport> report;
     if (links_ != nullptr) report.emplace(loop_, *nodes_->nodes().front(), loaded_.values, sink_);
@@ -89,12 +89,12 @@ class Program {
     if (!stopping_ && !failure()) {
       if (report.has_value()) report->end();
       const auto finished = SecureFiles::finish(secure_.files ? &*secure_.files : nullptr, *nodes_->node(1));
-      if (!finished.ok()) return complain(finished.error(), kNodeFailed);
-      say_ready();
+      if (!finished.ok()) return print_error(finished.error(), kNodeFailed);
+      print_ready();
     }
     loop_.run_until([this] { return stopping_ || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
-    if (failure()) return complain(failure()->text, kNodeFailed);
+    if (failure()) return print_error(failure()->text, kNodeFailed);
     sink_.info("stopping");
     nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
@@ -115,7 +115,8 @@ class Program {
   }
 
   [[nodiscard]] std::optional<StartError> failure() const {
-    if (authenticator_ && !authenticator_->dismissal().empty()) return StartError{authenticator_->dismissal()};
+    if (authenticator_ && !authenticator_->removal_reason().empty())
+      return StartError{authenticator_->removal_reason()};
     return nodes_->failed();
   }
 
@@ -131,18 +132,19 @@ class Program {
     };
     options.links = links_.get();
     options.incarnation = secure_.incarnation;
-    options.gives_up = [this] { return stopping_; };
-    if (secure_.files) secure_.files->lend_to(options);
-    if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(guard_links());
+    options.is_cancelled = [this] { return stopping_; };
+    if (secure_.files) secure_.files->apply_to(options);
+    if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(secure_links());
     auto nodes = LocalNodes::start(loop_, options, node_count_);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);
     if (!authenticator_) return {};
-    return authenticator_->attend(*nodes_->node(1), BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
+    return authenticator_->attach(*nodes_->node(1),
+                                  BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
   }
 
   // An invited node has the id that its certificate names.
-  Result<void, std::string> guard_links() {
+  Result<void, std::string> secure_links() {
     OTTLA_TRY_DONE(authenticator_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
     SettingValues& node = loaded_.values;
     if (authenticator_->id() == kNoBroker || node.origin(settings::kNodeId.name) != SettingOrigin::default_value)
@@ -152,7 +154,7 @@ class Program {
     return {};
   }
 
-  void say_ready() {
+  void print_ready() {
     std::vector<std::string> listeners;
     std::vector<std::string> metrics;
     for (const Node* node : nodes_->nodes()) {
@@ -165,7 +167,7 @@ class Program {
     std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners);
     if (!metrics.empty()) text += ", metrics at " + joined(metrics);
     if (secure_.files && secure_.files->folder().has(secure_file::kAdminConfig)) {
-      text += ", the admin logs in with " + secure_.files->folder().path(secure_file::kAdminConfig);
+      text += ", the admin's credentials in " + secure_.files->folder().path(secure_file::kAdminConfig);
     }
     text += ", data in " + directories_text(loaded_.values) + ", ready after " +
             std::to_string((monotonic_now() - begun_).ms()) + " ms";
@@ -198,12 +200,12 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t nod
     PosixEntropy entropy;
     auto prepared = prepare_start(loaded.values, source, node_count, entropy);
     if (!prepared.ok())
-      return complain(prepared.error().text,
-                      prepared.error().code == ErrorCode::bad_setting ? kNodeMisused : kNodeFailed);
+      return print_error(prepared.error().text,
+                         prepared.error().code == ErrorCode::bad_setting ? kNodeMisused : kNodeFailed);
     secure = std::move(*prepared);
   }
   check_together(loaded);
-  for (const std::string& error : loaded.errors) complain(error, kNodeMisused);
+  for (const std::string& error : loaded.errors) print_error(error, kNodeMisused);
   if (!loaded.errors.empty()) return kNodeMisused;
   set_up_heap();
   raise_descriptor_limit();

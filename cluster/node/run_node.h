@@ -5,9 +5,9 @@
 //
 //   ottla 0.1.0: node 1 listens at PLAINTEXT://127.0.0.1:9092, data in ottla-data, ready after 12 ms
 //
-// Several nodes are told together: "3 nodes listen at PLAINTEXT://127.0.0.1:9092, PLAINTEXT://127.0.0.1:9093, ...".
+// Several nodes share one line: "3 nodes listen at PLAINTEXT://127.0.0.1:9092, PLAINTEXT://127.0.0.1:9093, ...".
 //
-// SIGTERM and SIGINT stop it: it answers the requests that it has begun, then syncs and checkpoints everything. A
+// SIGTERM and SIGINT stop it: it completes the requests in progress, then syncs and checkpoints everything. A
 // second signal ends the process at once. No acknowledged record is lost then, but the next start has more to check.
 #pragma once
 
@@ -17,7 +17,7 @@
 namespace ottla {
 
 // Exit codes of the program.
-inline constexpr int kNodeStopped = 0;  // it was told to stop
+inline constexpr int kNodeStopped = 0;  // a signal stopped it
 inline constexpr int kNodeFailed = 1;   // it could not start or had to give up
 inline constexpr int kNodeMisused = 2;  // its settings are wrong
 

@@ -68,10 +68,10 @@ TEST_F(Close, does_not_wait_for_clients_that_leave) {
 
 TEST_F(Close, does_not_wait_long_for_a_client_that_does_not_read) {
   const auto cluster = open();
-  TestClient deaf(port_of(*cluster), "127.0.0.2", 4096);
+  TestClient non_reading(port_of(*cluster), "127.0.0.2", 4096);
   std::string many;
   for (int i = 0; i < 20'000; ++i) many += frame();
-  deaf.send(many);
+  non_reading.send(many);
   TestClient other(port_of(*cluster));
   other.send(frame());
   ASSERT_EQ(other.receive(4).size(), 4U);

@@ -41,7 +41,7 @@ TEST_F(EphemeralDirectoryTest, is_removed_with_its_content_when_its_owner_ends) 
     write_file(directory->path() + "/node-1/topic-0/00.log");
     EXPECT_EQ(count(), 1U);
     const auto mode = fs::status(directory->path()).permissions();
-    EXPECT_EQ(mode & (fs::perms::group_all | fs::perms::others_all), fs::perms::none) << "nobody else looks into it";
+    EXPECT_EQ(mode & (fs::perms::group_all | fs::perms::others_all), fs::perms::none) << "other users cannot read it";
   }
   EXPECT_EQ(count(), 0U);
 }
@@ -79,14 +79,14 @@ TEST_F(EphemeralDirectoryTest, removes_only_ephemeral_directories) {
   EXPECT_FALSE(fs::exists(temporary_ / "ottla-cluster-zyxwvu")) << "this one was abandoned";
 }
 
-TEST_F(EphemeralDirectoryTest, keeps_a_persons_directory_with_such_a_name) {
+TEST_F(EphemeralDirectoryTest, keeps_a_users_directory_with_such_a_name) {
   fs::create_directory(temporary_ / "ottla-cluster-mydata");
   write_file(temporary_ / "ottla-cluster-mydata/.lock");
   { const auto directory = EphemeralDirectory::make(); }
   EXPECT_TRUE(fs::exists(temporary_ / "ottla-cluster-mydata/.lock"));
   write_file(temporary_ / "ottla-cluster-mydata/.ottla-ephemeral");
   { const auto directory = EphemeralDirectory::make(); }
-  EXPECT_EQ(count(), 0U) << "with the mark it was abandoned";
+  EXPECT_EQ(count(), 0U) << "with the label file it counts as abandoned";
 }
 
 // Several threads create and remove directories at the same time. None loses its own, and nothing is left at the end.

@@ -14,14 +14,14 @@ namespace {
 TEST(LoopThread, repeats_a_step_until_it_is_done) {
   const auto thread = LoopThread::start();
   ASSERT_TRUE(thread.ok());
-  int asked = 0;
+  int calls = 0;
   std::thread::id where;
   (*thread)->run_until([&](Loop& loop) {
     where = std::this_thread::get_id();
     loop.wake();  // another round
-    return ++asked == 3;
+    return ++calls == 3;
   });
-  EXPECT_EQ(asked, 3);
+  EXPECT_EQ(calls, 3);
   EXPECT_NE(where, std::this_thread::get_id());
 }
 

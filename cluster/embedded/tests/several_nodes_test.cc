@@ -18,19 +18,19 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr Duration kPatience = Duration::from_s(20);
+constexpr Duration kTimeout = Duration::from_s(20);
 constexpr int32_t kNodes = 3;
 
-// A client that knows all addresses, and forgets nothing between the steps of a test.
+// A client that knows all addresses, and keeps its state between the steps of a test.
 class Reader {
  public:
   explicit Reader(const EmbeddedCluster& cluster) : client_(options_of(cluster)), host_(client_) {}
 
   bool create(const std::string& topic) {
     std::optional<TopicOutcome> outcome;
-    client_.admin().create_topic({.name = topic, .partition_count = kNodes, .replication_factor = 1}, kPatience,
+    client_.admin().create_topic({.name = topic, .partition_count = kNodes, .replication_factor = 1}, kTimeout,
                                  [&](const TopicOutcome& done) { outcome = done; });
-    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kPatience));
+    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kTimeout));
     return outcome.has_value() && outcome->error == ErrorCode::none;
   }
 
@@ -49,7 +49,7 @@ class Reader {
       for (const Delivery& delivery : some) EXPECT_EQ(delivery.error, ErrorCode::none) << error_name(delivery.error);
       return (delivered += some.size()) == kNodes;
     };
-    ASSERT_TRUE(host_.run_until(all_delivered, kPatience));
+    ASSERT_TRUE(host_.run_until(all_delivered, kTimeout));
   }
 
   // The values in all partitions, sorted.
@@ -59,7 +59,7 @@ class Reader {
     std::vector<std::string> values;
     DecompressionScratch scratch;
     Fetched fetched;
-    while (values.size() < count && host_.run_until([&] { return fetcher.take(fetched); }, kPatience)) {
+    while (values.size() < count && host_.run_until([&] { return fetcher.take(fetched); }, kTimeout)) {
       EXPECT_EQ(fetched.error, ErrorCode::none) << error_name(fetched.error);
       const auto visited = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
         values.emplace_back(record.value().value_or(BytesView()).text());
@@ -80,10 +80,9 @@ class Reader {
       bootstrap.push_back({std::string(endpoint->host), endpoint->port});
     }
     EXPECT_EQ(bootstrap.size(), size_t{kNodes});
-    return {.network = {.bootstrap = bootstrap,
-                        .backoff_min = Duration::from_ms(2),
-                        .backoff_max = Duration::from_ms(20)},
-            .metadata = {.pause = Duration::from_ms(2)}};
+    return {
+        .network = {.bootstrap = bootstrap, .backoff_min = Duration::from_ms(2), .backoff_max = Duration::from_ms(20)},
+        .metadata = {.retry_backoff = Duration::from_ms(2)}};
   }
 
   Client client_;
@@ -95,7 +94,7 @@ std::string error_of(const ClusterOptions& options) {
   return opened.ok() ? "" : opened.error().text;
 }
 
-TEST(SeveralNodes, go_on_when_any_one_is_killed) {
+TEST(SeveralNodes, stay_available_when_any_one_is_killed) {
   const auto cluster = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes}).value();
   const std::string servers = cluster->bootstrap_servers();
   Reader reader(*cluster);
@@ -105,7 +104,7 @@ TEST(SeveralNodes, go_on_when_any_one_is_killed) {
     reader.write("t", std::to_string(node));
     written.insert(written.end(), kNodes, std::to_string(node));
     ASSERT_TRUE(cluster->kill_node(node).ok());
-    // The first request may go to the node that has ended. Then nobody knows whether the topic exists.
+    // The first request may go to the killed node. Then it is unknown whether the topic exists.
     const std::string topic = "without-" + std::to_string(node);
     EXPECT_TRUE(reader.create(topic) || reader.create(topic + "-again"));
     const auto started = cluster->start_node(node);
@@ -145,7 +144,7 @@ TEST(SeveralNodes, find_their_data_again) {
   EXPECT_THAT(error_of(options), HasSubstr("has the data of at least 4 nodes"));
 }
 
-TEST(SeveralNodes, cannot_take_the_directory_of_one) {
+TEST(SeveralNodes, cannot_use_the_directory_of_a_single_node) {
   const TemporaryDirectory directory;
   ClusterOptions options{.settings = {{"log.dirs", directory / "data"}}, .log = {}};
   EXPECT_EQ(error_of(options), "");
@@ -153,7 +152,7 @@ TEST(SeveralNodes, cannot_take_the_directory_of_one) {
   EXPECT_THAT(error_of(options), HasSubstr("has the data of one node"));
 }
 
-TEST(SeveralNodes, refuse_numbers_and_settings_that_make_no_sense) {
+TEST(SeveralNodes, reject_invalid_node_counts_and_settings) {
   for (const int32_t count : {-1, 0, 10, 100}) {
     EXPECT_THAT(error_of({.settings = {}, .log = {}, .node_count = count}), HasSubstr("expects 1 to 9")) << count;
   }
@@ -162,21 +161,21 @@ TEST(SeveralNodes, refuse_numbers_and_settings_that_make_no_sense) {
               HasSubstr("port 65534 leaves none"));
 }
 
-TEST(SeveralNodes, say_in_their_log_which_one_speaks) {
-  std::set<std::string> speakers;
+TEST(SeveralNodes, name_the_node_in_every_log_line) {
+  std::set<std::string> nodes;
   const auto note = [&](LogLevel, const std::string& line) {
     const size_t at = line.find(" self=");
-    speakers.insert(at == std::string::npos ? line : line.substr(at + 1, 6));
+    nodes.insert(at == std::string::npos ? line : line.substr(at + 1, 6));
   };
-  const TemporaryDirectory directory;  // a clean stop says more
+  const TemporaryDirectory directory;  // a clean shutdown logs more
   const auto cluster =
       EmbeddedCluster::open({.settings = {{"ottla.log.level", "debug"}, {"log.dirs", directory / "data"}},
                              .log = note,
                              .node_count = kNodes})
           .value();
   EXPECT_TRUE(cluster->close().ok());
-  for (const std::string& speaker : speakers) EXPECT_THAT(speaker, testing::StartsWith("self="));
-  EXPECT_FALSE(speakers.empty());
+  for (const std::string& node : nodes) EXPECT_THAT(node, testing::StartsWith("self="));
+  EXPECT_FALSE(nodes.empty());
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ void EchoHandler::client_received(ConnectionId connection, size_t size) {
   size_t start = 0;
   const auto flush = [&](size_t end) {
     if (end > start)
-      answer(connection, {connection, Bytes::copy_of(BytesView(buffer_.data() + start, end - start)), {}});
+      respond(connection, {connection, Bytes::copy_of(BytesView(buffer_.data() + start, end - start)), {}});
     start = end + 1;
   };
   for (size_t at = 0; at < size; ++at) {
@@ -20,7 +20,7 @@ void EchoHandler::client_received(ConnectionId connection, size_t size) {
         return;
       case 'F':
         flush(at);
-        answer(connection, {connection, {}, slice});
+        respond(connection, {connection, {}, slice});
         break;
       case 'J':
         flush(at);
@@ -37,7 +37,7 @@ void EchoHandler::completed(JobId id, JobResult result) {
   job_threads.insert(finished<ThreadJob>(*result).thread);
   const ConnectionId connection = jobs_.at(id.value());
   jobs_.erase(id.value());
-  if (clients.contains(connection.value())) answer(connection, {connection, Bytes::copy_of(BytesView::of("j")), {}});
+  if (clients.contains(connection.value())) respond(connection, {connection, Bytes::copy_of(BytesView::of("j")), {}});
 }
 
 }  // namespace ottla

@@ -1,8 +1,8 @@
-// A brain for tests of the host. It sends every byte back, except for three commands that do what a broker does:
+// A handler for tests of the host. It sends every byte back, except for three commands that do what a broker does:
 //
-//   '!'   closes the connection once everything before it is answered
-//   'F'   is answered with the file slice `slice`
-//   'J'   is answered "j" when a job has run on another thread
+//   '!'   closes the connection once everything before it is echoed
+//   'F'   responds with the file slice `slice`
+//   'J'   responds with "j" when a job has run on another thread
 //
 // It stops reading from a connection with more than kUnsentMax unsent bytes, as the broker does.
 #pragma once
@@ -83,7 +83,7 @@ class EchoHandler final : public ProtocolHandler {
   void turn_ended(Instant now) override { EXPECT_GE(now, now_); }
 
  private:
-  void answer(ConnectionId connection, Output output) {
+  void respond(ConnectionId connection, Output output) {
     Client& client = clients.at(connection.value());
     client.unsent += output.size();
     if (!client.stopped && client.unsent > kUnsentMax) {

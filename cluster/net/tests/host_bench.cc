@@ -1,4 +1,4 @@
-// Measures what the host costs. Its brain does the least work that a broker can do: it checks, appends and
+// Measures what the host costs. Its handler does the least work that a broker can do: it checks, appends and
 // acknowledges, or sends a slice. For comparison, run a plain epoll loop that makes the same system calls, in the same
 // minute.
 //
@@ -172,7 +172,7 @@ class Bench {
                 cpu / static_cast<double>(requests) * 1e6);
   }
   void run(std::promise<void>& started) {
-    SilentSink sink;
+    CountingSink sink;
     JobThreads threads(1);
     Loop loop;
     MinimalHandler handler(disk_->create("log").value());
@@ -217,10 +217,10 @@ void run() {
     Bench bench;
     bench.produce(1 << 20, 5, kTotal);
     bench.fetch(1 << 20, kTotal);
-    Bench crowded;
-    crowded.connect_idle(5000);
+    Bench with_idle;
+    with_idle.connect_idle(5000);
     std::printf("among 5000 idle connections:\n");
-    crowded.produce(100, 1, 100 * 50'000);
+    with_idle.produce(100, 1, 100 * 50'000);
   }
 }
 

@@ -32,7 +32,7 @@ TEST(Host, carries_bytes_both_ways) {
   EXPECT_EQ(client.receive(5), "again");
 }
 
-TEST(Host, tells_the_brain_the_address_of_a_client) {
+TEST(Host, passes_the_address_of_a_client_to_the_handler) {
   EchoHost host(nullptr, 2);
   TestClient client(host.port(1), "127.0.0.9");
   client.send("x");
@@ -47,7 +47,7 @@ TEST(Host, tells_the_brain_the_address_of_a_client) {
   });
 }
 
-TEST(Host, sends_all_answers_before_it_closes) {
+TEST(Host, sends_all_responses_before_it_closes) {
   EchoHost host;
   TestClient client(host.port());
   client.send("last words!never read");
@@ -56,7 +56,7 @@ TEST(Host, sends_all_answers_before_it_closes) {
   EXPECT_TRUE(host.on_loop([](Host&, EchoHandler& handler) { return handler.closed.empty(); }));
 }
 
-TEST(Host, tells_the_brain_which_clients_left) {
+TEST(Host, notifies_the_handler_of_closed_connections) {
   EchoHost host;
   TestClient polite(host.port());
   TestClient rude(host.port());
@@ -75,9 +75,9 @@ TEST(Host, reads_bytes_that_arrive_together_with_the_end) {
     TestClient client(host.port());
     client.send("the end");
     ::shutdown(client.socket().number(), SHUT_WR);
-    // The answer may be cut short, since the host treats a client that shuts down as gone.
-    const std::string answer = client.receive_all();
-    EXPECT_EQ(answer, std::string("the end").substr(0, answer.size()));
+    // The response may be cut short, since the host treats a client that shuts down as gone.
+    const std::string response = client.receive_all();
+    EXPECT_EQ(response, std::string("the end").substr(0, response.size()));
   }
   EXPECT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == 0; }));
 }
@@ -129,9 +129,9 @@ TEST(Host, runs_jobs_on_other_threads) {
   EchoHost host;
   TestClient client(host.port());
   client.send("aJbJJ");
-  std::string answer = client.receive(5);
-  std::sort(answer.begin(), answer.end());
-  EXPECT_EQ(answer, "abjjj");
+  std::string response = client.receive(5);
+  std::sort(response.begin(), response.end());
+  EXPECT_EQ(response, "abjjj");
   host.on_loop([](Host&, EchoHandler& handler) {
     EXPECT_FALSE(handler.job_threads.empty());
     EXPECT_FALSE(handler.job_threads.contains(std::this_thread::get_id()));
@@ -139,7 +139,7 @@ TEST(Host, runs_jobs_on_other_threads) {
   });
 }
 
-TEST(Host, keeps_the_brains_deadlines) {
+TEST(Host, meets_the_handlers_deadlines) {
   EchoHost host;
   const Instant wanted = monotonic_now() + Duration::from_ms(60);
   const size_t turns = host.on_loop([&](Host& it, EchoHandler& handler) {
@@ -172,7 +172,8 @@ TEST(Host, stops_reading_from_a_client_that_does_not_read) {
   EXPECT_TRUE(host.eventually(
       [](Host&, EchoHandler& handler) { return !handler.clients.empty() && handler.clients.begin()->second.stopped; }));
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  const size_t unsent = host.on_loop([](Host&, EchoHandler& handler) { return handler.clients.begin()->second.unsent; });
+  const size_t unsent =
+      host.on_loop([](Host&, EchoHandler& handler) { return handler.clients.begin()->second.unsent; });
   EXPECT_LE(unsent, EchoHandler::kUnsentMax + 512 * 1024);
   // Other clients are served meanwhile.
   TestClient other(host.port());
@@ -205,7 +206,8 @@ TEST(Host, shares_turns_among_fast_clients) {
   }
   for (std::thread& thread : threads) thread.join();
   // In a turn the host reads 256 KiB from a connection, and the last read may go beyond.
-  EXPECT_LE(host.on_loop([](Host&, EchoHandler& handler) { return handler.received_in_turn_max; }), kClients * 320 * 1024);
+  EXPECT_LE(host.on_loop([](Host&, EchoHandler& handler) { return handler.received_in_turn_max; }),
+            kClients * 320 * 1024);
 }
 
 TEST(Host, serves_its_clients_after_it_stops_listening) {
@@ -221,22 +223,22 @@ TEST(Host, serves_its_clients_after_it_stops_listening) {
 
 // --- Limits on connections
 
-class HostCaps : public testing::Test {
+class HostQuotas : public testing::Test {
  protected:
   void set(std::string_view name, std::string_view value) {
     ASSERT_TRUE(settings.set(name, value, SettingOrigin::start).ok());
   }
   static bool served(TestClient& client) { return client.try_send("x") && client.receive(1) == "x"; }
-  // Neither an answer nor an end arrives.
+  // There is no response, and the connection stays open.
   static bool waits(const TestClient& client) {
-    pollfd look{client.socket().number(), POLLIN, 0};
-    return ::poll(&look, 1, 100) == 0;
+    pollfd polled{client.socket().number(), POLLIN, 0};
+    return ::poll(&polled, 1, 100) == 0;
   }
 
   SettingValues settings{SettingScope::node, SettingProfile::node};
 };
 
-TEST_F(HostCaps, make_a_client_wait_when_there_are_too_many) {
+TEST_F(HostQuotas, make_a_client_wait_when_there_are_too_many) {
   set("max.connections", "2");
   EchoHost host(&settings);
   auto first = std::make_unique<TestClient>(host.port());
@@ -249,7 +251,7 @@ TEST_F(HostCaps, make_a_client_wait_when_there_are_too_many) {
   EXPECT_EQ(third.receive(1), "x");
 }
 
-TEST_F(HostCaps, count_for_each_listener) {
+TEST_F(HostQuotas, count_for_each_listener) {
   set("listener.name.listener0.max.connections", "1");
   EchoHost host(&settings, 2);
   TestClient first(host.port(0));
@@ -261,7 +263,7 @@ TEST_F(HostCaps, count_for_each_listener) {
   EXPECT_TRUE(served(elsewhere));
 }
 
-TEST_F(HostCaps, refuse_a_client_whose_address_has_too_many_connections) {
+TEST_F(HostQuotas, refuse_a_client_whose_address_has_too_many_connections) {
   set("max.connections.per.ip", "1");
   set("max.connections.per.ip.overrides", "127.0.0.7:2, 127.0.0.8:0");
   EchoHost host(&settings);
@@ -273,15 +275,15 @@ TEST_F(HostCaps, refuse_a_client_whose_address_has_too_many_connections) {
   EXPECT_TRUE(served(seventh) && served(seventh_again));
   EXPECT_TRUE(TestClient(host.port(), "127.0.0.7").ended());
   EXPECT_TRUE(TestClient(host.port(), "127.0.0.8").ended());
-  EXPECT_EQ(host.on_loop([](Host& it, EchoHandler&) { return it.counts().turned_away; }), 3U);
-  // A client that leaves makes room.
+  EXPECT_EQ(host.on_loop([](Host& it, EchoHandler&) { return it.counts().rejected; }), 3U);
+  // A client that leaves frees a slot.
   first.close();
   EXPECT_TRUE(host.eventually([](Host& it, EchoHandler&) { return it.counts().connections == 2; }));
   TestClient again(host.port(), "127.0.0.5");
   EXPECT_TRUE(served(again));
 }
 
-TEST_F(HostCaps, delay_clients_that_connect_too_fast) {
+TEST_F(HostQuotas, delay_clients_that_connect_too_fast) {
   set("max.connection.creation.rate", "5");
   EchoHost host(&settings);
   const Instant started = monotonic_now();
@@ -292,7 +294,7 @@ TEST_F(HostCaps, delay_clients_that_connect_too_fast) {
   EXPECT_GE(took, Duration::from_ms(1900));  // five now, five a second later, one another second later
 }
 
-TEST_F(HostCaps, change_while_it_runs) {
+TEST_F(HostQuotas, change_while_it_runs) {
   set("max.connections", "1");
   EchoHost host(&settings);
   TestClient first(host.port());
@@ -310,7 +312,7 @@ TEST_F(HostCaps, change_while_it_runs) {
 
 // --- Many
 
-TEST(HostCrowd, five_thousand_idle_connections_never_wake_the_loop) {
+TEST(HostManyClients, five_thousand_idle_connections_never_wake_the_loop) {
   EchoHost host;
   constexpr size_t kIdle = 5000;
   std::vector<std::unique_ptr<TestClient>> idle;
@@ -330,7 +332,7 @@ TEST(HostCrowd, five_thousand_idle_connections_never_wake_the_loop) {
   EXPECT_LE(host.on_loop([&](Host&, EchoHandler& handler) { return handler.turns - turns; }), 4 * kRoundTrips);
 }
 
-TEST(HostCrowd, serves_thousands_of_clients_that_come_and_go) {
+TEST(HostManyClients, serves_thousands_of_clients_that_come_and_go) {
   EchoHost host;
   for (int i = 0; i < 2000; ++i) {
     TestClient client(host.port());

@@ -28,10 +28,10 @@ std::unique_ptr<Job> steps(int count, std::function<void()> work) {
   return std::make_unique<StepsJob>(count, std::move(work));
 }
 
-TEST(JobThreads, give_each_desk_its_own_jobs_back) {
+TEST(JobThreads, return_jobs_to_their_own_submitter) {
   JobThreads threads(2);
-  std::atomic<int> told_a{0};
-  JobThreads::Submitter a(threads, [&] { ++told_a; });
+  std::atomic<int> notified_a{0};
+  JobThreads::Submitter a(threads, [&] { ++notified_a; });
   JobThreads::Submitter b(threads, [] {});
   constexpr uint64_t kJobs = 500;
   std::atomic<uint64_t> stepped{0};
@@ -57,7 +57,7 @@ TEST(JobThreads, give_each_desk_its_own_jobs_back) {
   EXPECT_EQ(from_a.back(), kJobs - 1);
   EXPECT_EQ(from_b.front(), 10'000U);
   EXPECT_EQ(stepped, 4 * kJobs);
-  EXPECT_GE(told_a, 1);
+  EXPECT_GE(notified_a, 1);
   EXPECT_FALSE(a.any_finished());
 }
 
@@ -69,8 +69,8 @@ TEST(JobThreads, let_short_jobs_pass_between_the_steps_of_long_ones) {
   std::atomic<int> steps_before_short{-1};
   std::latch begun(1);
   submitter.start(JobId(1), steps(1000, [&] {
-               if (long_steps++ == 0) begun.wait();
-             }));
+                    if (long_steps++ == 0) begun.wait();
+                  }));
   submitter.start(JobId(2), steps(1, [&] { steps_before_short = long_steps.load(); }));
   begun.count_down();
   JobThreads::Submitter::Finished finished;
@@ -84,18 +84,18 @@ TEST(JobThreads, let_short_jobs_pass_between_the_steps_of_long_ones) {
   EXPECT_EQ(steps_before_short, 1);
 }
 
-TEST(JobThreads, drop_the_waiting_jobs_of_a_desk_that_closes) {
+TEST(JobThreads, drop_the_waiting_jobs_of_a_destroyed_submitter) {
   JobThreads threads(2);
   std::latch begun(1);
   std::atomic<bool> stopped{false};
   std::atomic<int> late_steps{0};
-  std::atomic<bool> told{false};
+  std::atomic<bool> has_begun{false};
   {
     JobThreads::Submitter submitter(threads, [] {});
     submitter.start(JobId(1), steps(1'000'000, [&] {
-                 if (!told.exchange(true)) begun.count_down();
-                 if (stopped) ++late_steps;
-               }));
+                      if (!has_begun.exchange(true)) begun.count_down();
+                      if (stopped) ++late_steps;
+                    }));
     for (uint64_t i = 2; i < 100; ++i) {
       submitter.start(JobId(i), steps(1'000'000, [&] { late_steps += stopped ? 1 : 0; }));
     }

@@ -12,7 +12,7 @@ class MetricsHandlerTest : public testing::Test {
     std::copy(text.begin(), text.end(), buffer.begin());
     page.client_received(ConnectionId(connection), text.size());
   }
-  std::string ask(std::string_view text) {
+  std::string request(std::string_view text) {
     page.client_opened(ConnectionId(1), ListenerId(0), {});
     receive(1, text);
     page.take_effects(effects);
@@ -24,24 +24,24 @@ class MetricsHandlerTest : public testing::Test {
   Effects effects;
 };
 
-TEST_F(MetricsHandlerTest, gives_the_page) {
-  EXPECT_EQ(ask("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n"),
+TEST_F(MetricsHandlerTest, serves_the_page) {
+  EXPECT_EQ(request("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n"),
             "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: 11\r\n"
             "Connection: close\r\n\r\nottla_up 1\n");
-  EXPECT_TRUE(ask("GET /metrics?name=up HTTP/1.0\r\n\r\n").starts_with("HTTP/1.1 200 "));
+  EXPECT_TRUE(request("GET /metrics?name=up HTTP/1.0\r\n\r\n").starts_with("HTTP/1.1 200 "));
 }
 
-TEST_F(MetricsHandlerTest, answers_head_with_the_size_alone) {
-  const std::string answer = ask("HEAD /metrics HTTP/1.1\r\n\r\n");
-  EXPECT_NE(answer.find("Content-Length: 11\r\n"), std::string::npos);
-  EXPECT_TRUE(answer.ends_with("\r\n\r\n"));
+TEST_F(MetricsHandlerTest, responds_to_head_without_a_body) {
+  const std::string response = request("HEAD /metrics HTTP/1.1\r\n\r\n");
+  EXPECT_NE(response.find("Content-Length: 11\r\n"), std::string::npos);
+  EXPECT_TRUE(response.ends_with("\r\n\r\n"));
 }
 
 TEST_F(MetricsHandlerTest, refuses_other_paths_and_methods) {
-  EXPECT_TRUE(ask("GET / HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404 "));
-  EXPECT_TRUE(ask("POST /metrics HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 405 "));
-  EXPECT_TRUE(ask("nonsense\r\n\r\n").starts_with("HTTP/1.1 405 "));
-  EXPECT_TRUE(ask("\r\n\r\n").starts_with("HTTP/1.1 405 "));
+  EXPECT_TRUE(request("GET / HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404 "));
+  EXPECT_TRUE(request("POST /metrics HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 405 "));
+  EXPECT_TRUE(request("nonsense\r\n\r\n").starts_with("HTTP/1.1 405 "));
+  EXPECT_TRUE(request("\r\n\r\n").starts_with("HTTP/1.1 405 "));
 }
 
 TEST_F(MetricsHandlerTest, waits_for_the_whole_head_but_not_forever) {

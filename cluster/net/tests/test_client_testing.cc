@@ -66,9 +66,9 @@ std::string TestClient::receive_all() {
 }
 
 bool TestClient::ended() const {
-  pollfd look{socket_.number(), POLLIN, 0};
+  pollfd polled{socket_.number(), POLLIN, 0};
   char byte = 0;
-  return ::poll(&look, 1, 5000) == 1 && ::recv(socket_.number(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0;
+  return ::poll(&polled, 1, 5000) == 1 && ::recv(socket_.number(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0;
 }
 
 void TestClient::abort() {
@@ -77,9 +77,9 @@ void TestClient::abort() {
   close();
 }
 
-EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard) {
+EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const ListenerSecurity& security) {
   std::promise<void> started;
-  thread_ = std::thread([&] { run(settings, listeners, guard, started); });
+  thread_ = std::thread([&] { run(settings, listeners, security, started); });
   started.get_future().wait();
 }
 
@@ -88,7 +88,7 @@ EchoHost::~EchoHost() {
   thread_.join();
 }
 
-void EchoHost::run(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard,
+void EchoHost::run(const SettingValues* settings, size_t listeners, const ListenerSecurity& security,
                    std::promise<void>& started) {
   JobThreads threads(2);
   Loop loop;
@@ -97,18 +97,19 @@ void EchoHost::run(const SettingValues* settings, size_t listeners, const Listen
     auto socket = listen_at("127.0.0.1", 0, {.backlog = 1000});
     OTTLA_ASSERT(socket.ok(), socket.error().text);
     ports_.push_back(local_port(*socket));
-    host.listen(ListenerId(static_cast<uint32_t>(at)), "LISTENER" + std::to_string(at), std::move(*socket), {}, guard);
+    host.listen(ListenerId(static_cast<uint32_t>(at)), "LISTENER" + std::to_string(at), std::move(*socket), {},
+                security);
   }
   loop_ = &loop;
   host_ = &host;
   started.set_value();
   loop.run_until([this] {
-    std::vector<std::function<void()>> asked;
+    std::vector<std::function<void()>> tasks;
     {
       const std::lock_guard lock(mutex_);
-      asked.swap(asked_);
+      tasks.swap(tasks_);
     }
-    for (const auto& work : asked) work();
+    for (const auto& work : tasks) work();
     return stop_;
   });
 }

@@ -44,17 +44,18 @@ class TestClient {
   bool connected_ = false;
 };
 
-class SilentSink final : public LogSink {
+class CountingSink final : public LogSink {
  public:
-  void write(LogLevel, std::string_view, std::span<const LogField>) override { ++said; }
+  void write(LogLevel, std::string_view, std::span<const LogField>) override { ++line_count; }
   [[nodiscard]] bool wants(LogLevel) const override { return true; }
-  std::atomic<int> said{0};
+  std::atomic<int> line_count{0};
 };
 
 // An EchoHandler behind a listener at a free port. Its loop has its own thread.
 class EchoHost {
  public:
-  explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1, const ListenerSecurity& guard = {});
+  explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1,
+                    const ListenerSecurity& security = {});
   ~EchoHost();
   EchoHost(const EchoHost&) = delete;
   EchoHost& operator=(const EchoHost&) = delete;
@@ -68,7 +69,7 @@ class EchoHost {
     {
       // With the lock held, the loop cannot run the task and be destroyed before wake() returns.
       const std::lock_guard lock(mutex_);
-      asked_.emplace_back([&task] { task(); });
+      tasks_.emplace_back([&task] { task(); });
       loop_->wake();
     }
     return result.get();
@@ -84,16 +85,17 @@ class EchoHost {
   }
 
   EchoHandler handler;  // belongs to the loop's thread
-  SilentSink sink;
+  CountingSink sink;
 
  private:
-  void run(const SettingValues* settings, size_t listeners, const ListenerSecurity& guard, std::promise<void>& started);
+  void run(const SettingValues* settings, size_t listeners, const ListenerSecurity& security,
+           std::promise<void>& started);
 
   std::vector<uint16_t> ports_;
   Loop* loop_ = nullptr;
   Host* host_ = nullptr;
   std::mutex mutex_;
-  std::vector<std::function<void()>> asked_;
+  std::vector<std::function<void()>> tasks_;
   bool stop_ = false;
   std::thread thread_;
 };

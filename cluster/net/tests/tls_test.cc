@@ -16,7 +16,7 @@
 namespace ottla {
 namespace {
 
-// Holds a private key and a certificate for localhost and 127.0.0.1, which vouches for itself.
+// Holds a private key and a self-signed certificate for localhost and 127.0.0.1.
 std::string localhost_pem() {
   const std::ifstream file(OTTLA_SOURCE_DIR "/cluster/net/tests/testdata/localhost.pem");
   std::ostringstream text;
@@ -24,27 +24,27 @@ std::string localhost_pem() {
   return text.str();
 }
 
-ListenerSecurity guard() {
+ListenerSecurity security() {
   auto server = TlsServer::make({.certificates = localhost_pem(), .key = localhost_pem()});
   EXPECT_TRUE(server.ok()) << server.error();
   return {.tls = *server};
 }
 
 // Speaks TLS on the blocking socket of a test client.
-class SecretClient {
+class TlsTestClient {
  public:
-  SecretClient(uint16_t port, const TlsClient::Options& options, const std::string& host = "localhost")
+  TlsTestClient(uint16_t port, const TlsClient::Options& options, const std::string& host = "localhost")
       : plain_(port), tls_(TlsClient::make(options).value()), session_(tls_->connect(plain_.socket().number(), host)) {
-    greeted_ = session_->continue_handshake();
+    handshake_ = session_->continue_handshake();
   }
 
-  [[nodiscard]] bool is_greeted() const { return greeted_ == TlsSession::Outcome::done; }
+  [[nodiscard]] bool is_connected() const { return handshake_ == TlsSession::Outcome::done; }
   [[nodiscard]] const std::string& error() const { return session_->error(); }
   void send(std::string_view text) {
     while (!text.empty()) {
-      const TlsSession::Moved moved = session_->write(BytesView::of(text));
-      ASSERT_EQ(moved.outcome, TlsSession::Outcome::done) << session_->error();
-      text.remove_prefix(moved.size);
+      const TlsSession::Transfer transfer = session_->write(BytesView::of(text));
+      ASSERT_EQ(transfer.outcome, TlsSession::Outcome::done) << session_->error();
+      text.remove_prefix(transfer.size);
     }
   }
   // Fewer bytes when the other side closes first.
@@ -52,10 +52,10 @@ class SecretClient {
     std::string text(size, '\0');
     size_t at = 0;
     while (at < size) {
-      const TlsSession::Moved moved = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at});
-      ended_ = moved.outcome == TlsSession::Outcome::ended;
-      if (moved.outcome != TlsSession::Outcome::done) break;
-      at += moved.size;
+      const TlsSession::Transfer transfer = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at});
+      ended_ = transfer.outcome == TlsSession::Outcome::ended;
+      if (transfer.outcome != TlsSession::Outcome::done) break;
+      at += transfer.size;
     }
     text.resize(at);
     return text;
@@ -66,14 +66,14 @@ class SecretClient {
   TestClient plain_;
   std::shared_ptr<TlsClient> tls_;
   std::unique_ptr<TlsSession> session_;
-  TlsSession::Outcome greeted_;
+  TlsSession::Outcome handshake_;
   bool ended_ = false;
 };
 
 TEST(Tls, carries_bytes_both_ways) {
-  EchoHost host(nullptr, 1, guard());
-  SecretClient client(host.port(), {.trusted = localhost_pem()});
-  ASSERT_TRUE(client.is_greeted()) << client.error();
+  EchoHost host(nullptr, 1, security());
+  TlsTestClient client(host.port(), {.trusted = localhost_pem()});
+  ASSERT_TRUE(client.is_connected()) << client.error();
   client.send("hello");
   EXPECT_EQ(client.receive(5), "hello");
   const std::string much(300'000, 'm');
@@ -83,7 +83,7 @@ TEST(Tls, carries_bytes_both_ways) {
   }
   client.send("last words!");
   EXPECT_EQ(client.receive(11), "last words");
-  EXPECT_TRUE(client.ended());  // in order, so that the client knows that nothing was cut off
+  EXPECT_TRUE(client.ended());  // with close_notify, so the client knows that nothing was truncated
 }
 
 // More than the socket takes at once, so that the host has to go on where it stopped. Some of it comes from a file.
@@ -94,34 +94,35 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   for (size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>('a' + (i / 7 + i / 1009) % 20);
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
-  EchoHost host(nullptr, 1, guard());
+  EchoHost host(nullptr, 1, security());
   host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
-  SecretClient client(host.port(), {.trusted = localhost_pem()});
-  ASSERT_TRUE(client.is_greeted()) << client.error();
+  TlsTestClient client(host.port(), {.trusted = localhost_pem()});
+  ASSERT_TRUE(client.is_connected()) << client.error();
   client.send("<F>FF?");
   std::this_thread::sleep_for(std::chrono::milliseconds(50));
   const std::string slice = content.substr(1000, 3'000'000);
   EXPECT_TRUE(client.receive(9'000'003) == "<" + slice + ">" + slice + slice + "?");
 }
 
-TEST(Tls, believes_only_a_certificate_that_it_trusts_for_the_name_that_it_called) {
-  EchoHost host(nullptr, 1, guard());
+TEST(Tls, accepts_only_a_trusted_certificate_for_the_host_name) {
+  EchoHost host(nullptr, 1, security());
   const uint16_t port = host.port();
-  EXPECT_EQ(SecretClient(port, {}).error(), "self-signed certificate");
-  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "elsewhere.example").error(), "hostname mismatch");
-  EXPECT_EQ(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.2").error(), "IP address mismatch");
-  EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem()}, "127.0.0.1").is_greeted());
-  EXPECT_TRUE(SecretClient(port, {.trusted = localhost_pem(), .checks_name = false}, "elsewhere.example").is_greeted());
+  EXPECT_EQ(TlsTestClient(port, {}).error(), "self-signed certificate");
+  EXPECT_EQ(TlsTestClient(port, {.trusted = localhost_pem()}, "elsewhere.example").error(), "hostname mismatch");
+  EXPECT_EQ(TlsTestClient(port, {.trusted = localhost_pem()}, "127.0.0.2").error(), "IP address mismatch");
+  EXPECT_TRUE(TlsTestClient(port, {.trusted = localhost_pem()}, "127.0.0.1").is_connected());
+  EXPECT_TRUE(
+      TlsTestClient(port, {.trusted = localhost_pem(), .checks_name = false}, "elsewhere.example").is_connected());
 }
 
-// A silent client and one that speaks plain text cost the others nothing.
-TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_brain_close_it) {
-  EchoHost host(nullptr, 1, guard());
-  TestClient silent(host.port());
+// An idle client and a plaintext client do not delay the others.
+TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_handler_close_it) {
+  EchoHost host(nullptr, 1, security());
+  TestClient idle(host.port());
   TestClient plain(host.port());
   plain.send("GET / HTTP/1.1\r\n\r\n");
   EXPECT_TRUE(plain.ended());
-  SecretClient good(host.port(), {.trusted = localhost_pem()});
+  TlsTestClient good(host.port(), {.trusted = localhost_pem()});
   good.send("x");
   EXPECT_EQ(good.receive(1), "x");
   host.on_loop([](Host& it, EchoHandler& handler) {
@@ -133,16 +134,16 @@ TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_brain_close_it) {
     it.poke();
     return 0;
   });
-  EXPECT_TRUE(silent.ended());
+  EXPECT_TRUE(idle.ended());
 }
 
-TEST(Tls, says_what_is_wrong_with_a_certificate_or_a_key) {
+TEST(Tls, reports_what_is_wrong_with_a_certificate_or_a_key) {
   const std::string pem = localhost_pem();
   const std::string certificate = pem.substr(pem.find("-----BEGIN CERTIFICATE"));
-  const auto wrong = [](const TlsServer::Options& options) { return TlsServer::make(options).error(); };
-  EXPECT_EQ(wrong({.certificates = "x", .key = pem}),
+  const auto problem = [](const TlsServer::Options& options) { return TlsServer::make(options).error(); };
+  EXPECT_EQ(problem({.certificates = "x", .key = pem}),
             "expects a certificate in PEM, which begins with -----BEGIN CERTIFICATE-----");
-  EXPECT_EQ(wrong({.certificates = pem, .key = certificate}),
+  EXPECT_EQ(problem({.certificates = pem, .key = certificate}),
             "expects a private key in PEM; if it has a password, ssl.key.password must say it");
   EXPECT_EQ(TlsClient::make({.trusted = "x"}).error(),
             "expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----");

@@ -41,7 +41,7 @@ Result<ClaimedDirectory, StartError> claim_directory(const std::string& name) {
 }
 
 Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node) {
-  const auto is_left = [&](const Owner& owner) {
+  const auto is_previous = [&](const Owner& owner) {
     return owner.has_value() && owner->joined && (node == kNoBroker || owner->node == node);
   };
   for (int number = 1; number <= kDirectoriesMax; ++number) {
@@ -49,7 +49,7 @@ Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& 
     auto disk = PosixDisk::open(name);
     if (!disk.ok() && disk.error() == IoError::not_found) continue;
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
-    OTTLA_TRY(ClaimedDirectory found, take(std::move(name), std::move(*disk), is_left));
+    OTTLA_TRY(ClaimedDirectory found, take(std::move(name), std::move(*disk), is_previous));
     if (found.disk != nullptr) return found;
   }
   return ClaimedDirectory();

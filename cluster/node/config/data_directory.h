@@ -2,7 +2,7 @@
 // folder. So each takes the first of ottla-data, ottla-data-2, ottla-data-3, ... that no running node holds, and the
 // same command finds its data again.
 //
-// The directory of a node that has founded a cluster is left alone, also while that node is not running.
+// The directory of a node that has bootstrapped a cluster is left alone, also while that node is not running.
 #pragma once
 
 #include <memory>
@@ -19,12 +19,12 @@ struct ClaimedDirectory {
   std::string name;
   std::unique_ptr<Disk> disk;  // locked for its next owner; null if there is no such directory
 };
-// This very one, which is created if need be.
+// Locks the named directory, and creates it if needed.
 Result<ClaimedDirectory, StartError> claim_directory(const std::string& name);
-// One that `node` has left behind; with kNoBroker, any node of a cluster. `first` is the name of the first directory.
-// Blocks.
+// Finds a directory that `node` has used before; with kNoBroker, that of any node that has joined a cluster. `first` is
+// the name of the first directory. Blocks.
 Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node);
-// A new or empty one. It is created if need be.
+// Finds an empty directory, or creates one.
 Result<ClaimedDirectory, StartError> make_new_directory(const std::string& first);
 
 }  // namespace ottla

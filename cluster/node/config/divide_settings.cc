@@ -15,7 +15,7 @@ constexpr std::string_view kOfOneNode[] = {settings::kNodeId.name,
                                            settings::kProcessRoles.name,
                                            settings::kJoin.name};
 
-// The settings of one node while they are written.
+// Builds the settings of one node.
 class Part {
  public:
   Part(const SettingValues& all, size_t index) : all_(all), own_(all), index_(index) {}
@@ -34,7 +34,7 @@ class Part {
       add(advertised, endpoint_text(one.name, one.advertised_host, next(one.advertised_port)));
     }
     set(settings::kListeners.name, listeners);
-    if (is_said(settings::kAdvertisedListeners.name)) set(settings::kAdvertisedListeners.name, advertised);
+    if (is_configured(settings::kAdvertisedListeners.name)) set(settings::kAdvertisedListeners.name, advertised);
     if (const auto metrics = all_.find(settings::kMetricsListener); metrics.has_value()) {
       const EndpointText at = *read_endpoint(*metrics);
       set(settings::kMetricsListener.name, address_text(std::string(at.host), next(at.port)));
@@ -45,9 +45,9 @@ class Part {
 
  private:
   static void add(std::string& list, const std::string& part) { list += (list.empty() ? "" : ",") + part; }
-  [[nodiscard]] bool is_said(std::string_view name) const { return all_.origin(name) == SettingOrigin::start; }
+  [[nodiscard]] bool is_configured(std::string_view name) const { return all_.origin(name) == SettingOrigin::start; }
 
-  // The port of this node, if that is the first one's.
+  // This node's port, given the port of the first node.
   uint16_t next(uint16_t port) {
     if (port == 0 || port + index_ <= UINT16_MAX) return port == 0 ? port : static_cast<uint16_t>(port + index_);
     error_ = SettingError{ErrorCode::bad_setting, "port " + std::to_string(port) + " leaves none for the other nodes"};

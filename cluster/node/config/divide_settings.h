@@ -1,5 +1,4 @@
-// Divides the settings of several nodes in one process among them. They are those of one node, and the nodes differ in
-// this:
+// Divides the settings of several nodes in one process among them. All nodes get the same settings, except for these:
 //
 //   node.id                                            1, 2, 3, ...
 //   log.dirs                                           a folder of its own in each directory: data/node-1, data/node-2, ...

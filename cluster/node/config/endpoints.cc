@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-char large(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
+char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 ListenerText read(std::string_view text) {
   const auto listener = read_listener(text);
@@ -58,19 +58,19 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
     if (is_controllers(node, listener.name) != of_controller) continue;
     Endpoint endpoint;
     endpoint.name = listener.name;
-    std::transform(endpoint.name.begin(), endpoint.name.end(), endpoint.name.begin(), large);
+    std::transform(endpoint.name.begin(), endpoint.name.end(), endpoint.name.begin(), to_upper);
     endpoint.host = listener.host;
     endpoint.port = listener.port;
-    const ListenerText told = advertised(node, listener.name).value_or(listener);
+    const ListenerText announced = advertised(node, listener.name).value_or(listener);
     // Clients cannot connect to "all addresses".
-    const bool everywhere = told.host == "0.0.0.0" || told.host == "::";
-    endpoint.advertised_host = everywhere ? std::string_view() : told.host;
-    endpoint.advertised_port = told.port;
+    const bool everywhere = announced.host == "0.0.0.0" || announced.host == "::";
+    endpoint.advertised_host = everywhere ? std::string_view() : announced.host;
+    endpoint.advertised_port = announced.port;
     // Clients know the port of the first node, so it has that port or does not start.
-    endpoint.may_move = is_default && (of_controller || !cluster_to_join(node).empty());
-    if (endpoint.may_move && leaves_default_ports(node))
+    endpoint.is_port_flexible = is_default && (of_controller || !cluster_to_join(node).empty());
+    if (endpoint.is_port_flexible && leaves_default_ports(node))
       endpoint.port = static_cast<uint16_t>(endpoint.port + kPortsApart);
-    if (endpoint.may_move && endpoint.advertised_port == told.port) endpoint.advertised_port = 0;
+    if (endpoint.is_port_flexible && endpoint.advertised_port == announced.port) endpoint.advertised_port = 0;
     if (listener_protocol(node, listener.name).starts_with("SASL_")) {
       SettingList mechanisms = node.get(settings::kSaslEnabledMechanisms, listener.name);
       while (const auto mechanism = mechanisms.next()) endpoint.mechanisms.emplace_back(*mechanism);
@@ -85,7 +85,7 @@ bool is_this_machine(std::string_view host) {
   return is_loopback(host) || listen_at(std::string(host), 0, SocketOptions()).ok();
 }
 
-// Whether this node takes connections at that address.
+// Whether this node accepts connections at that address.
 bool listens_at(const SettingValues& node, const EndpointText& at) {
   bool has_port = false;
   SettingList list = node.get(settings::kListeners);

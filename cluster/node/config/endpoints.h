@@ -1,4 +1,4 @@
-// Reads from a node's settings where it listens, and which addresses it tells clients.
+// Reads from a node's settings where it listens, and which addresses it advertises.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace ottla {
 
-// A node that runs beside another takes ports so far from the default ones, or a multiple of that.
+// A node that runs beside another uses the default ports plus a multiple of this.
 inline constexpr int kPortsApart = 2;
 
 struct Endpoint {
@@ -20,12 +20,12 @@ struct Endpoint {
   uint16_t port = 0;
   std::string advertised_host;          // empty: the machine's name
   uint16_t advertised_port = 0;         // 0: the one that is bound
-  std::vector<std::string> mechanisms;  // by which clients log in; none: they need not
-  bool may_move = false;                // nobody chose the port, so any free one does when it is in use
+  std::vector<std::string> mechanisms;  // for SASL; empty: the listener has no SASL
+  bool is_port_flexible = false;        // the port is a default, so another one may be used when it is taken
 };
 
-// The listeners for clients, in the order of `listeners`, and those of the controller, where other nodes call. A node
-// has only those that its process.roles need. The settings must have passed check_node_settings.
+// The listeners for clients, in the order of `listeners`, and those of the controller, where other nodes connect. A
+// node has only those that its process.roles need. The settings must have passed check_node_settings.
 std::vector<Endpoint> client_endpoints(const SettingValues& node);
 std::vector<Endpoint> controller_endpoints(const SettingValues& node);
 
@@ -33,13 +33,13 @@ struct VoterAddress {
   BrokerId id = kNoBroker;  // kNoBroker: not known, because the settings name only the address
   std::string address;      // "host:port"
 };
-// The nodes that are to found a cluster together, or have done so: those of controller.quorum.voters or else
-// controller.quorum.bootstrap.servers. None if this node founds a cluster alone, or joins one. Blocks while names are
-// looked up.
+// The nodes that are to bootstrap a cluster together, or have done so: those of controller.quorum.voters or else
+// controller.quorum.bootstrap.servers. None if this node bootstraps a cluster alone, or joins one. Blocks while names
+// are looked up.
 std::vector<VoterAddress> first_voters(const SettingValues& node);
 // The id that the settings choose for the node. kNoBroker: none, so a node that joins gets one from its cluster.
 BrokerId chosen_id(const SettingValues& node);
-// Where a node that joins a cluster asks for it, "host:port". None if the node founds one.
+// The addresses ("host:port") that a joining node contacts. Empty if the node bootstraps a cluster.
 std::vector<std::string> cluster_to_join(const SettingValues& node);
 
 // The entry of controller.quorum.voters that names this node as the only voter, at an address of another machine. It

@@ -1,4 +1,4 @@
-// Reads a node's settings as the command line says: from a file in Kafka's properties syntax, and from single
+// Reads a node's settings from a file in Kafka's properties syntax, and from single
 // assignments, which take precedence.
 #pragma once
 
@@ -13,8 +13,8 @@ namespace ottla {
 struct SettingsSource {
   std::optional<std::string> file;
   std::vector<std::string> assignments;  // "name=value"; the last one for a name applies
-  std::vector<std::string> names{};      // by which clients call a secure node
-  // Of an invitation to a secure cluster. The file is read only if the node still needs one.
+  std::vector<std::string> names{};      // the host names at which clients reach a secure node
+  // The token of an invitation to a secure cluster. The file is read only if the node still needs one.
   std::string token{};
   std::string token_file{};
 };

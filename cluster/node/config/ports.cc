@@ -16,7 +16,7 @@ constexpr int kPortsTried = 50;
 Result<FileDescriptor, NetError> listen_near(const Endpoint& endpoint, const SocketOptions& options, LogSink& sink) {
   auto socket = listen_at(endpoint.host, endpoint.port, options);
   const auto is_taken = [&] { return !socket.ok() && socket.error().code == ErrorCode::address_in_use; };
-  if (!endpoint.may_move || !is_taken()) return socket;
+  if (!endpoint.is_port_flexible || !is_taken()) return socket;
   for (int tried = 1; tried < kPortsTried && is_taken(); ++tried) {
     socket = listen_at(endpoint.host, static_cast<uint16_t>(endpoint.port + tried * kPortsApart), options);
   }
@@ -72,8 +72,8 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
     auto keys = ListenerKeys::read(node, endpoint);
     if (!keys.ok())
       return Failure(StartError{"listener " + endpoint.name + ": " + keys.error(), ErrorCode::bad_setting});
-    if (is_spared_client_auth(node, endpoint.name)) {
-      sink.warn("ssl.client.auth does not apply to a listener with logins; listener.name.<name>.ssl.client.auth does",
+    if (ignores_client_auth(node, endpoint.name)) {
+      sink.warn("ssl.client.auth does not apply to a SASL listener; listener.name.<name>.ssl.client.auth does",
                 {{"listener", endpoint.name}});
     }
     bound.push_back({std::move(endpoint), std::move(*socket), std::move(*keys)});

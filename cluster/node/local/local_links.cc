@@ -18,9 +18,9 @@ void LocalNetwork::heal(BrokerId one, BrokerId other) {
   for (const auto& [id, peer] : {std::pair(one, other), std::pair(other, one)}) {
     if (!running_.contains(id)) continue;
     if (running_.contains(peer)) {
-      running_[id]->news_.push_back({peer, running_[peer]->self_.incarnation});
+      running_[id]->events_.push_back({peer, running_[peer]->self_.incarnation});
     } else {
-      running_[id]->news_.push_back({peer, PeerLoss::process});  // only now can this node learn that
+      running_[id]->events_.push_back({peer, PeerLoss::process});  // only now can this node learn that
     }
   }
 }
@@ -33,8 +33,8 @@ LocalLinks::~LocalLinks() {
 }
 
 void LocalLinks::lose(BrokerId peer, PeerLoss loss) {
-  std::erase_if(news_, [&](const PeerEvent& news) { return news.peer == peer; });
-  news_.push_back({peer, loss});
+  std::erase_if(events_, [&](const PeerEvent& event) { return event.peer == peer; });
+  events_.push_back({peer, loss});
 }
 
 void LocalLinks::start(PeerNode self, PeerListener& listener) {
@@ -42,8 +42,8 @@ void LocalLinks::start(PeerNode self, PeerListener& listener) {
   listener_ = &listener;
   for (const auto& [id, other] : network_.running_) {
     if (network_.is_cut(self_.id, id)) continue;
-    other->news_.push_back({self_.id, self_.incarnation});
-    news_.push_back({id, other->self_.incarnation});
+    other->events_.push_back({self_.id, self_.incarnation});
+    events_.push_back({id, other->self_.incarnation});
   }
   const bool is_new = network_.running_.emplace(self_.id, this).second;
   OTTLA_ASSERT(is_new, self_.id.value());
@@ -53,18 +53,18 @@ void LocalLinks::take(AcceptedSocket connection) {
   sink_.warn("refused a node of another process: this cluster runs in one", {{"address", connection.address.text}});
 }
 
-void LocalLinks::deliver_events() { tell(news_, listener_); }
+void LocalLinks::deliver_events() { dispatch_events(events_, listener_); }
 
-// The broker has just heard all news, so it speaks to the process that runs now.
+// The broker has just received all events, so its messages are meant for the peer's current incarnation.
 void LocalLinks::send(std::vector<PeerEnvelope>& messages) {
   for (PeerEnvelope& envelope : messages) {
     const auto to = network_.running_.find(envelope.to);
     if (network_.is_cut(self_.id, envelope.to)) {
-      news_.push_back({envelope.to, PeerLoss::link});
+      events_.push_back({envelope.to, PeerLoss::link});
     } else if (to == network_.running_.end()) {
-      news_.push_back({envelope.to, PeerLoss::process});
+      events_.push_back({envelope.to, PeerLoss::process});
     } else {
-      to->second->news_.push_back({self_.id, std::move(envelope.message)});
+      to->second->events_.push_back({self_.id, std::move(envelope.message)});
     }
   }
   messages.clear();

@@ -1,7 +1,7 @@
 // Links between nodes that share a process and a loop. They pass messages on as they are, without sockets.
 //
-// Two nodes have a link as long as both run. When one ends, the others hear of it at once, as they would of a process
-// that was killed. What it said and they have not taken up is lost then.
+// Two nodes have a link as long as both run. When one stops, the others are notified at once, as after a killed
+// process. Its undelivered messages are lost then.
 #pragma once
 
 #include <deque>
@@ -37,32 +37,32 @@ class LocalLinks final : public Links {
  public:
   // Both arguments must outlive the links. All nodes of a cluster have the same network.
   LocalLinks(LocalNetwork& network, LogSink& sink) : network_(network), sink_(sink) {}
-  // Ends the node for the others.
+  // Notifies the other nodes that this one has stopped.
   ~LocalLinks() override;
 
   // --- Links. The nodes know each other, and need no addresses.
   void add(BrokerId, std::string) override {}
-  void ask(const std::string&, Answered<NodeDescription>) override {}
-  void enroll(const std::string&, RegisterBroker, Answered<ControllerResponse>) override {}
+  void describe_node(const std::string&, Callback<NodeDescription>) override {}
+  void enroll(const std::string&, RegisterBroker, Callback<ControllerResponse>) override {}
   void set_self(PeerNode) override {}
   void start(PeerNode self, PeerListener& listener) override;
 
   // --- PeerTransport
   void take(AcceptedSocket connection) override;
-  [[nodiscard]] bool has_events() const override { return !news_.empty(); }
+  [[nodiscard]] bool has_events() const override { return !events_.empty(); }
   void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
  private:
   friend class LocalNetwork;
-  // The link to this node has ended, and what it said and was not taken up is lost.
+  // The link to this node has closed, and its undelivered messages are lost.
   void lose(BrokerId peer, PeerLoss loss);
 
   LocalNetwork& network_;
   LogSink& sink_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
-  std::deque<PeerEvent> news_;
+  std::deque<PeerEvent> events_;
 };
 
 }  // namespace ottla

@@ -9,10 +9,10 @@
 namespace ottla {
 namespace {
 
-// Says of each line from which node it is.
-class OwnSink final : public LogSink {
+// Adds the node's number to each log line.
+class NodeSink final : public LogSink {
  public:
-  OwnSink(LogSink& shared, size_t number) : shared_(shared), number_(number) {}
+  NodeSink(LogSink& shared, size_t number) : shared_(shared), number_(number) {}
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override {
     std::vector<LogField> all{{"self", number_}};
     all.insert(all.end(), fields.begin(), fields.end());
@@ -25,7 +25,7 @@ class OwnSink final : public LogSink {
   size_t number_;
 };
 
-// Finds out whether these directories can have so many nodes.
+// Finds out whether these directories can be opened with this number of nodes.
 Result<void, StartError> check_folders(Disk& disk, size_t node_count) {
   const auto entries = disk.list("");
   if (!entries.ok()) return Failure(StartError{describe(entries.error(), disk.name()), code_of(entries.error())});
@@ -50,7 +50,7 @@ Result<void, StartError> check_folders(Disk& disk, size_t node_count) {
 // What a node needs, in the order of its use: each may use those above it, and is destroyed before them.
 struct LocalNodes::Member {
   NodeOptions options;
-  // Only one of several has these.
+  // Null for a single node.
   std::unique_ptr<SettingValues> settings;
   std::unique_ptr<LogSink> sink;
   std::unique_ptr<LocalLinks> links;
@@ -64,7 +64,7 @@ struct LocalNodes::Member {
 
 LocalNodes::LocalNodes(Loop& loop) : loop_(loop) {}
 
-// All end at once, and none hears of it.
+// All nodes stop at once, without notifying each other.
 LocalNodes::~LocalNodes() {
   for (const auto& member : members_) member->end();
 }
@@ -91,7 +91,7 @@ Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t c
   for (SettingValues& settings : *divided) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
     member.settings = std::make_unique<SettingValues>(std::move(settings));
-    member.sink = std::make_unique<OwnSink>(*options.sink, members_.size());
+    member.sink = std::make_unique<NodeSink>(*options.sink, members_.size());
     member.options = options;
     member.options.settings = member.settings.get();
     member.options.sink = member.sink.get();

@@ -1,5 +1,5 @@
 // The nodes of one process, which share its loop and its job threads. Usually that is one. Several form a cluster of
-// their own, and each has a life of its own: it can be killed, and started again.
+// their own, and each can be killed and restarted separately.
 //
 //   start() -> ready() -> stop() -> stopped(), all while the loop runs
 #pragma once
@@ -24,12 +24,12 @@ class LocalNodes {
   LocalNodes(const LocalNodes&) = delete;
   LocalNodes& operator=(const LocalNodes&) = delete;
 
-  // Whether the nodes that run serve clients, and each can tell them of all the others. Those that are paused do not
+  // Whether the nodes that run serve clients, and each has all the others in its metadata. Those that are paused do not
   // count.
   [[nodiscard]] bool ready() const;
-  // Set when a node cannot go on.
+  // Set when a node has failed.
   [[nodiscard]] std::optional<StartError> failed() const;
-  // Stops all nodes, the paused ones included. Each may answer requests that have begun for at most `drain`.
+  // Stops all nodes, the paused ones included. Each may complete requests in progress for at most `drain`.
   void stop(Duration drain);
   [[nodiscard]] bool stopped() const;
 
@@ -40,12 +40,12 @@ class LocalNodes {
   // --- One of several. `number` counts from 1.
   // Null if it does not run.
   [[nodiscard]] Node* node(size_t number) const;
-  // Ends the node as kill -9 ends a process.
+  // Kills the node, like kill -9.
   void kill(size_t number);
   // Starts a node that has ended. It takes the same ports and directories as before.
   Result<void, StartError> start(size_t number);
 
-  // What the nodes say to each other.
+  // The links between the nodes.
   [[nodiscard]] LocalNetwork& network() { return network_; }
   [[nodiscard]] const LocalNetwork& network() const { return network_; }
 
@@ -56,7 +56,7 @@ class LocalNodes {
   Result<void, StartError> find_cluster_id(Entropy& entropy);
 
   Loop& loop_;
-  // Of several nodes:
+  // Used only with several nodes:
   SharedCluster cluster_;
   LocalNetwork network_;
   std::vector<std::unique_ptr<Member>> members_;

@@ -1,4 +1,4 @@
-// Whether every partition of a cluster in this process has all its copies, and which one lacks something.
+// Finds under-replicated partitions in a cluster that runs in this process.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace ottla {
 
-// Names the first partition whose copies are not all in sync, and says why: "orders-0: its copy on node 3 is not in
-// sync". Empty if nothing is missing. Call it on the loop's thread.
+// Names the first partition whose replicas are not all in sync, and the reason: "orders-0: node 3, which has a replica,
+// is not in sync". Empty if there is none. Call it on the loop's thread.
 std::string find_under_replicated_partition(const LocalNodes& nodes);
 
 }  // namespace ottla

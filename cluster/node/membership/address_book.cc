@@ -15,10 +15,10 @@ namespace {
 
 constexpr std::string_view kFile = "ottla.nodes";
 
-class BookWrite final : public Job {
+class AddressBookWrite final : public Job {
  public:
   static constexpr std::string_view kName = "write addresses";
-  BookWrite(Disk& disk, std::string text) : disk_(disk), text_(std::move(text)) {}
+  AddressBookWrite(Disk& disk, std::string text) : disk_(disk), text_(std::move(text)) {}
   // If this fails, the next change tries again. The file only helps.
   Step step() override {
     (void)replace_file(disk_, kFile, BytesView::of(text_)).ok();
@@ -58,7 +58,9 @@ AddressBook::AddressBook(Loop& loop, JobThreads& threads, Disk& disk, const Brok
 
 AddressBook::~AddressBook() { loop_.leave(*this); }
 
-bool AddressBook::wants_turn() const { return submitter_.any_finished() || (!writes_ && broker_.image()->end() != seen_); }
+bool AddressBook::wants_turn() const {
+  return submitter_.any_finished() || (!writes_ && broker_.image()->end() != seen_);
+}
 
 void AddressBook::turn(Instant) {
   submitter_.take_finished(finished_);
@@ -72,7 +74,7 @@ void AddressBook::turn(Instant) {
   if (text == written_) return;
   written_ = text;
   writes_ = true;
-  submitter_.start(JobId(1), std::make_unique<BookWrite>(disk_, std::move(text)));
+  submitter_.start(JobId(1), std::make_unique<AddressBookWrite>(disk_, std::move(text)));
 }
 
 }  // namespace ottla

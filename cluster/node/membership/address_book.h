@@ -1,10 +1,10 @@
-// Where the other nodes of the cluster are called, in the file ottla.nodes of the first data directory:
+// The addresses of the other nodes, in the file ottla.nodes of the first data directory:
 //
 //   2=127.0.0.1:9095
 //   3=127.0.0.1:9097
 //
-// The metadata have the same, but a node that starts can read them only when enough others are there. If all stopped at
-// once, and none of them were named in another's settings, they would never meet again.
+// The metadata has them too, but a starting node can read it only when a quorum is up. If all nodes stopped at once,
+// and their settings did not name each other, they would never find each other again.
 #pragma once
 
 #include <functional>
@@ -19,7 +19,7 @@
 namespace ottla {
 
 std::map<BrokerId, std::string> read_address_book(Disk& disk);
-// Whether a node of several has left one there.
+// Whether the directory has the file, which means that its node was part of a multi-node cluster.
 bool has_address_book(const std::string& data_directory);
 
 // Keeps the file up to date.

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-// Clients come too early. They are told to go, and try again.
+// Closes the connections of clients that come before the broker has started. They retry.
 class ClusterFinder::RejectingHandler final : public ProtocolHandler {
  public:
   void tick(Instant, Timestamp) override {}
@@ -43,40 +43,41 @@ ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
 
 ClusterFinder::~ClusterFinder() {
   loop_.leave(*this);
-  *place_ = nullptr;
+  *self_ = nullptr;
 }
 
 void ClusterFinder::listen(FileDescriptor socket) { host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {}); }
 
 void ClusterFinder::turn(Instant now) {
   if (now_ == Instant()) {
-    waits_until_ = now + kMemberPatience;
-    tell_at_ = now + Duration::from_s(1);
+    waits_until_ = now + kMemberTimeout;
+    log_at_ = now + Duration::from_s(1);
   }
   now_ = now;
-  ask_at_ = now + kAskEvery;
-  if (twin_until_ == Instant::never()) conclude();
+  poll_at_ = now + kPollInterval;
+  if (duplicate_until_ == Instant::never()) conclude();
   if (found_.has_value()) return;
   std::string missing;
   for (size_t i = 0; i < voters_.size(); ++i) {
     const Voter& voter = voters_[i];
     if (voter.at.id == options_.self.id) continue;
-    if (!voter.has_answered) missing += (missing.empty() ? "" : ", ") + voter.at.address;
-    if (voters_[i].is_asked) continue;
-    voters_[i].is_asked = true;
-    links_.ask(voter.at.address, [place = place_, i](const Result<NodeDescription, std::string>& said) {
-      if (*place == nullptr) return;
-      (*place)->voters_[i].is_asked = false;
-      if (said.ok()) (*place)->heard(i, *said);
-    });
+    if (!voter.has_responded) missing += (missing.empty() ? "" : ", ") + voter.at.address;
+    if (voters_[i].is_in_flight) continue;
+    voters_[i].is_in_flight = true;
+    links_.describe_node(voter.at.address,
+                         [finder = self_, i](const Result<NodeDescription, std::string>& description) {
+                           if (*finder == nullptr) return;
+                           (*finder)->voters_[i].is_in_flight = false;
+                           if (description.ok()) (*finder)->on_description(i, *description);
+                         });
   }
-  if (now < tell_at_) return;
-  tell_at_ = now + kTellEvery;
-  options_.sink->info("waits for the other nodes, to join their cluster or to found one", {{"missing", missing}});
+  if (now < log_at_) return;
+  log_at_ = now + kLogInterval;
+  options_.sink->info("waits for the other nodes, to join their cluster or to bootstrap one", {{"missing", missing}});
 }
 
-void ClusterFinder::heard(size_t index, const NodeDescription& said) {
-  const PeerNode& node = said.node;
+void ClusterFinder::on_description(size_t index, const NodeDescription& description) {
+  const PeerNode& node = description.node;
   Voter& voter = voters_[index];
   const bool is_self = node.incarnation == options_.self.incarnation;
   if (found_.has_value()) return;
@@ -91,13 +92,14 @@ void ClusterFinder::heard(size_t index, const NodeDescription& said) {
                          {{"address", voter.at.address}, {"expected", voter.at.id.value()}, {"node", node.id.value()}});
     return;
   }
-  if (const auto twin = said.others.find(options_.self.id); twin != said.others.end()) return meet_twin(twin->second);
-  twin_until_ = Instant::never();
+  if (const auto duplicate = description.others.find(options_.self.id); duplicate != description.others.end())
+    return on_duplicate_id(duplicate->second);
+  duplicate_until_ = Instant::never();
   voter.at.id = node.id;
-  voter.has_answered = true;
+  voter.has_responded = true;
   voter.is_reported = false;
-  is_founded_ |= said.leader != kNoBroker;
-  for (const auto& [id, address] : said.others) links_.add(id, address);
+  is_bootstrapped_ |= description.leader != kNoBroker;
+  for (const auto& [id, address] : description.others) links_.add(id, address);
   if (options_.self.cluster.empty() && !node.cluster.empty()) {
     options_.self.cluster = node.cluster;
     links_.set_self(options_.self);
@@ -105,12 +107,12 @@ void ClusterFinder::heard(size_t index, const NodeDescription& said) {
   conclude();
 }
 
-void ClusterFinder::meet_twin(const std::string& address) {
-  if (twin_until_ == Instant::never()) twin_until_ = now_ + kTwinPatience;
-  if (now_ >= twin_until_) trouble_ = twin_text(options_.self, address);
+void ClusterFinder::on_duplicate_id(const std::string& address) {
+  if (duplicate_until_ == Instant::never()) duplicate_until_ = now_ + kDuplicateIdTimeout;
+  if (now_ >= duplicate_until_) error_ = duplicate_id_text(options_.self, address);
 }
 
-std::string twin_text(const PeerNode& self, const std::string& other) {
+std::string duplicate_id_text(const PeerNode& self, const std::string& other) {
   return "node.id must be another one: two nodes have the id " + std::to_string(self.id.value()) + ". The one at " +
          other + " runs, so the one at " + self.address +
          " cannot. A node that joins without a node.id is given a free one";
@@ -119,17 +121,17 @@ std::string twin_text(const PeerNode& self, const std::string& other) {
 void ClusterFinder::conclude() {
   const BrokerId self = options_.self.id;
   const auto all = [&](const auto& holds) { return std::all_of(voters_.begin(), voters_.end(), holds); };
-  const bool all_answered = all([&](const Voter& voter) { return voter.has_answered || voter.at.id == self; });
+  const bool all_responded = all([&](const Voter& voter) { return voter.has_responded || voter.at.id == self; });
   if (options_.self.cluster.empty()) {
     const bool is_first = all([&](const Voter& voter) { return voter.at.id >= self; }) &&
                           !all([&](const Voter& voter) { return voter.at.id != self; });
-    if (!all_answered || !is_first) return;
+    if (!all_responded || !is_first) return;
     options_.self.cluster = Uuid::random(*options_.entropy).text();
     links_.set_self(options_.self);
   }
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
-  if (!ids_known && !is_founded_ && (!is_member_ || now_ < waits_until_)) return;
-  found_.emplace(Found{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_founded_});
+  if (!ids_known && !is_bootstrapped_ && (!is_member_ || now_ < waits_until_)) return;
+  found_.emplace(Found{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_bootstrapped_});
   for (const Voter& voter : voters_) {
     if (voter.at.id != kNoBroker && (ids_known || voter.at.id != self)) found_->voters.push_back(voter.at);
   }

@@ -9,7 +9,7 @@ namespace ottla {
 
 ClusterJoiner::ClusterJoiner(Loop& loop, Links& links, Options options)
     : loop_(loop), links_(links), options_(std::move(options)), is_member_(!options_.self.cluster.empty()) {
-  for (const std::string& seed : options_.seeds) places_.push_back({.address = seed, .trouble = {}});
+  for (const std::string& seed : options_.seeds) contacts_.push_back({.address = seed, .error = {}});
   found_.cluster_id = options_.self.cluster;
   found_.id = options_.self.id;
   loop_.join(*this);
@@ -17,111 +17,116 @@ ClusterJoiner::ClusterJoiner(Loop& loop, Links& links, Options options)
 
 ClusterJoiner::~ClusterJoiner() {
   loop_.leave(*this);
-  *here_ = nullptr;
+  *self_ = nullptr;
 }
 
 void ClusterJoiner::turn(Instant now) {
   if (now_ == Instant()) {
-    waits_until_ = now + kMemberPatience;
-    tell_at_ = now + Duration::from_s(1);
+    waits_until_ = now + kMemberTimeout;
+    log_at_ = now + Duration::from_s(1);
   }
   now_ = now;
-  ask_at_ = now + kAskEvery;
-  if (is_member_ && now >= waits_until_ && twin_until_ == Instant::never()) return conclude();
-  for (size_t place = 0; place < places_.size() && !outcome_.has_value(); ++place) ask(place);
-  if (now >= tell_at_ && !outcome_.has_value()) tell_trouble();
+  poll_at_ = now + kPollInterval;
+  if (is_member_ && now >= waits_until_ && duplicate_until_ == Instant::never()) return conclude();
+  for (size_t contact = 0; contact < contacts_.size() && !outcome_.has_value(); ++contact) query(contact);
+  if (now >= log_at_ && !outcome_.has_value()) log_waiting();
 }
 
-void ClusterJoiner::tell_trouble() {
-  tell_at_ = now_ + kTellEvery;
+void ClusterJoiner::log_waiting() {
+  log_at_ = now_ + kLogInterval;
   std::string why;
-  for (const Place& place : places_) {
-    why += (why.empty() ? "" : "; ") + place.address + ": " + (place.trouble.empty() ? "no answer yet" : place.trouble);
+  for (const Contact& contact : contacts_) {
+    why += (why.empty() ? "" : "; ") + contact.address + ": " +
+           (contact.error.empty() ? "no response yet" : contact.error);
   }
   options_.sink->warn(
-      twin_until_ != Instant::never()
+      duplicate_until_ != Instant::never()
           ? "waits a moment, because its node.id is in use"
           : "waits for a node of the cluster that it is to join; is the address right, and does a node run there?",
       {{"why", why}});
 }
 
-void ClusterJoiner::ask(size_t place) {
-  if (places_[place].is_asked) return;
-  places_[place].is_asked = true;
-  links_.ask(places_[place].address, [here = here_, place](const Result<NodeDescription, std::string>& answer) {
-    if (*here == nullptr) return;
-    ClusterJoiner& me = **here;
-    me.places_[place].is_asked = false;
-    if (me.outcome_.has_value()) return;
-    if (answer.ok()) {
-      me.hear(me.places_[place], *answer);
-      if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty()) me.enroll(place);
-    } else {
-      me.places_[place].trouble = answer.error();
-      const auto is_lost = [](const Place& one) { return !one.trouble.empty(); };
-      const bool is_anyone_left = !std::all_of(me.places_.begin(), me.places_.end(), is_lost);
-      if (me.is_member_ && !is_anyone_left && me.twin_until_ == Instant::never()) me.conclude();
-    }
-  });
+void ClusterJoiner::query(size_t contact) {
+  if (contacts_[contact].is_in_flight) return;
+  contacts_[contact].is_in_flight = true;
+  links_.describe_node(contacts_[contact].address,
+                       [self = self_, contact](const Result<NodeDescription, std::string>& response) {
+                         if (*self == nullptr) return;
+                         ClusterJoiner& me = **self;
+                         me.contacts_[contact].is_in_flight = false;
+                         if (me.outcome_.has_value()) return;
+                         if (response.ok()) {
+                           me.on_description(me.contacts_[contact], *response);
+                           if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty())
+                             me.enroll(contact);
+                         } else {
+                           me.contacts_[contact].error = response.error();
+                           const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
+                           const bool is_anyone_left = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
+                           if (me.is_member_ && !is_anyone_left && me.duplicate_until_ == Instant::never())
+                             me.conclude();
+                         }
+                       });
 }
 
-void ClusterJoiner::hear(Place& place, const NodeDescription& said) {
-  const PeerNode& node = said.node;
-  const std::string address = place.address;
+void ClusterJoiner::on_description(Contact& contact, const NodeDescription& description) {
+  const PeerNode& node = description.node;
+  const std::string address = contact.address;
   if (node.cluster.empty()) {
-    place.trouble = "this node belongs to no cluster yet";
+    contact.error = "this node belongs to no cluster yet";
     return;
   }
   if (!found_.cluster_id.empty() && node.cluster != found_.cluster_id) {
-    return fail("the node at " + address + " belongs to cluster " + node.cluster + ", and the data in " +
-                options_.directory + " to cluster " + found_.cluster_id +
-                ". One of the two nodes may have lost its disk and founded a new cluster, so find out which has your "
-                "records before you remove anything. To join that cluster, use another directory (log.dirs)");
+    return fail(
+        "the node at " + address + " belongs to cluster " + node.cluster + ", and the data in " + options_.directory +
+        " to cluster " + found_.cluster_id +
+        ". One of the two nodes may have lost its disk and bootstrapped a new cluster, so find out which has your "
+        "records before you remove anything. To join that cluster, use another directory (log.dirs)");
   }
-  if (found_.id != kNoBroker && node.id == found_.id) return meet_twin(place, address);
-  const auto twin = said.others.find(found_.id);
-  if (twin != said.others.end()) return meet_twin(place, twin->second);
-  twin_until_ = Instant::never();
-  place.trouble.clear();
+  if (found_.id != kNoBroker && node.id == found_.id) return on_duplicate_id(contact, address);
+  const auto duplicate = description.others.find(found_.id);
+  if (duplicate != description.others.end()) return on_duplicate_id(contact, duplicate->second);
+  duplicate_until_ = Instant::never();
+  contact.error.clear();
   found_.cluster_id = node.cluster;
   found_.others[node.id] = address;
-  for (const auto& [id, other] : said.others) {
+  for (const auto& [id, other] : description.others) {
     if (found_.others.contains(id)) continue;
     found_.others.emplace(id, other);
-    places_.push_back({.address = other, .trouble = {}});  // it may be the controller
+    contacts_.push_back({.address = other, .error = {}});  // it may be the controller
   }
   if (found_.id != kNoBroker) conclude();
 }
 
-void ClusterJoiner::meet_twin(Place& place, const std::string& address) {
+void ClusterJoiner::on_duplicate_id(Contact& contact, const std::string& address) {
   const std::string id = std::to_string(found_.id.value());
-  place.trouble = "another process is node " + id + ", at " + address;
-  if (twin_until_ == Instant::never()) twin_until_ = now_ + kTwinPatience;
-  if (now_ < twin_until_) return;
-  fail(twin_text(options_.self, address));
+  contact.error = "another process is node " + id + ", at " + address;
+  if (duplicate_until_ == Instant::never()) duplicate_until_ = now_ + kDuplicateIdTimeout;
+  if (now_ < duplicate_until_) return;
+  fail(duplicate_id_text(options_.self, address));
 }
 
-// One question at a time: the controller may be known by two addresses, and would give two ids.
-void ClusterJoiner::enroll(size_t place) {
+// One request at a time: the controller may be known by two addresses, and would give two ids.
+void ClusterJoiner::enroll(size_t contact) {
   if (std::exchange(enrolls_, true)) return;
-  places_[place].is_asked = true;
-  links_.enroll(places_[place].address, options_.broker,
-                [here = here_, place](const Result<ControllerResponse, std::string>& answer) {
-                  if (*here == nullptr) return;
-                  ClusterJoiner& me = **here;
-                  me.enrolls_ = me.places_[place].is_asked = false;
-                  if (answer.ok()) {
-                    me.enrolled(me.places_[place], *answer);
+  contacts_[contact].is_in_flight = true;
+  links_.enroll(contacts_[contact].address, options_.broker,
+                [self = self_, contact](const Result<ControllerResponse, std::string>& response) {
+                  if (*self == nullptr) return;
+                  ClusterJoiner& me = **self;
+                  me.enrolls_ = me.contacts_[contact].is_in_flight = false;
+                  if (response.ok()) {
+                    me.on_registered(me.contacts_[contact], *response);
                   } else {
-                    me.places_[place].trouble = answer.error();
+                    me.contacts_[contact].error = response.error();
                   }
                 });
 }
 
-void ClusterJoiner::enrolled(Place& place, const ControllerResponse& response) {
+void ClusterJoiner::on_registered(Contact& contact, const ControllerResponse& response) {
   const auto* registered = std::get_if<BrokerRegistered>(&response.what);
   if (registered == nullptr || registered->id == kNoBroker) {
-    place.trouble = response.error == ErrorCode::not_controller ? "this node is not the controller" : response.message;
+    contact.error = response.error == ErrorCode::not_controller ? "this node is not the controller" : response.message;
     return;
   }
   found_.id = registered->id;

@@ -1,8 +1,7 @@
-// Lets a node find the cluster that it is to join, before its broker can start. The node asks at the addresses that its
-// settings name, and at those of the nodes that it hears of there. A new node also needs an id: the controller gives it
-// a free one, and writes that down, so that no other node gets the same.
-//
-// A node that belongs to the cluster already does not wait long for an answer. It knows enough to come back.
+// Lets a node find the cluster that it is to join, before its broker can start. The node queries the addresses in its
+// settings, and those of the nodes that it discovers there. A new node also needs an id: the controller assigns a free
+// one and records it, so that no other node gets the same. A node that is a member already does not wait long for a
+// response, because it knows enough to rejoin.
 #pragma once
 
 #include <map>
@@ -39,46 +38,46 @@ class ClusterJoiner final : private LoopMember {
   [[nodiscard]] const std::optional<Result<Found, StartError>>& outcome() const { return outcome_; }
 
  private:
-  static constexpr Duration kAskEvery = Duration::from_ms(100);
-  static constexpr Duration kTellEvery = Duration::from_s(10);
-  static constexpr Duration kMemberPatience = Duration::from_s(2);
-  // How long another process may have this node's id. It may be an earlier process of this node, whose end is not known
-  // yet where its machine has failed.
-  static constexpr Duration kTwinPatience = Duration::from_s(10);
-  struct Place {
+  static constexpr Duration kPollInterval = Duration::from_ms(100);
+  static constexpr Duration kLogInterval = Duration::from_s(10);
+  static constexpr Duration kMemberTimeout = Duration::from_s(2);
+  // How long another process may have this node's id. It may be an earlier incarnation of this node whose machine has
+  // failed, which the cluster has not detected yet.
+  static constexpr Duration kDuplicateIdTimeout = Duration::from_s(10);
+  struct Contact {
     std::string address;
-    bool is_asked = false;
-    std::string trouble;
+    bool is_in_flight = false;
+    std::string error;
   };
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return false; }
-  [[nodiscard]] Instant next_deadline() const override { return outcome_.has_value() ? Instant::never() : ask_at_; }
-  void ask(size_t place);
-  void hear(Place& place, const NodeDescription& said);
-  void enroll(size_t place);
-  void enrolled(Place& place, const ControllerResponse& response);
-  void tell_trouble();
+  [[nodiscard]] Instant next_deadline() const override { return outcome_.has_value() ? Instant::never() : poll_at_; }
+  void query(size_t contact);
+  void on_description(Contact& contact, const NodeDescription& description);
+  void enroll(size_t contact);
+  void on_registered(Contact& contact, const ControllerResponse& response);
+  void log_waiting();
   // Another process has this node's id.
-  void meet_twin(Place& place, const std::string& address);
+  void on_duplicate_id(Contact& contact, const std::string& address);
   void conclude();
   void fail(std::string why) { outcome_.emplace(Failure(StartError{std::move(why), ErrorCode::bad_setting})); }
 
   Loop& loop_;
   Links& links_;
   Options options_;
-  const bool is_member_;  // of a cluster, from the beginning
-  std::vector<Place> places_;
+  const bool is_member_;  // the node belonged to a cluster when it started
+  std::vector<Contact> contacts_;
   Found found_;
   bool enrolls_ = false;
   std::optional<Result<Found, StartError>> outcome_;
   Instant now_;
-  Instant ask_at_;
-  Instant tell_at_;
+  Instant poll_at_;
+  Instant log_at_;
   Instant waits_until_;
-  Instant twin_until_ = Instant::never();
-  // The links may call back when this object is gone. Then they find nothing here.
-  std::shared_ptr<ClusterJoiner*> here_ = std::make_shared<ClusterJoiner*>(this);
+  Instant duplicate_until_ = Instant::never();
+  // The links may call back after this object is destroyed. This is null then.
+  std::shared_ptr<ClusterJoiner*> self_ = std::make_shared<ClusterJoiner*>(this);
 };
 
 }  // namespace ottla

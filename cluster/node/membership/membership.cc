@@ -26,7 +26,7 @@ void keep_id(SettingValues& node, BrokerId id) {
   OTTLA_ASSERT(set.ok(), id.value());
 }
 
-// Founds a cluster with the others, or comes back to it.
+// Bootstraps a cluster with the other voters, or rejoins it.
 Result<ClusterFinder::Found, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
                                                       std::vector<VoterAddress> voters,
                                                       std::vector<BoundListener>& clients,
@@ -40,21 +40,22 @@ Result<ClusterFinder::Found, StartError> find_cluster(Loop& loop, const NodeOpti
                         .entropy = options.entropy,
                         .threads = options.threads,
                         .sink = options.sink});
-  // The others' settings may name any of these, but no node calls where clients log in or speak TLS. Those wait.
+  // The others' settings may name any of these, but no node connects to a listener with SASL or TLS. Those are not
+  // served yet.
   std::vector<BoundListener*> listeners;
   for (BoundListener& listener : clients) {
     if (listener.keys.tls == nullptr && listener.endpoint.mechanisms.empty()) listeners.push_back(&listener);
   }
   for (BoundListener& listener : controllers) listeners.push_back(&listener);
   for (BoundListener* listener : listeners) finder.listen(std::move(listener->socket));
-  bool gives_up = false;
+  bool is_cancelled = false;
   loop.run_until([&] {
-    gives_up = options.gives_up && options.gives_up();
-    return gives_up || finder.found().has_value() || !finder.trouble().empty();
+    is_cancelled = options.is_cancelled && options.is_cancelled();
+    return is_cancelled || finder.found().has_value() || !finder.trouble().empty();
   });
   std::vector<FileDescriptor> sockets = finder.stop_listening();
   for (size_t i = 0; i < sockets.size(); ++i) listeners[i]->socket = std::move(sockets[i]);
-  if (gives_up) return Failure(stops_early);
+  if (is_cancelled) return Failure(stops_early);
   if (!finder.trouble().empty()) return Failure(StartError{finder.trouble(), ErrorCode::bad_setting});
   return *finder.found();
 }
@@ -78,12 +79,12 @@ Result<ClusterJoiner::Found, StartError> join_cluster(Loop& loop, const NodeOpti
                         .broker = std::move(broker),
                         .directory = std::string(options.settings->get(settings::kLogDirs).next().value_or("")),
                         .sink = options.sink});
-  bool gives_up = false;
+  bool is_cancelled = false;
   loop.run_until([&] {
-    gives_up = options.gives_up && options.gives_up();
-    return gives_up || joiner.outcome().has_value();
+    is_cancelled = options.is_cancelled && options.is_cancelled();
+    return is_cancelled || joiner.outcome().has_value();
   });
-  if (gives_up) return Failure(stops_early);
+  if (is_cancelled) return Failure(stops_early);
   return *joiner.outcome();
 }
 
@@ -96,7 +97,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   SettingValues& node = *options.settings;
   const std::vector<std::string> seeds = cluster_to_join(node);
   const std::vector<VoterAddress> voters = first_voters(node);
-  NodeOrigin origin = NodeOrigin::founded;
+  NodeOrigin origin = NodeOrigin::bootstrapped;
   PeerNode self;
   self.cluster = owner.has_value() ? owner->cluster_id : "";
   self.id = known_id(node, owner, !seeds.empty());
@@ -129,7 +130,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
     broker.voters->push_back(self.id);
   }
   keep_id(node, self.id);
-  return owner.has_value() ? NodeOrigin::returned : origin;
+  return owner.has_value() ? NodeOrigin::rejoined : origin;
 }
 
 }  // namespace ottla

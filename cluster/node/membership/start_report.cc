@@ -6,7 +6,7 @@
 namespace ottla {
 
 StartReport::StartReport(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink)
-    : loop_(loop), node_(node), settings_(settings), sink_(sink), tell_at_(monotonic_now() + kFirstWait) {
+    : loop_(loop), node_(node), settings_(settings), sink_(sink), log_at_(monotonic_now() + kFirstWait) {
   loop_.join(*this);
 }
 
@@ -19,22 +19,22 @@ std::string StartReport::voters() const {
 }
 
 void StartReport::turn(Instant now) {
-  if (is_over_ || now < tell_at_) return;
-  tell_at_ = now + kTellEvery;
+  if (is_over_ || now < log_at_) return;
+  log_at_ = now + kLogInterval;
   const BrokerId leader = node_.broker().quorum().leader;
   if (leader == kNoBroker && node_.broker().voters().empty()) {
-    sink_.info("waits for a node that says who leads the metadata quorum");
+    sink_.info("waits for a node that knows the leader of the metadata quorum");
   } else if (leader == kNoBroker) {
-    sink_.info("waits until most of the nodes that vote on metadata are there", {{"voters", voters()}});
+    sink_.info("waits for a majority of the metadata quorum's voters", {{"voters", voters()}});
   } else {
-    sink_.info("waits until the controller has taken it in", {{"controller", leader.value()}});
+    sink_.info("waits for its registration with the controller", {{"controller", leader.value()}});
   }
 }
 
 void StartReport::end() {
   is_over_ = true;
-  std::string_view what = "has come back to its cluster";
-  if (node_.origin() == NodeOrigin::founded) what = "has founded a cluster";
+  std::string_view what = "has rejoined its cluster";
+  if (node_.origin() == NodeOrigin::bootstrapped) what = "has bootstrapped a cluster";
   if (node_.origin() == NodeOrigin::joined) what = "has joined a cluster";
   sink_.info(what, {{"cluster", node_.broker().cluster_id()},
                     {"node", settings_.get(settings::kNodeId)},

@@ -1,4 +1,5 @@
-// Says in the log how a node has come to its cluster, and every ten seconds what it waits for until then.
+// Logs whether a node has bootstrapped, joined or rejoined its cluster, and every ten seconds what it waits for until
+// then.
 #pragma once
 
 #include "cluster/net/loop.h"
@@ -16,22 +17,22 @@ class StartReport final : private LoopMember {
 
  private:
   static constexpr Duration kFirstWait = Duration::from_s(1);
-  static constexpr Duration kTellEvery = Duration::from_s(10);
+  static constexpr Duration kLogInterval = Duration::from_s(10);
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return false; }
-  [[nodiscard]] Instant next_deadline() const override { return is_over_ ? Instant::never() : tell_at_; }
+  [[nodiscard]] Instant next_deadline() const override { return is_over_ ? Instant::never() : log_at_; }
   [[nodiscard]] std::string voters() const;
 
   Loop& loop_;
   const Node& node_;
   const SettingValues& settings_;
   LogSink& sink_;
-  Instant tell_at_;
+  Instant log_at_;
   bool is_over_ = false;
 };
 
-// What the settings name as data directories, for people.
+// The directories of log.dirs, for messages.
 std::string directories_text(const SettingValues& settings);
 
 }  // namespace ottla

@@ -11,14 +11,14 @@
 namespace ottla {
 namespace {
 
-// A disk may keep its reader waiting, so this does not happen on the loop.
+// Reads may block, so they do not run on the loop.
 class FilesRead final : public Job {
  public:
   static constexpr std::string_view kName = "certificates";
   FilesRead(std::vector<std::string> paths, std::function<std::string()> renew)
       : paths_(std::move(paths)), renew_(std::move(renew)) {}
   Step step() override {
-    if (renew_) trouble_ = renew_();
+    if (renew_) error_ = renew_();
     for (const std::string& path : paths_) {
       std::error_code error;
       if (!std::filesystem::is_regular_file(path, error)) continue;  // a pipe would keep the thread waiting
@@ -28,28 +28,28 @@ class FilesRead final : public Job {
   }
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const ListenerKeys::Files& texts() const { return texts_; }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
   std::vector<std::string> paths_;
   std::function<std::string()> renew_;
   ListenerKeys::Files texts_;
-  std::string trouble_;
+  std::string error_;
 };
 
 }  // namespace
 
 CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
-                                     std::vector<ListenerKeys> kept, std::function<std::string()> renew)
+                                         std::vector<ListenerKeys> listeners, std::function<std::string()> renew)
     : loop_(loop),
       settings_(settings),
       sink_(sink),
-      kept_(std::move(kept)),
+      listeners_(std::move(listeners)),
       renew_(std::move(renew)),
       submitter_(threads, [&loop] { loop.wake(); }),
-      look_at_(monotonic_now()) {
-  std::erase_if(kept_, [](const ListenerKeys& one) { return one.files.empty(); });
-  if (kept_.empty()) look_at_ = Instant::never();
+      check_at_(monotonic_now()) {
+  std::erase_if(listeners_, [](const ListenerKeys& one) { return one.files.empty(); });
+  if (listeners_.empty()) check_at_ = Instant::never();
   loop_.join(*this);
 }
 
@@ -58,27 +58,27 @@ CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
 void CertificateReloader::turn(Instant now) {
   submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    for (ListenerKeys& keys : kept_) take(keys, finished<FilesRead>(*result).texts());
-    const std::string& trouble = finished<FilesRead>(*result).trouble();
-    if (trouble != std::exchange(trouble_, trouble) && !trouble.empty()) {
-      sink_.warn("cannot renew the certificate", {{"why", trouble}});
+    for (ListenerKeys& keys : listeners_) take(keys, finished<FilesRead>(*result).texts());
+    const std::string& error = finished<FilesRead>(*result).error();
+    if (error != std::exchange(error_, error) && !error.empty()) {
+      sink_.warn("cannot renew the certificate", {{"why", error}});
     }
     is_reading_ = false;
-    look_at_ = now + kInterval;
+    check_at_ = now + kInterval;
   }
   finished_.clear();
-  if (is_reading_ || now < look_at_) return;
+  if (is_reading_ || now < check_at_) return;
   std::vector<std::string> paths;
-  for (const ListenerKeys& one : kept_) {
+  for (const ListenerKeys& one : listeners_) {
     for (const auto& [path, text] : one.files) paths.push_back(path);
   }
   is_reading_ = true;
-  look_at_ = Instant::never();
+  check_at_ = Instant::never();
   submitter_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
 }
 
-// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next look finds it
-// whole.
+// A file that is being replaced may be gone for a moment, or have a key without its certificate: the next check finds
+// it complete.
 void CertificateReloader::take(ListenerKeys& keys, const ListenerKeys::Files& read) {
   bool has_changed = false;
   for (auto& [path, text] : keys.files) {

@@ -1,5 +1,5 @@
-// Takes new certificates and keys without a restart: reads their files again every ten seconds, and answers with what
-// is there. Key and certificate change together or not at all.
+// Reloads certificates and keys without a restart: reads their files every ten seconds, and uses what has changed. Key
+// and certificate change together or not at all.
 #pragma once
 
 #include <functional>
@@ -17,10 +17,10 @@ namespace ottla {
 
 class CertificateReloader final : private LoopMember {
  public:
-  // All outlive this object. Listeners whose certificates stand in the settings themselves are left alone. `renew`
+  // All outlive this object. Listeners whose certificates are inline in the settings are skipped. `renew`
   // makes new files if that is due, on another thread, and returns what went wrong.
   CertificateReloader(Loop& loop, JobThreads& threads, const SettingValues& settings, LogSink& sink,
-                    std::vector<ListenerKeys> kept, std::function<std::string()> renew = nullptr);
+                      std::vector<ListenerKeys> listeners, std::function<std::string()> renew = nullptr);
   ~CertificateReloader() override;
 
  private:
@@ -28,18 +28,18 @@ class CertificateReloader final : private LoopMember {
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return submitter_.any_finished(); }
-  [[nodiscard]] Instant next_deadline() const override { return look_at_; }
+  [[nodiscard]] Instant next_deadline() const override { return check_at_; }
   void take(ListenerKeys& keys, const ListenerKeys::Files& read);
 
   Loop& loop_;
   const SettingValues& settings_;
   LogSink& sink_;
-  std::vector<ListenerKeys> kept_;
+  std::vector<ListenerKeys> listeners_;
   std::function<std::string()> renew_;
-  std::string trouble_;  // with that, as it was told last
+  std::string error_;  // the last error of `renew_` that was logged
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;
-  Instant look_at_;
+  Instant check_at_;
   uint64_t last_job_ = 0;
   bool is_reading_ = false;
 };

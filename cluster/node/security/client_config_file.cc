@@ -14,32 +14,32 @@
 namespace ottla {
 namespace {
 
-std::string trust_lines(const ClientConfigFile& login) {
-  if (login.trusted.empty() && login.trusted_pem.empty()) return "";
-  if (login.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + login.trusted + "\n";
+std::string trust_lines(const ClientConfigFile& config) {
+  if (config.trusted.empty() && config.trusted_pem.empty()) return "";
+  if (config.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + config.trusted + "\n";
   std::string lines = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
-  for (const char letter : login.trusted_pem) lines += letter == '\n' ? std::string("\\n") : std::string(1, letter);
+  for (const char letter : config.trusted_pem) lines += letter == '\n' ? std::string("\\n") : std::string(1, letter);
   return lines + "\n";
 }
 
 }  // namespace
 
-std::string text_of(const ClientConfigFile& login) {
-  return "# Settings with which programs of " + login.user +
+std::string text_of(const ClientConfigFile& config) {
+  return "# Settings with which programs of " + config.user +
          " log in. Java's clients, `ottla --config` and ottla.connect(config=...) read this file.\n"
          "bootstrap.servers=" +
-         login.address + "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
-         trust_lines(login) + login.settings +
+         config.address + "\nsecurity.protocol=" + (config.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
+         trust_lines(config) + config.settings +
          "sasl.mechanism=SCRAM-SHA-512\n"
          "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"" +
-         login.user + "\" password=\"" + login.password + "\";\n";
+         config.user + "\" password=\"" + config.password + "\";\n";
 }
 
-std::string librdkafka_text_of(const ClientConfigFile& login) {
-  return "bootstrap.servers=" + login.address +
-         "\nsecurity.protocol=" + (login.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
-         (login.trusted.empty() ? "" : "ssl.ca.location=" + login.trusted + "\n") +
-         "sasl.mechanism=SCRAM-SHA-512\nsasl.username=" + login.user + "\nsasl.password=" + login.password + "\n";
+std::string librdkafka_text_of(const ClientConfigFile& config) {
+  return "bootstrap.servers=" + config.address +
+         "\nsecurity.protocol=" + (config.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
+         (config.trusted.empty() ? "" : "ssl.ca.location=" + config.trusted + "\n") +
+         "sasl.mechanism=SCRAM-SHA-512\nsasl.username=" + config.user + "\nsasl.password=" + config.password + "\n";
 }
 
 std::string make_password(Entropy& entropy) {
@@ -55,17 +55,17 @@ std::string make_password(Entropy& entropy) {
 
 Result<void, std::string> write_secret(const std::string& path, const std::string& text) {
   const std::string next = path + ".tmp";
-  const auto trouble = [&] { return Failure("cannot write " + path + ": " + std::strerror(errno)); };
+  const auto failure = [&] { return Failure("cannot write " + path + ": " + std::strerror(errno)); };
   (void)::unlink(next.c_str());  // an interrupted attempt has left it
   const FileDescriptor file(::open(next.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  if (!file.is_open()) return trouble();
+  if (!file.is_open()) return failure();
   const ssize_t size = retry_interrupted([&] { return ::write(file.number(), text.data(), text.size()); });
   if (size >= 0 && size != static_cast<ssize_t>(text.size())) errno = ENOSPC;
-  if (size != static_cast<ssize_t>(text.size()) || ::fsync(file.number()) != 0) return trouble();
-  if (std::rename(next.c_str(), path.c_str()) != 0) return trouble();
+  if (size != static_cast<ssize_t>(text.size()) || ::fsync(file.number()) != 0) return failure();
+  if (std::rename(next.c_str(), path.c_str()) != 0) return failure();
   const std::string folder = path.substr(0, path.rfind('/') + 1);
   const FileDescriptor directory(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory.is_open() || ::fsync(directory.number()) != 0) return trouble();
+  if (!directory.is_open() || ::fsync(directory.number()) != 0) return failure();
   return {};
 }
 

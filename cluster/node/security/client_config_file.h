@@ -1,4 +1,4 @@
-// The files with which people's programs log in. Nobody but their owner may read them, from their creation on.
+// Client configuration files with a user's credentials. Nobody but their owner may read them, from their creation on.
 #pragma once
 
 #include <string>
@@ -13,19 +13,19 @@ struct ClientConfigFile {
   std::string password;
   std::string address;  // "host:port"
   bool is_encrypted = true;
-  std::string trusted{};      // the file of PEM with what vouches for the nodes; empty: the system knows it
+  std::string trusted{};      // the PEM file with the CA of the nodes; empty: the system's trust store
   std::string trusted_pem{};  // the same as text, which the file for Java contains instead of the path
   std::string settings{};     // further lines
 };
-// In the syntax of Java's clients, which `ottla --config` reads, too.
-std::string text_of(const ClientConfigFile& login);
+// In the syntax of Java's clients, which `ottla --command-config` reads, too.
+std::string text_of(const ClientConfigFile& config);
 // The same for librdkafka and what is built on it, such as kcat.
-std::string librdkafka_text_of(const ClientConfigFile& login);
+std::string librdkafka_text_of(const ClientConfigFile& config);
 
 // 24 letters and digits, which need no quotes anywhere.
 std::string make_password(Entropy& entropy);
 
-// Writes a file as a whole, so that a reader finds all of it or what was there before.
+// Writes a file atomically, readable only by its owner.
 Result<void, std::string> write_secret(const std::string& path, const std::string& text);
 
 }  // namespace ottla

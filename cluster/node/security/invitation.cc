@@ -4,16 +4,16 @@
 #include <sstream>
 
 #include "cluster/net/certificates.h"
-#include "cluster/node/security/node_authenticator.h"
-#include "cluster/node/security/client_config_file.h"
 #include "cluster/node/config/ports.h"
+#include "cluster/node/security/client_config_file.h"
+#include "cluster/node/security/node_authenticator.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
 namespace {
 
 struct Token {
-  NodeIdentity controller;  // without its cluster, which has an authority of its own
+  NodeIdentity controller;  // without its cluster, which has its own CA
   std::string fingerprint;
   std::string secret;
 
@@ -34,50 +34,51 @@ Result<Token, std::string> read_token(std::string text) {
   return Failure(std::string("the token is not complete; expects all that `ottla invite` has printed, from ottla- on"));
 }
 
-// Calls nodes, and is none itself.
-class Visitor final : PeerAuthenticator, LogSink {
+// Sends requests to nodes from a process that is not a node.
+class NodeClient final : PeerAuthenticator, LogSink {
  public:
-  Visitor(std::shared_ptr<TlsClient> tls, std::optional<NodeIdentity> wanted)
+  NodeClient(std::shared_ptr<TlsClient> tls, std::optional<NodeIdentity> wanted)
       : tls_(std::move(tls)), wanted_(std::move(wanted)) {}
 
-  Result<CertificateResponse, std::string> ask(const std::string& address, const CertificateRequest& errand) {
-    std::optional<Result<CertificateResponse, std::string>> answer;
+  Result<CertificateResponse, std::string> send(const std::string& address, const CertificateRequest& request) {
+    std::optional<Result<CertificateResponse, std::string>> response;
     Loop loop;
     JobThreads threads(1);
     const auto links = Links::make(loop, threads, *this);
     links->set_authenticator(*this);
-    links->send_certificate_request(address, errand, [&](const auto& heard) { answer.emplace(heard); });
-    if (!answer) loop.run_until([&] { return answer.has_value(); });
-    if (!answer->ok()) return Failure(address + ": " + answer->error());
-    return std::move(*answer);
+    links->send_certificate_request(address, request, [&](const auto& received) { response.emplace(received); });
+    if (!response) loop.run_until([&] { return response.has_value(); });
+    if (!response->ok()) return Failure(address + ": " + response->error());
+    return std::move(*response);
   }
 
  private:
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side) override { return tls_->connect(socket, ""); }
   [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override {
-    auto pass = read_pass(subject);
-    if (pass && wanted_ && (pass->id != wanted_->id || pass->admitted != wanted_->admitted)) return std::nullopt;
-    return pass;
+    auto identity = parse_identity(subject);
+    if (identity && wanted_ && (identity->id != wanted_->id || identity->admitted != wanted_->admitted))
+      return std::nullopt;
+    return identity;
   }
-  void write(LogLevel, std::string_view, std::span<const LogField>) override {}  // the answer says all
+  void write(LogLevel, std::string_view, std::span<const LogField>) override {}  // errors are returned, not logged
   [[nodiscard]] bool wants(LogLevel) const override { return false; }
 
   std::shared_ptr<TlsClient> tls_;
   std::optional<NodeIdentity> wanted_;
 };
 
-Result<CertificateResponse, std::string> bring_token(const Token& token, const std::vector<std::string>& addresses,
-                                              const CertificateRequest& errand) {
+Result<CertificateResponse, std::string> redeem_token(const Token& token, const std::vector<std::string>& addresses,
+                                                      const CertificateRequest& request) {
   OTTLA_TRY(auto tls, TlsClient::make({.checks_name = false, .pinned = token.fingerprint}));
-  Visitor visitor(std::move(tls), token.controller);
-  std::string troubles;
+  NodeClient client(std::move(tls), token.controller);
+  std::string errors;
   for (const std::string& address : addresses) {
-    auto answer = visitor.ask(address, errand);
-    if (answer.ok() && answer->refusal.empty()) return answer;
-    if (answer.ok()) return Failure("cannot join: " + answer->refusal + " (`ottla invite` makes a new invitation)");
-    troubles += answer.error() + "; ";
+    auto response = client.send(address, request);
+    if (response.ok() && response->refusal.empty()) return response;
+    if (response.ok()) return Failure("cannot join: " + response->refusal + " (`ottla invite` makes a new invitation)");
+    errors += response.error() + "; ";
   }
-  return Failure("cannot join: " + troubles + "the token is for node " + std::to_string(token.controller.id.value()) +
+  return Failure("cannot join: " + errors + "the token is for node " + std::to_string(token.controller.id.value()) +
                  " of its cluster, at the address that `ottla invite` has printed");
 }
 
@@ -89,17 +90,17 @@ Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entr
   OTTLA_TRY(const std::string address, folder.read(secure_file::kAddress));
   OTTLA_TRY(const CertificateInfo authority, read_certificate(trusted));
   OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
-  Visitor visitor(std::move(tls), std::nullopt);
+  NodeClient client(std::move(tls), std::nullopt);
   const std::string secret = make_password(entropy);
-  const CertificateRequest errand{.what = CertificateRequest::What::invite, .secret = hash_of_invitation(secret)};
-  auto answer = visitor.ask(address, errand);
-  if (answer.ok() && !answer->refusal.empty() && !answer->controller.empty())
-    answer = visitor.ask(answer->controller, errand);
-  if (!answer.ok()) return Failure("does the node run? " + answer.error());
-  if (!answer->refusal.empty()) return Failure(answer->refusal);
-  OTTLA_TRY(const CertificateInfo controller, read_certificate(answer->node_certificate));
-  const Token token{read_pass(controller.subject).value_or(NodeIdentity()), authority.fingerprint, secret};
-  return Invitation{token.text(), answer->controller};
+  const CertificateRequest request{.what = CertificateRequest::What::invite, .secret = hash_of_invitation(secret)};
+  auto response = client.send(address, request);
+  if (response.ok() && !response->refusal.empty() && !response->controller.empty())
+    response = client.send(response->controller, request);
+  if (!response.ok()) return Failure("does the node run? " + response.error());
+  if (!response->refusal.empty()) return Failure(response->refusal);
+  OTTLA_TRY(const CertificateInfo controller, read_certificate(response->node_certificate));
+  const Token token{parse_identity(controller.subject).value_or(NodeIdentity()), authority.fingerprint, secret};
+  return Invitation{token.text(), response->controller};
 }
 
 Result<void, std::string> accept_invitation(const std::string& text, const SettingValues& node,
@@ -107,25 +108,25 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
   OTTLA_TRY(const Token token, read_token(text));
   OTTLA_TRY(const KeyPair for_links, make_key_pair());
   OTTLA_TRY(const KeyPair for_clients, make_key_pair());
-  const Endpoint entrance = client_endpoints(node).front();
-  const CertificateRequest errand{
+  const Endpoint endpoint = client_endpoints(node).front();
+  const CertificateRequest request{
       .what = CertificateRequest::What::join,
       .secret = token.secret,
       .id = chosen_id(node),
       .incarnation = incarnation,
-      .address = address_text(entrance.advertised_host.empty() ? machine_name() : entrance.advertised_host,
-                              entrance.advertised_port),
+      .address = address_text(endpoint.advertised_host.empty() ? machine_name() : endpoint.advertised_host,
+                              endpoint.advertised_port),
       .node_key = for_links.public_key,
       .server_key = for_clients.public_key,
       .names = files.names()};
-  OTTLA_TRY(const CertificateResponse answer, bring_token(token, cluster_to_join(node), errand));
+  OTTLA_TRY(const CertificateResponse response, redeem_token(token, cluster_to_join(node), request));
   return files.folder().make(
-      {{secure_file::kInvited, std::to_string(entrance.port)},
-       {secure_file::kNode, answer.node_certificate + for_links.private_key},
-       {secure_file::kNodesTrust, answer.nodes_authority},
-       {secure_file::kServer, files.server_file(answer.server_certificate, for_clients.private_key)},
-       {secure_file::kTrust, answer.clients_authority},
-       {secure_file::kLoginSecret, answer.login_secret}});
+      {{secure_file::kInvited, std::to_string(endpoint.port)},
+       {secure_file::kNode, response.node_certificate + for_links.private_key},
+       {secure_file::kNodesTrust, response.nodes_authority},
+       {secure_file::kServer, files.server_file(response.server_certificate, for_clients.private_key)},
+       {secure_file::kTrust, response.clients_authority},
+       {secure_file::kLoginSecret, response.login_secret}});
 }
 
 }  // namespace ottla

@@ -1,12 +1,12 @@
-// How a node comes to a secure cluster. Somebody who can read the files of one of its nodes asks for an invitation, and
+// How a node joins a secure cluster. An operator who can read the files of one of its nodes requests an invitation, and
 // takes its token to the new machine:
 //
 //   ottla-ID-EPOCH-FINGERPRINT-SECRET
 //
-// The fingerprint is that of the authority for nodes, and id and epoch name the controller's certificate. So the new
-// node tells the secret to that controller and to nobody else. It makes its own keys, and gets certificates for them.
+// The fingerprint is that of the CA for nodes, and id and epoch name the controller's certificate. So the new
+// node sends the secret only to that controller. It generates its own keys, and gets certificates for them.
 //
-// Both functions block, and run a loop of their own. Errors are sentences for people.
+// Both functions block, and run a loop of their own. Errors are messages for the user.
 #pragma once
 
 #include <string>
@@ -17,9 +17,9 @@ namespace ottla {
 
 struct Invitation {
   std::string token;
-  std::string address;  // of the controller, where the token is taken
+  std::string address;  // of the controller, where the token is redeemed
 };
-// Asks the node that runs with this folder.
+// Requests an invitation from the node that runs with this folder.
 Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entropy);
 
 // Makes the folder of a new node. The cluster knows the node by `incarnation` then.

@@ -33,15 +33,15 @@ class KeyReader {
           std::string("TLS needs a certificate: ssl.keystore.location must name a file with the private key and the "
                       "certificates, in PEM or PKCS12"));
     }
-    if (text(settings::kSslClientAuth) == "none" || is_spared_client_auth(node_, keys_.listener)) return options;
+    if (text(settings::kSslClientAuth) == "none" || ignores_client_auth(node_, keys_.listener)) return options;
     OTTLA_TRY(const std::string trusted,
               store(settings::kSslTruststoreLocation, settings::kSslTruststoreType, settings::kSslTruststorePassword));
     options.trusted = trusted.empty() ? text(settings::kSslTruststoreCertificates) : trusted;
     options.needs_certificate = text(settings::kSslClientAuth) == "required";
     if (!options.trusted->empty()) return options;
     return Failure(
-        std::string("ssl.client.auth needs ssl.truststore.location: the authorities that the system trusts would vouch "
-                    "for anybody"));
+        std::string("ssl.client.auth needs ssl.truststore.location: the CAs that the system trusts would accept "
+                    "anybody"));
   }
 
   Result<SignedTokens::Options, std::string> tokens() {
@@ -99,11 +99,11 @@ class KeyReader {
 
 }  // namespace
 
-bool is_spared_client_auth(const SettingValues& node, std::string_view listener) {
+bool ignores_client_auth(const SettingValues& node, std::string_view listener) {
   if (listener_protocol(node, listener) != "SASL_SSL" || node.get(settings::kSslClientAuth) == "none") return false;
   const std::string own = "listener.name." + std::string(listener) + "." + std::string(settings::kSslClientAuth.name);
   return std::ranges::none_of(node.said_by(SettingOrigin::start),
-                              [&](const auto& said) { return same_listener(said.first, own); });
+                              [&](const auto& setting) { return same_listener(setting.first, own); });
 }
 
 Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, const Endpoint& endpoint) {
@@ -130,13 +130,13 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
 // A wrong file of one kind does not hold back those of the other.
 Result<void, std::string> ListenerKeys::renew(const SettingValues& node) {
   KeyReader reader(node, *this);
-  std::string wrong;
+  std::string problem;
   if (tls != nullptr) {
     const auto options = reader.tls();
-    wrong = options.ok() ? tls->renew(*options) : options.error();
+    problem = options.ok() ? tls->renew(*options) : options.error();
   }
   if (tokens != nullptr) OTTLA_TRY_DONE(reader.take_token_keys());
-  if (!wrong.empty()) return Failure(std::move(wrong));
+  if (!problem.empty()) return Failure(std::move(problem));
   return {};
 }
 

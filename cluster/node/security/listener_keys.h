@@ -1,5 +1,5 @@
-// The keys of one listener, as the settings name them: its own certificate, those that vouch for clients, and the keys
-// that sign tokens.
+// The keys of one listener, as the settings name them: its own certificate, the CAs of client certificates, and the
+// keys that sign tokens.
 #pragma once
 
 #include <map>
@@ -26,8 +26,8 @@ struct ListenerKeys {
   std::shared_ptr<SignedTokens> tokens;  // null: it offers no OAUTHBEARER
 };
 
-// Whether ssl.client.auth asks for certificates, but not at this listener. As in Kafka (KIP-684), a listener with
-// logins follows only listener.name.<name>.ssl.client.auth.
-bool is_spared_client_auth(const SettingValues& node, std::string_view listener);
+// Whether ssl.client.auth requires certificates, but not at this listener. As in Kafka (KIP-684), a SASL listener
+// follows only listener.name.<name>.ssl.client.auth.
+bool ignores_client_auth(const SettingValues& node, std::string_view listener);
 
 }  // namespace ottla

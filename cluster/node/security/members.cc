@@ -7,23 +7,24 @@
 
 namespace ottla {
 
-std::string name_of(const NodeIdentity& pass) {
-  return "node " + std::to_string(pass.id.value()) + " since " + std::to_string(pass.admitted) + " of " + pass.cluster;
+std::string name_of(const NodeIdentity& identity) {
+  return "node " + std::to_string(identity.id.value()) + " since " + std::to_string(identity.admitted) + " of " +
+         identity.cluster;
 }
 
-std::optional<NodeIdentity> read_pass(const std::string& subject) {
-  NodeIdentity pass;
+std::optional<NodeIdentity> parse_identity(const std::string& subject) {
+  NodeIdentity identity;
   int32_t id = -1;
   std::string word;
-  std::istringstream(subject) >> word >> id >> word >> pass.admitted >> word >> pass.cluster;
-  pass.id = BrokerId(id);
-  if (id < 0 || subject != "CN=" + name_of(pass)) return std::nullopt;
-  return pass;
+  std::istringstream(subject) >> word >> id >> word >> identity.admitted >> word >> identity.cluster;
+  identity.id = BrokerId(id);
+  if (id < 0 || subject != "CN=" + name_of(identity)) return std::nullopt;
+  return identity;
 }
 
-bool Members::has(const NodeIdentity& pass) const {
-  const auto found = admitted.find(pass.id);
-  return pass.admitted >= end.value() || (found != admitted.end() && found->second == pass.admitted);
+bool Members::has(const NodeIdentity& identity) const {
+  const auto found = admitted.find(identity.id);
+  return identity.admitted >= end.value() || (found != admitted.end() && found->second == identity.admitted);
 }
 
 std::string Members::text() const {

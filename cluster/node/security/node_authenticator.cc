@@ -4,6 +4,11 @@
 #include <utility>
 
 #include "cluster/net/certificates.h"
+#include "core/base/hex.h"
+#include "core/base/sha2.h"
+#include "core/model/limits.h"
+#include "core/model/settings/rules.h"
+#include "core/os/posix_clock.h"
 
 namespace ottla {
 namespace {
@@ -15,22 +20,23 @@ class SecretsWrite final : public Job {
   Step step() override {
     const auto written = folder_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
-    if (!written.ok()) trouble_ = written.error();
+    if (!written.ok()) error_ = written.error();
     return written.ok() && !left_.empty() ? Step::more : Step::done;
   }
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const SecureFolder::Files& left() const { return left_; }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
   SecureFolder folder_;
   SecureFolder::Files left_;
-  std::string trouble_;
+  std::string error_;
 };
 
 }  // namespace
 
-NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink)
+NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files,
+                                     LogSink& sink)
     : loop_(loop), links_(links), files_(files), sink_(sink), submitter_(threads, [&loop] { loop.wake(); }) {
   links_.set_authenticator(*this);
   loop_.join(*this);
@@ -54,24 +60,25 @@ Result<void, std::string> NodeAuthenticator::open() {
   if (!folder.has(secure_file::kNode)) return {};
   OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
   OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodesTrust));
-  const auto facts = read_certificate(own);
-  const auto pass = facts.ok() ? read_pass(facts->subject) : std::nullopt;
-  if (!pass) return Failure(folder.path(secure_file::kNode) + " has no certificate of a node");
-  self_ = *pass;
-  certificate_ = facts->pem;
-  // The authority goes along, because an invited node knows only its fingerprint.
+  const auto info = read_certificate(own);
+  const auto identity = info.ok() ? parse_identity(info->subject) : std::nullopt;
+  if (!identity) return Failure(folder.path(secure_file::kNode) + " has no certificate of a node");
+  self_ = *identity;
+  certificate_ = info->pem;
+  // The chain includes the CA, because an invited node knows only its fingerprint.
   OTTLA_TRY(server_, TlsServer::make(
                          {.certificates = certificate_ + trusted, .key = own, .knows_1_2 = false, .trusted = trusted}));
   OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
   return {};
 }
 
-Result<void, std::string> NodeAuthenticator::attend(const Node& node, BrokerId id) {
+Result<void, std::string> NodeAuthenticator::attach(const Node& node, BrokerId id) {
   const SecureFolder& folder = files_.folder();
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
     OTTLA_TRY(const KeyPair keys, make_key_pair());
-    OTTLA_TRY(const std::string certificate, issue_node_certificate(nodes_authority_, keys.public_key, name_of({cluster, id})));
+    OTTLA_TRY(const std::string certificate,
+              issue_node_certificate(nodes_authority_, keys.public_key, name_of({cluster, id})));
     OTTLA_TRY_DONE(folder.write(secure_file::kNode, certificate + keys.private_key));
     OTTLA_TRY_DONE(open());
   }
@@ -81,7 +88,7 @@ Result<void, std::string> NodeAuthenticator::attend(const Node& node, BrokerId i
                    cluster);
   }
   node_ = &node;
-  look_at_ = Instant();
+  check_at_ = Instant();
   const auto before = folder.read(secure_file::kAddress);
   if (before.ok() && *before == node.local_address()) return {};  // so that a node starts on a full disk
   return folder.write(secure_file::kAddress, node.local_address());
@@ -93,9 +100,9 @@ std::unique_ptr<TlsSession> NodeAuthenticator::begin_tls(int socket, TlsSession:
 }
 
 std::optional<NodeIdentity> NodeAuthenticator::find_member(const std::string& subject) const {
-  auto pass = read_pass(subject);
-  if (!pass || pass->cluster != self_.cluster || !members_.has(*pass)) return std::nullopt;
-  return pass;
+  auto identity = parse_identity(subject);
+  if (!identity || identity->cluster != self_.cluster || !members_.has(*identity)) return std::nullopt;
+  return identity;
 }
 
 bool NodeAuthenticator::votes(BrokerId node) const { return std::ranges::count(node_->broker().voters(), node) != 0; }
@@ -107,20 +114,20 @@ bool NodeAuthenticator::wants_turn() const {
 }
 
 void NodeAuthenticator::turn(Instant now) {
-  bool may_write = true;  // after a failure, the next look tries again
+  bool may_write = true;  // after a failure, the next check tries again
   submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
     const auto& job = finished<SecretsWrite>(*result);
-    unwritten_.insert(job.left().begin(), job.left().end());  // but for those that have a newer text
+    unwritten_.insert(job.left().begin(), job.left().end());  // except for those that have newer content
     may_write = job.left().empty();
-    if (!may_write) complain("cannot write a file of the secure node", job.trouble());
+    if (!may_write) warn_once("cannot write a file of the secure node", job.error());
     writes_ = false;
   }
   finished_.clear();
   follow_members();
-  if (now >= look_at_) {
-    look_at_ = now + kLookEvery;
-    ask_a_voter();
+  if (now >= check_at_) {
+    check_at_ = now + kCheckInterval;
+    request_from_voter();
   }
   if (writes_ || !may_write || unwritten_.empty()) return;
   writes_ = true;
@@ -138,21 +145,23 @@ void NodeAuthenticator::follow_members() {
   if (members_.end != before.end) links_.drop_former_members();
 }
 
-void NodeAuthenticator::ask_a_voter() {
-  if (has_authorities() || asks_ || !node_->ready()) return;
+void NodeAuthenticator::request_from_voter() {
+  if (has_authorities() || is_request_in_flight_ || !node_->ready()) return;
   std::vector<BrokerId> others = node_->broker().voters();
   const bool is_voter = std::erase(others, self_.id) != 0;
   if (others.empty() || (!is_voter && !files_.is_due(server_file_))) return;
   const auto keys = make_key_pair();
-  if (!keys.ok()) return complain("cannot renew the certificate", keys.error());
-  const CertificateRequest errand{.what = is_voter ? CertificateRequest::What::fetch_authorities : CertificateRequest::What::renew,
-                      .server_key = keys->public_key,
-                      .names = files_.names()};
-  const auto hear = [this, is_voter, key = keys->private_key](const Result<CertificateResponse, std::string>& answer) {
-    asks_ = false;
+  if (!keys.ok()) return warn_once("cannot renew the certificate", keys.error());
+  const CertificateRequest request{
+      .what = is_voter ? CertificateRequest::What::fetch_authorities : CertificateRequest::What::renew,
+      .server_key = keys->public_key,
+      .names = files_.names()};
+  const auto on_response = [this, is_voter,
+                            key = keys->private_key](const Result<CertificateResponse, std::string>& answer) {
+    is_request_in_flight_ = false;
     if (!answer.ok() || !answer->refusal.empty()) {
-      return complain(is_voter ? "waits for the keys of the authorities" : "cannot renew the certificate",
-                      answer.ok() ? answer->refusal : answer.error());
+      return warn_once(is_voter ? "waits for the CA keys" : "cannot renew the certificate",
+                       answer.ok() ? answer->refusal : answer.error());
     }
     if (is_voter) {
       unwritten_[secure_file::kNodesAuthority] = nodes_authority_ = answer->nodes_authority;
@@ -161,12 +170,95 @@ void NodeAuthenticator::ask_a_voter() {
       unwritten_[secure_file::kServer] = server_file_ = files_.server_file(answer->server_certificate, key);
     }
   };
-  asks_ = true;
-  links_.send_certificate_request(node_->address_of(others[asked_count_++ % others.size()]), errand, hear);
+  is_request_in_flight_ = true;
+  links_.send_certificate_request(node_->address_of(others[request_count_++ % others.size()]), request, on_response);
 }
 
-void NodeAuthenticator::complain(std::string_view what, const std::string& why) {
-  if (std::exchange(complaint_, why) != why) sink_.warn(what, {{"why", why}});
+void NodeAuthenticator::warn_once(std::string_view what, const std::string& why) {
+  if (std::exchange(last_warning_, why) != why) sink_.warn(what, {{"why", why}});
+}
+
+// --- Requests from other nodes: invitations and certificates
+
+std::string hash_of_invitation(const std::string& secret) {
+  const Digest hash = sha2(Sha2::sha256, BytesView::of(secret));
+  return hex_encode(hash.view());
+}
+
+CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, const CertificateRequest& request) {
+  if (node_ == nullptr || !node_->ready()) return {.refusal = "the node is starting or stopping; try again"};
+  const BrokerId controller = node_->broker().quorum().leader;
+  if (request.what == CertificateRequest::What::invite && controller != self_.id) {
+    return {.refusal = "the cluster has no controller at the moment; try again",
+            .controller = node_->address_of(controller)};
+  }
+  if (!has_authorities())
+    return {.refusal = "node " + std::to_string(self_.id.value()) + " does not have the CA keys yet; try again"};
+  if (request.what == CertificateRequest::What::invite) return invite(requester, request.secret);
+  if (request.what == CertificateRequest::What::renew) {
+    const auto made =
+        issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateDays);
+    return made.ok() ? CertificateResponse{.server_certificate = *made} : CertificateResponse{.refusal = made.error()};
+  }
+  if (!votes(requester.id)) return {.refusal = "only a voter gets the CA keys"};
+  sink_.info("gave the CA keys to a voter", {{"node", requester.id.value()}});
+  return {.nodes_authority = nodes_authority_, .clients_authority = clients_authority_};
+}
+
+CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, const std::string& hash) {
+  const Instant now = monotonic_now();
+  std::erase_if(invitations_, [&](const auto& each) { return each.second.ends <= now; });
+  if (invitations_.size() >= limits::kInvitationsMax)
+    return {.refusal = "too many invitations are open; each ends after 30 minutes"};
+  invitations_[hash] = {requester, now + kInvitationTime};
+  sink_.info("invites a node", {{"requested_by", requester.id.value()}});
+  return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
+}
+
+Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& request) {
+  const auto invitation = invitations_.extract(hash_of_invitation(request.secret));
+  // A node that was removed must not come back by an invitation that it has made before.
+  if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
+    if (refused_invitations_.may_log(monotonic_now()))
+      sink_.warn("refused a node whose invitation is not valid",
+                 {{"untold", refused_invitations_.take_suppressed_count()}});
+    return Failure(std::string(
+        "the invitation was used already, is older than 30 minutes, or ended with a restart of the controller"));
+  }
+  const auto address = read_endpoint(request.address);
+  if (!address) return Failure(std::string("the new node has no address"));
+  if (request.id == self_.id)
+    return Failure("node " + std::to_string(self_.id.value()) + " runs, so node.id must be another one");
+  // The broker registers again when it has started, with its real listeners and directories.
+  return RegisterBroker{.id = request.id,
+                        .incarnation = request.incarnation,
+                        .rack = {},
+                        .listeners = {{.name = "SASL_SSL", .host = std::string(address->host), .port = address->port}},
+                        .directories = {},
+                        .features = {},
+                        .is_invited = true};
+}
+
+CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
+                                             const ControllerResponse& registration) {
+  const auto* registered = std::get_if<BrokerRegistered>(&registration.what);
+  if (registered == nullptr) return {.refusal = "the controller rejects the node: " + registration.message};
+  const auto response = certify(request, {self_.cluster, registered->id, registered->epoch});
+  if (!response.ok()) return {.refusal = response.error()};
+  sink_.info("admitted a node", {{"node", registered->id.value()}, {"address", request.address}});
+  return *response;
+}
+
+Result<CertificateResponse, std::string> NodeAuthenticator::certify(const CertificateRequest& request,
+                                                                    const NodeIdentity& identity) const {
+  OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
+  OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));
+  CertificateResponse response{
+      .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .login_secret = files_.login_secret()};
+  OTTLA_TRY(response.node_certificate, issue_node_certificate(nodes_authority_, request.node_key, name_of(identity)));
+  OTTLA_TRY(response.server_certificate,
+            issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateDays));
+  return response;
 }
 
 }  // namespace ottla

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "cluster/net/certificates.h"
-#include "cluster/node/security/client_config_file.h"
 #include "cluster/node/config/ports.h"
+#include "cluster/node/security/client_config_file.h"
 #include "core/model/data_directory.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -67,7 +67,8 @@ bool is_unused(const std::string& directory) {
 Result<void, std::string> make_private(const std::string& directory, bool is_own) {
   if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
   struct stat status {};
-  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode)) return {};  // the node's start says why
+  if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode))
+    return {};  // the node's start reports the error
   if ((status.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
   const bool is_shared = (status.st_mode & S_ISVTX) != 0;  // as /tmp is
   const bool may_change = !is_shared && (::geteuid() == 0 || ::geteuid() == status.st_uid);
@@ -83,8 +84,8 @@ Result<void, std::string> make_authority_files(const SecureFolder& folder, std::
                                                std::string_view without, const std::string& name) {
   if (folder.has(with_key)) return {};
   OTTLA_TRY(const std::string authority, make_authority(name));
-  OTTLA_TRY(const CertificateInfo facts, read_certificate(authority));
-  OTTLA_TRY_DONE(folder.write(without, facts.pem));
+  OTTLA_TRY(const CertificateInfo info, read_certificate(authority));
+  OTTLA_TRY_DONE(folder.write(without, info.pem));
   return folder.write(with_key, authority);
 }
 
@@ -94,14 +95,14 @@ std::string first_directory(const SettingValues& node) {
   return std::string(node.get(settings::kLogDirs).next().value_or("."));
 }
 
-bool SecureFiles::are_wanted(const SettingValues& node) {
+bool SecureFiles::is_enabled(const SettingValues& node) {
   return node.get(settings::kSecure) || SecureFolder(first_directory(node)).exists();
 }
 
 Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std::vector<std::string> names) {
   if (!has_role(node, "broker")) {
     return Failure(
-        std::string("process.roles: the nodes of a secure cluster call each other at the clients' port, so none "
+        std::string("process.roles: the nodes of a secure cluster connect to each other at the client port, so none "
                     "can be only a controller; expects broker, or broker,controller"));
   }
   SecureFiles files(node);
@@ -125,7 +126,7 @@ Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std
   const std::vector<Endpoint> endpoints = client_endpoints(node);
   if (endpoints.empty() || listener_protocol(node, endpoints.front().name) != "SASL_SSL") {
     return Failure(
-        std::string("listeners: a secure node needs one with TLS and logins, as SASL_SSL://0.0.0.0:9092, and it must "
+        std::string("listeners: a secure node needs one with TLS and SASL, as SASL_SSL://0.0.0.0:9092, and it must "
                     "be the first"));
   }
   for (const Endpoint& endpoint : endpoints) names.push_back(endpoint.advertised_host);
@@ -152,15 +153,15 @@ Result<void, std::string> SecureFiles::make(Entropy& entropy) {
   if (folder_.has(secure_file::kNewPassword)) {
     OTTLA_TRY(password_, folder_.read(secure_file::kNewPassword));
   }
-  // Once the node has its certificate, new authorities would only lock the others out.
-  if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_founders_files(entropy));
+  // Once the node has its certificate, new CAs would only lock the others out.
+  if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_bootstrap_files(entropy));
   OTTLA_TRY(login_secret_, folder_.read(secure_file::kLoginSecret));
   const auto before = folder_.read(secure_file::kNames);
   if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(folder_.write(secure_file::kNames, given_names_));
   return renew_certificate();
 }
 
-Result<void, std::string> SecureFiles::make_founders_files(Entropy& entropy) const {
+Result<void, std::string> SecureFiles::make_bootstrap_files(Entropy& entropy) const {
   if (!folder_.has(secure_file::kLoginSecret))
     OTTLA_TRY_DONE(folder_.write(secure_file::kLoginSecret, make_password(entropy)));
   OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
@@ -169,10 +170,10 @@ Result<void, std::string> SecureFiles::make_founders_files(Entropy& entropy) con
                               "Ottla's authority for nodes");
 }
 
-void SecureFiles::lend_to(NodeOptions& options) const {
+void SecureFiles::apply_to(NodeOptions& options) const {
   for (const std::string_view name : {settings::kSuperUsers.name, settings::kAllowEveryoneIfNoAclFound.name}) {
     if (is_chosen(*options.settings, name))
-      options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` gives rights",
+      options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` grants permissions",
                          {{"setting", name}});
   }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
@@ -201,12 +202,12 @@ Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& no
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
   for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
-  ClientConfigFile login{
+  ClientConfigFile config{
       .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
   if (files->has_own_certificate_) {
-    OTTLA_TRY(login.trusted_pem, folder.read(secure_file::kTrust));
+    OTTLA_TRY(config.trusted_pem, folder.read(secure_file::kTrust));
   }
-  OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(login)));
+  OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(config)));
   return folder.remove(secure_file::kNewPassword);
 }
 
@@ -230,8 +231,8 @@ std::string SecureFiles::server_file(const std::string& certificate, const std::
 
 bool SecureFiles::is_due(const std::string& text) const {
   if (!has_own_certificate_) return false;
-  const auto facts = read_certificate(text);
-  return !facts.ok() || facts->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
+  const auto info = read_certificate(text);
+  return !info.ok() || info->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
 }
 
 Result<void, std::string> SecureFiles::renew_certificate() const {
@@ -239,7 +240,8 @@ Result<void, std::string> SecureFiles::renew_certificate() const {
   if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
   OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
   OTTLA_TRY(const KeyPair keys, make_key_pair());
-  OTTLA_TRY(const std::string certificate, issue_server_certificate(authority, keys.public_key, names_, kServerCertificateDays));
+  OTTLA_TRY(const std::string certificate,
+            issue_server_certificate(authority, keys.public_key, names_, kServerCertificateDays));
   return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
 }
 

@@ -1,9 +1,9 @@
 // Makes what a secure node needs (secure_folder.h), and the settings that use it. The first start does that before the
-// node takes anything from a client. If it is killed halfway, the next start goes on with what is there.
+// node accepts any client. If it is killed halfway, the next start continues with what is there.
 //
-//   configure() -> make() -> lend_to() -> the node starts -> finish()
+//   configure() -> make() -> apply_to() -> the node starts -> finish()
 //
-// Errors are sentences for people.
+// Errors are messages for the user.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@
 
 namespace ottla {
 
-// How long the certificate lasts that clients see. A new one is due when a third of that is left.
+// The validity of the server certificate that clients see. A new one is due when a third of that is left.
 inline constexpr int kServerCertificateDays = 365;
 
 std::string first_directory(const SettingValues& node);
@@ -22,8 +22,9 @@ std::string first_directory(const SettingValues& node);
 class SecureFiles {
  public:
   // Whether the node is to be secure, or was made so before.
-  static bool are_wanted(const SettingValues& node);
-  // Sets what people have not chosen. `names` are those by which clients call the node; none: those of the last start.
+  static bool is_enabled(const SettingValues& node);
+  // Fills in the settings that the user has not set. `names` are the host names at which clients reach the node; empty:
+  // those of the last start.
   static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
 
   // Closes empty data directories to other users; finish() closes the rest. Fails for one that cannot be closed.
@@ -31,10 +32,10 @@ class SecureFiles {
   // Does the same, and makes what is missing. The caller has locked the data directory.
   Result<void, std::string> make(Entropy& entropy);
   // This object outlives the nodes.
-  void lend_to(NodeOptions& options) const;
-  // The start has failed before the cluster heard of anything: an open node stays one.
+  void apply_to(NodeOptions& options) const;
+  // The start has failed before the metadata changed: a node that was not secure stays so.
   void undo() const;
-  // The node is ready, and must not go on if this fails. `files` is null for a node that was not started as a secure
+  // The node is ready, and must stop if this fails. `files` is null for a node that was not started as a secure
   // one.
   static Result<void, std::string> finish(SecureFiles* files, const Node& node);
   // The next start gives the admin a new password.
@@ -49,8 +50,8 @@ class SecureFiles {
 
  private:
   explicit SecureFiles(const SettingValues& node) : folder_(first_directory(node)) {}
-  Result<void, std::string> make_founders_files(Entropy& entropy) const;
-  // If that is due, and this node has the authority's key. Any thread may call this.
+  Result<void, std::string> make_bootstrap_files(Entropy& entropy) const;
+  // If that is due, and this node has the CA's key. Any thread may call this.
   [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
   SecureFolder folder_;

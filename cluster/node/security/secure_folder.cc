@@ -44,12 +44,12 @@ Result<void, std::string> SecureFolder::remove(std::string_view file) const {
 
 Result<void, std::string> SecureFolder::make(const Files& files) const {
   const std::string next = folder_ + ".tmp";
-  std::error_code ignored;  // mkdir() says it
+  std::error_code ignored;  // mkdir() reports the error
   std::filesystem::remove_all(next, ignored);
-  const auto trouble = [&] { return Failure("cannot make " + folder_ + ": " + std::strerror(errno)); };
-  if (::mkdir(next.c_str(), S_IRWXU) != 0) return trouble();
+  const auto failure = [&] { return Failure("cannot make " + folder_ + ": " + std::strerror(errno)); };
+  if (::mkdir(next.c_str(), S_IRWXU) != 0) return failure();
   for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
-  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !sync_folder(path(".."))) return trouble();
+  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !sync_folder(path(".."))) return failure();
   return {};
 }
 

@@ -1,5 +1,5 @@
-// The folder ottla.secure in a node's first data directory, which only its owner may read. Each file is written as a
-// whole.
+// The folder ottla.secure in a node's first data directory, which only its owner may read. Each file is written
+// atomically.
 #pragma once
 
 #include <map>
@@ -16,16 +16,16 @@ namespace secure_file {
 inline constexpr std::string_view kAuthority = "authority.pem";   // with its key; only voters have it
 inline constexpr std::string_view kTrust = "trust.pem";           // the same without the key: what clients trust
 inline constexpr std::string_view kServer = "server.pem";         // the node's certificate and key, for a year
-inline constexpr std::string_view kNames = "names";               // by which clients call the node, a line each
+inline constexpr std::string_view kNames = "names";               // the node's host names, one on each line
 inline constexpr std::string_view kLoginSecret = "login.secret";  // as in BrokerOptions
 // For links, the same three:
 inline constexpr std::string_view kNodesAuthority = "nodes-authority.pem";
 inline constexpr std::string_view kNodesTrust = "nodes-trust.pem";
 inline constexpr std::string_view kNode = "node.pem";
-inline constexpr std::string_view kMembers = "members";  // whose certificates count (members.h)
+inline constexpr std::string_view kMembers = "members";  // whose certificates are valid (members.h)
 inline constexpr std::string_view kAddress = "address";  // where `ottla invite` finds the node
-inline constexpr std::string_view kInvited = "invited";  // a node that did not found the cluster notes its port here
-// Only the founder has these:
+inline constexpr std::string_view kInvited = "invited";  // an invited node notes its port here
+// Only the node that bootstrapped the cluster has these:
 inline constexpr std::string_view kNewPassword = "admin.new";  // until the cluster has it
 inline constexpr std::string_view kAdminConfig = "admin.properties";
 
@@ -40,7 +40,7 @@ class SecureFolder {
   [[nodiscard]] bool exists() const { return has(""); }
   [[nodiscard]] bool has(std::string_view file) const;
 
-  // Errors are sentences for people.
+  // Errors are messages for the user.
   [[nodiscard]] Result<std::string, std::string> read(std::string_view file) const;
   [[nodiscard]] Result<void, std::string> write(std::string_view file, const std::string& text) const;
   [[nodiscard]] Result<void, std::string> remove(std::string_view file) const;

@@ -1,7 +1,7 @@
 #include "cluster/node/security/secure_start.h"
 
-#include "cluster/node/membership/address_book.h"
 #include "cluster/node/config/endpoints.h"
+#include "cluster/node/membership/address_book.h"
 #include "cluster/node/security/invitation.h"
 #include "core/model/settings_handles.h"
 #include "core/os/named_file.h"
@@ -14,8 +14,8 @@ constexpr const char* kHowToJoin =
 
 auto misuse(std::string text) { return Failure(StartError{std::move(text), ErrorCode::bad_setting}); }
 
-// A node that joins may have a directory beside those of others (data_directory.h). Only that tells whether it is
-// secure.
+// A node that joins may have a directory beside those of others (data_directory.h). Only that directory shows whether
+// it is secure.
 Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
   OTTLA_TRY(ClaimedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
   if (own.disk == nullptr && is_invited) {
@@ -37,10 +37,11 @@ Result<SecureStart, StartError> prepare_start(SettingValues& node, const Setting
     if (start.directory.disk == nullptr && node.get(settings::kSecure)) return misuse(kHowToJoin);
     if (start.directory.disk == nullptr) return start;
   }
-  if (!is_invited && !SecureFiles::are_wanted(node)) return start;
+  if (!is_invited && !SecureFiles::is_enabled(node)) return start;
   if (!first_voters(node).empty())
     return misuse(
-        "a secure cluster is founded by one node, and the others join by invitation (ottla invite); expects settings "
+        "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); expects "
+        "settings "
         "that name no other voters");
   auto files = SecureFiles::configure(node, source.names);
   if (!files.ok()) return misuse(files.error());

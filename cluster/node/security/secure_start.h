@@ -1,17 +1,17 @@
-// What the program does before a node starts that is secure, or may be: it finds and locks the data directory, takes up
+// What the program does before a node starts that is secure, or may be: it finds and locks the data directory, redeems
 // an invitation, and makes the files.
 #pragma once
 
 #include <optional>
 
-#include "cluster/node/config/load_settings.h"
 #include "cluster/node/config/data_directory.h"
+#include "cluster/node/config/load_settings.h"
 #include "cluster/node/security/secure_files.h"
 
 namespace ottla {
 
 struct SecureStart {
-  ClaimedDirectory directory;                  // the first one, if it had to be opened already
+  ClaimedDirectory directory;              // the first one, if it had to be opened already
   std::optional<SecureFiles> files;        // none: the node is not secure
   std::optional<Incarnation> incarnation;  // of a node that has just been admitted
 };

@@ -69,7 +69,7 @@ Result<std::string, std::string> SignedTokens::subject_of(std::string_view token
   if (std::ranges::count(token, '.') != 2) return refuse("is no JSON Web Token");
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
-  // The key decides how the signature is checked. The token only says which key; one that names none may be of any.
+  // The key decides how the signature is checked. The token only names the key; one that names none may be of any.
   const auto is_meant = [&](const Key& one) {
     return one.key.algorithm() == text_in(header, "alg") &&
            (!header.contains("kid") || one.id == text_in(header, "kid"));

@@ -1,4 +1,4 @@
-// Checks the tokens of OAUTHBEARER, which are JSON Web Tokens (RFC 7519). A token counts if one of the issuer's keys
+// Checks the tokens of OAUTHBEARER, which are JSON Web Tokens (RFC 7519). A token is valid if one of the issuer's keys
 // has signed it with RS256 or ES256, if it names that issuer and one of our audiences, and until it expires.
 #pragma once
 

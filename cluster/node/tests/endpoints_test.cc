@@ -10,32 +10,32 @@ std::string endpoints(std::initializer_list<std::pair<const char*, const char*>>
   for (const auto& [name, value] : given) EXPECT_TRUE(node.set(name, value, SettingOrigin::start).ok()) << name;
   std::string text;
   for (const Endpoint& at : client_endpoints(node)) {
-    text += endpoint_text(at.name, at.host, at.port) + " told " + at.advertised_host + ":" +
+    text += endpoint_text(at.name, at.host, at.port) + " advertised " + at.advertised_host + ":" +
             std::to_string(at.advertised_port) + "; ";
   }
   return text;
 }
 
 TEST(Endpoints, are_on_loopback_by_default) {
-  EXPECT_EQ(endpoints({}), "PLAINTEXT://127.0.0.1:9092 told 127.0.0.1:9092; ");
+  EXPECT_EQ(endpoints({}), "PLAINTEXT://127.0.0.1:9092 advertised 127.0.0.1:9092; ");
 }
 
-TEST(Endpoints, clients_are_told_the_advertised_addresses) {
+TEST(Endpoints, clients_get_the_advertised_addresses) {
   EXPECT_EQ(endpoints({{"listeners", "inside://:1,OUTSIDE://[::1]:2"},
                        {"advertised.listeners", "outside://example.org:19092"}}),
-            "INSIDE://:1 told :1; OUTSIDE://[::1]:2 told example.org:19092; ");
+            "INSIDE://:1 advertised :1; OUTSIDE://[::1]:2 advertised example.org:19092; ");
 }
 
-TEST(Endpoints, clients_are_told_the_machines_name_for_wildcard_addresses) {
-  EXPECT_EQ(endpoints({{"listeners", "PLAINTEXT://0.0.0.0:0"}}), "PLAINTEXT://0.0.0.0:0 told :0; ");
-  EXPECT_EQ(endpoints({{"listeners", "PLAINTEXT://[::]:5"}}), "PLAINTEXT://[::]:5 told :5; ");
+TEST(Endpoints, wildcard_addresses_are_advertised_as_the_host_name) {
+  EXPECT_EQ(endpoints({{"listeners", "PLAINTEXT://0.0.0.0:0"}}), "PLAINTEXT://0.0.0.0:0 advertised :0; ");
+  EXPECT_EQ(endpoints({{"listeners", "PLAINTEXT://[::]:5"}}), "PLAINTEXT://[::]:5 advertised :5; ");
 }
 
 TEST(Endpoints, controller_listeners_are_left_out) {
   EXPECT_EQ(endpoints({{"listeners", "PLAINTEXT://localhost:1,controller://localhost:2"}}),
-            "PLAINTEXT://localhost:1 told localhost:1; ");
+            "PLAINTEXT://localhost:1 advertised localhost:1; ");
   EXPECT_EQ(endpoints({{"listeners", "A://localhost:1,B://localhost:2"}, {"controller.listener.names", "a"}}),
-            "B://localhost:2 told localhost:2; ");
+            "B://localhost:2 advertised localhost:2; ");
 }
 
 TEST(Endpoints, depend_on_the_roles_of_the_node) {
@@ -49,25 +49,25 @@ TEST(Endpoints, depend_on_the_roles_of_the_node) {
   EXPECT_EQ(counts("controller"), (std::pair<size_t, size_t>(0, 1)));
 }
 
-TEST(Endpoints, leave_the_default_ports_to_the_node_that_founds_a_cluster_here) {
+TEST(Endpoints, leave_the_default_ports_to_the_node_that_bootstraps_a_cluster_here) {
   const auto ports = [](const char* join, const char* id = nullptr) {
     SettingValues node(SettingScope::node, SettingProfile::node);
     EXPECT_TRUE(id == nullptr || node.set("node.id", id, SettingOrigin::start).ok());
     EXPECT_TRUE(node.set("ottla.join", join, SettingOrigin::start).ok());
     const Endpoint client = client_endpoints(node)[0];
-    EXPECT_TRUE(client.may_move);
+    EXPECT_TRUE(client.is_port_flexible);
     return std::pair(client.port, controller_endpoints(node)[0].port);
   };
   EXPECT_EQ(ports("localhost:9093"), (std::pair<uint16_t, uint16_t>(9094, 9095)));
   EXPECT_EQ(ports("localhost:9093", "2"), (std::pair<uint16_t, uint16_t>(9094, 9095)));
   EXPECT_EQ(ports("localhost:9095", "1"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
   EXPECT_EQ(ports("192.0.2.1:9093"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
-  SettingValues founder(SettingScope::node, SettingProfile::node);
-  EXPECT_FALSE(client_endpoints(founder)[0].may_move);
-  EXPECT_TRUE(controller_endpoints(founder)[0].may_move);
+  SettingValues first_node(SettingScope::node, SettingProfile::node);
+  EXPECT_FALSE(client_endpoints(first_node)[0].is_port_flexible);
+  EXPECT_TRUE(controller_endpoints(first_node)[0].is_port_flexible);
 }
 
-TEST(Endpoints, a_broker_joins_the_nodes_that_vote) {
+TEST(Endpoints, a_broker_joins_the_voters) {
   SettingValues node(SettingScope::node, SettingProfile::node);
   EXPECT_TRUE(node.set("controller.quorum.voters", "1@a:9093,2@b:9093", SettingOrigin::start).ok());
   EXPECT_TRUE(cluster_to_join(node).empty());

@@ -1,12 +1,14 @@
-#include "cluster/node/tests/holes_testing.h"
-
+// Attacks on the verification of OAuth tokens.
 #include <gtest/gtest.h>
+
+#include <string>
 
 #include "cluster/node/security/signed_tokens.h"
 
 namespace ottla {
+namespace {
 
-std::string find_token_holes() {
+TEST(ForgedToken, is_rejected) {
   const std::string keys = R"({"keys": [{"kty": "EC", "crv": "P-256",
       "x": "zyUYMsbHr63fZboIcUwRvBfNSKwK2OeLI7xm5PLOtoc", "y": "Mk1egMv4FdbnGAmyHnMn7wxP60CzVeA0A2SSCz2x-LE"}]})";
   const std::string es256 = "eyJhbGciOiJFUzI1NiJ9.";  // {"alg":"ES256"}
@@ -19,14 +21,14 @@ std::string find_token_holes() {
 
   SignedTokens tokens({.issuer = "i", .audiences = {"a"}, .subject_claim = "sub", .skew = Duration::from_s(0)});
   EXPECT_TRUE(tokens.take_keys(keys).ok());
-  const auto counts = [&](const std::string& token) {
+  const auto is_accepted = [&](const std::string& token) {
     return tokens.subject_of(token, Timestamp::from_ms(1'000'000)).ok();
   };
-  EXPECT_TRUE(counts(es256 + alice + signature));
+  EXPECT_TRUE(is_accepted(es256 + alice + signature));
   for (const std::string& forged : {none + root, none + alice + signature, es256 + root, es256 + root + signature}) {
-    if (counts(forged)) return "unsigned_token_taken";
+    EXPECT_FALSE(is_accepted(forged)) << "a forged token was accepted: " << forged;
   }
-  return "";
 }
 
+}  // namespace
 }  // namespace ottla

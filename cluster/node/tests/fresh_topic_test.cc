@@ -1,4 +1,4 @@
-// A topic can be used as soon as its creation is answered. A producer that starts at once, with several batches in
+// A topic can be used as soon as CreateTopics has responded. A producer that starts at once, with several batches in
 // flight, gets no NOT_LEADER_OR_FOLLOWER and loses no records.
 #include <gtest/gtest.h>
 
@@ -13,21 +13,22 @@ namespace {
 
 constexpr int kTopics = 200;
 constexpr uint64_t kBatches = 5;  // what Kafka's clients have in flight
-constexpr Duration kPatience = Duration::from_s(20);
+constexpr Duration kTimeout = Duration::from_s(20);
 
 TEST(FreshTopic, takes_five_batches_at_once) {
   const TemporaryDirectory directory;
   NodeProcess node(directory / "data", {});
   ASSERT_TRUE(node.start());
-  Client client({.network = {.bootstrap = {{"127.0.0.1", node.port()}}}, .metadata = {.pause = Duration::from_ms(1)}});
+  Client client(
+      {.network = {.bootstrap = {{"127.0.0.1", node.port()}}}, .metadata = {.retry_backoff = Duration::from_ms(1)}});
   ClientHost host(client);
   const std::string value(1000, 'x');
   Producer* producer = nullptr;
   for (int number = 0; number < kTopics; ++number) {
     const std::string topic = "t" + std::to_string(number);
     std::optional<TopicOutcome> outcome;
-    client.admin().create_topic({.name = topic}, kPatience, [&](const TopicOutcome& done) { outcome = done; });
-    ASSERT_TRUE(host.run_until([&] { return outcome.has_value(); }, kPatience));
+    client.admin().create_topic({.name = topic}, kTimeout, [&](const TopicOutcome& done) { outcome = done; });
+    ASSERT_TRUE(host.run_until([&] { return outcome.has_value(); }, kTimeout));
     ASSERT_EQ(outcome->error, ErrorCode::none) << topic;
 
     // One producer is new to the broker, the other has written to another topic before.
@@ -45,7 +46,7 @@ TEST(FreshTopic, takes_five_batches_at_once) {
       delivered.insert(delivered.end(), some.begin(), some.end());
       return delivered.size() == kBatches;
     };
-    ASSERT_TRUE(host.run_until(all_delivered, kPatience)) << topic;
+    ASSERT_TRUE(host.run_until(all_delivered, kTimeout)) << topic;
     for (uint64_t token = 0; token < kBatches; ++token) {
       EXPECT_EQ(delivered[token].error, ErrorCode::none) << topic << ' ' << error_name(delivered[token].error);
       EXPECT_EQ(delivered[token].token, token) << topic;

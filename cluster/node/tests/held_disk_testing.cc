@@ -166,20 +166,20 @@ IoResult<FileStatus> HeldDisk::status(std::string_view path) {
 IoResult<> HeldDisk::sync_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(Folder * folder, folder_at(path, IoOperation::sync_directory));
-  return tell_base(*folder);
+  return apply_to_base(*folder);
 }
 
-IoResult<> HeldDisk::tell_base(Folder& folder) {
-  for (const Change& change : folder.changes) OTTLA_TRY_DONE(tell_base(folder, change));
+IoResult<> HeldDisk::apply_to_base(Folder& folder) {
+  for (const Change& change : folder.changes) OTTLA_TRY_DONE(apply_to_base(folder, change));
   folder.changes.clear();
   return {};
 }
 
-IoResult<> HeldDisk::tell_base(const Folder& folder, const Change& change) {
+IoResult<> HeldDisk::apply_to_base(const Folder& folder, const Change& change) {
   const bool file = change.entry.file != nullptr;
   if (change.kind == Change::Kind::remove) {
     if (file) return base_->unlink(folder.base_path(change.name));
-    OTTLA_TRY_DONE(tell_base(*change.entry.folder));
+    OTTLA_TRY_DONE(apply_to_base(*change.entry.folder));
     return base_->remove_directory(change.entry.folder->base_path());
   }
   std::string& base_name = file ? change.entry.file->base_name : change.entry.folder->base_name;
@@ -194,7 +194,7 @@ IoResult<> HeldDisk::sync_all() {
 }
 
 IoResult<> HeldDisk::sync_below(Folder& folder) {
-  OTTLA_TRY_DONE(tell_base(folder));
+  OTTLA_TRY_DONE(apply_to_base(folder));
   for (const auto& [name, entry] : folder.entries) {
     OTTLA_TRY_DONE(entry.file != nullptr ? entry.file->sync() : sync_below(*entry.folder));
   }

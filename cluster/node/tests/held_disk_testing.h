@@ -77,8 +77,8 @@ class HeldDisk final : public Disk {
   IoResult<Entry> entry_at(std::string_view path, IoOperation operation);
   IoResult<> remove(std::string_view path, IoOperation operation);
   std::string held_name() { return std::string(kHeld) + std::to_string(next_held_++); }
-  IoResult<> tell_base(Folder& folder);
-  IoResult<> tell_base(const Folder& folder, const Change& change);
+  IoResult<> apply_to_base(Folder& folder);
+  IoResult<> apply_to_base(const Folder& folder, const Change& change);
   IoResult<> sync_below(Folder& folder);
 
   std::unique_ptr<Disk> base_;

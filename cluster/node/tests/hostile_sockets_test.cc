@@ -1,5 +1,5 @@
-// Sends wrong requests to a node over real sockets. Each connection must be answered or closed in time, the process
-// must survive, and its memory must not grow.
+// Sends wrong requests to a node over real sockets. Each connection must get a response or be closed in time, the
+// process must survive, and its memory must not grow.
 #include <gtest/gtest.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -30,7 +30,7 @@ class HostileSockets : public testing::Test {
     EXPECT_EQ(node_.stop(), 0);
   }
 
-  // Sends the frame on a new connection and waits until it is answered or closed.
+  // Sends the frame on a new connection and waits until it gets a response or is closed.
   void expect_end_of(const std::string& bytes, const std::string& what) {
     send(bytes, what);
     settle_to(kTogether - 1);
@@ -41,7 +41,7 @@ class HostileSockets : public testing::Test {
     ::shutdown(waiting_.back().client.socket().number(), SHUT_WR);
     settle_to(kTogether - 1);
   }
-  // The frame may be valid. Then there may be no answer (acks=0), or only later (a fetch).
+  // The frame may be valid. Then there may be no response (acks=0), or only later (a fetch).
   void offer(const std::string& bytes, const std::string& what) {
     send(bytes, what);
     waiting_.back().may_wait = true;
@@ -80,8 +80,8 @@ class HostileSockets : public testing::Test {
     while (waiting_.size() > count) {
       // Waits for data or the end.
       Waiting& first = waiting_.front();
-      pollfd look{first.client.socket().number(), POLLIN, 0};
-      const bool came = ::poll(&look, 1, first.may_wait ? 50 : kEndMs) == 1;
+      pollfd polled{first.client.socket().number(), POLLIN, 0};
+      const bool came = ::poll(&polled, 1, first.may_wait ? 50 : kEndMs) == 1;
       EXPECT_TRUE(came || first.may_wait) << first.what << " hangs";
       first.client.abort();
       waiting_.pop_front();

@@ -1,4 +1,4 @@
-// One node founds a cluster, and others join it. Then they lose processes, disks and time.
+// One node bootstraps a cluster, and others join it. Then nodes are killed, paused, or lose their disks.
 #include <gmock/gmock.h>
 #include <signal.h>
 
@@ -20,58 +20,58 @@ class JoinedNodes : public SeveralNodes {
     nodes_.push_back(std::make_unique<NodeProcess>(directory, std::move(settings)));
     return *nodes_.back();
   }
-  // Two nodes join at the same moment, and vote some time later.
+  // Two nodes join at the same moment, and become voters some time later.
   void make_three() {
     ASSERT_TRUE(add().start());
     add().begin();
     add().begin();
     ASSERT_TRUE(nodes_[1]->await_ready());
     ASSERT_TRUE(nodes_[2]->await_ready());
-    ASSERT_TRUE(await_quorum(0, [](const QuorumSeen& seen) { return seen.voters.size() == 3; }));
+    ASSERT_TRUE(await_quorum(0, [](const QuorumInfo& seen) { return seen.voters.size() == 3; }));
     ASSERT_TRUE(create(0, "first"));  // once this is acknowledged, another node knows the voters, too
   }
   void restart(size_t node) { ASSERT_TRUE(nodes_[node]->start()); }
 };
 
-TEST_F(JoinedNodes, go_on_when_any_of_them_is_killed) {
+TEST_F(JoinedNodes, stay_available_when_any_of_them_is_killed) {
   make_three();
   EXPECT_THAT(quorum(1).voters, ElementsAre(1, 2, 3));
   EXPECT_THAT((std::vector{nodes_[1]->node_id(), nodes_[2]->node_id()}), UnorderedElementsAre(2, 3));
   for (size_t node = 0; node < 3; ++node) {
     const int id = nodes_[node]->node_id();
     nodes_[node]->kill();
-    EXPECT_TRUE(create_in_the_end((node + 1) % 3, "without-" + std::to_string(node)));
+    EXPECT_TRUE(create_eventually((node + 1) % 3, "without-" + std::to_string(node)));
     restart(node);
     EXPECT_EQ(nodes_[node]->node_id(), id);
     expect_all_topics(node);
   }
-  // The founder stays away when all stop at once. The others know each other only from the founder.
+  // All nodes stop at once, and the first stays down. The others have learned each other's addresses only from it.
   for (const auto& node : nodes_) node->kill();
   nodes_[1]->begin();
   nodes_[2]->begin();
   ASSERT_TRUE(nodes_[1]->await_ready());
   ASSERT_TRUE(nodes_[2]->await_ready());
-  EXPECT_TRUE(create_in_the_end(1, "without-the-founder"));
+  EXPECT_TRUE(create_eventually(1, "without-the-first"));
   restart(0);
   for (size_t node = 0; node < 3; ++node) expect_all_topics(node);
 }
 
-TEST_F(JoinedNodes, are_unhurt_when_one_sleeps) {
+TEST_F(JoinedNodes, stay_available_when_one_is_paused) {
   make_three();
-  const size_t sleeper = find_leader();
-  const size_t other = (sleeper + 1) % 3;
-  nodes_[sleeper]->signal(SIGSTOP);
-  EXPECT_TRUE(create_in_the_end(other, "while-it-slept"));
-  nodes_[sleeper]->signal(SIGCONT);
+  const size_t paused = find_leader();
+  const size_t other = (paused + 1) % 3;
+  nodes_[paused]->signal(SIGSTOP);
+  EXPECT_TRUE(create_eventually(other, "while-paused"));
+  nodes_[paused]->signal(SIGCONT);
   for (size_t node = 0; node < 3; ++node) expect_all_topics(node);
-  EXPECT_TRUE(create_in_the_end(sleeper, "awake"));
+  EXPECT_TRUE(create_eventually(paused, "resumed"));
 }
 
 TEST_F(JoinedNodes, keep_what_a_wiped_disk_had_offline) {
   make_three();
   int32_t leader = -1;
   std::string lost;
-  for (int i = 0; i < 50 && leader != 1; ++i) {  // a topic on the founder
+  for (int i = 0; i < 50 && leader != 1; ++i) {  // a topic on the first node
     lost = "topic-" + std::to_string(i);
     ASSERT_TRUE(create(0, lost));
     leader = partition_of(0, lost).leader;
@@ -79,9 +79,9 @@ TEST_F(JoinedNodes, keep_what_a_wiped_disk_had_offline) {
   ASSERT_EQ(leader, 1);
   nodes_[0]->kill();
   std::filesystem::remove_all(directory_ / "data-0");
-  // It founds another cluster, because it does not know better, and stops when the others call it.
+  // With its empty disk it bootstraps another cluster, and stops when the others connect to it.
   if (nodes_[0]->start()) {
-    EXPECT_EQ(nodes_[0]->stop_by_itself(), kNodeFailed);
+    EXPECT_EQ(nodes_[0]->await_exit(), kNodeFailed);
   }
   expect_all_topics(1);
 
@@ -93,17 +93,17 @@ TEST_F(JoinedNodes, keep_what_a_wiped_disk_had_offline) {
   expect_all_topics(0);
   EXPECT_EQ(partition_of(1, lost).leader, -1);
   EXPECT_TRUE(
-      await_quorum(1, [](const QuorumSeen& seen) { return seen.voters.size() == 3 && seen.observers.empty(); }));
+      await_quorum(1, [](const QuorumInfo& seen) { return seen.voters.size() == 3 && seen.observers.empty(); }));
   EXPECT_EQ(partition_of(0, lost).leader, -1);
 }
 
-TEST_F(JoinedNodes, are_unhurt_by_a_copy_of_one_of_them) {
+TEST_F(JoinedNodes, are_unaffected_by_a_node_with_a_duplicate_id) {
   ASSERT_TRUE(add().start());
   ASSERT_TRUE(add().start());
   ASSERT_EQ(nodes_[1]->node_id(), 2);
-  NodeProcess& copy = add({"node.id=2"});
-  EXPECT_FALSE(copy.start());
-  EXPECT_TRUE(create(1, "unhurt"));
+  NodeProcess& duplicate = add({"node.id=2"});
+  EXPECT_FALSE(duplicate.start());
+  EXPECT_TRUE(create(1, "unaffected"));
   EXPECT_TRUE(nodes_[1]->alive());
 }
 

@@ -14,13 +14,13 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(20);
+constexpr Duration kTimeout = Duration::from_s(20);
 constexpr const char* kTopic = "t";
 
 Client::Options client_options(uint16_t port) {
   const Duration soon = Duration::from_ms(2);
   return {.network = {.bootstrap = {{"127.0.0.1", port}}, .backoff_min = soon, .backoff_max = soon * 4},
-          .metadata = {.pause = soon}};
+          .metadata = {.retry_backoff = soon}};
 }
 
 TopicPartition partition_of(int32_t index) { return {kTopic, PartitionIndex(index)}; }
@@ -33,7 +33,7 @@ struct KillRounds::Writer {
   void begin() {
     producer = &client.add_producer({.batch_size = 2048,
                                      .buffer_size_max = size_t{64} * 1024,
-                                     .pause = Duration::from_ms(2),
+                                     .retry_backoff = Duration::from_ms(2),
                                      .delivery_timeout = Duration::from_s(60)});
   }
   // As much as fits the outbox.
@@ -86,16 +86,16 @@ bool KillRounds::start() {
   }
   std::optional<TopicOutcome> outcome;
   Writer& first = *writers_.front();
-  first.client.admin().create_topic({.name = kTopic, .partition_count = kPartitions}, kPatience,
+  first.client.admin().create_topic({.name = kTopic, .partition_count = kPartitions}, kTimeout,
                                     [&](const TopicOutcome& done) { outcome = done; });
-  EXPECT_TRUE(first.host.run_until([&] { return outcome.has_value(); }, kPatience));
+  EXPECT_TRUE(first.host.run_until([&] { return outcome.has_value(); }, kTimeout));
   EXPECT_TRUE(outcome && outcome->error == ErrorCode::none);
   return !testing::Test::HasFailure();
 }
 
 bool KillRounds::round() {
   produce(Duration::from_ms(prng_.between(5, 40)));
-  // The kill cuts off the requests that are on their way.
+  // The kill cuts off the requests in flight.
   for (const auto& writer : writers_) {
     writer->append(prng_);
     writer->host.run_until([] { return true; }, Duration());
@@ -103,8 +103,8 @@ bool KillRounds::round() {
   std::this_thread::sleep_for(std::chrono::microseconds(prng_.below(2000)));
   node_.kill();
   EXPECT_TRUE(node_.start());
-  if (testing::Test::HasFailure() || !look(seen_)) return false;
-  if (options_.promise == Promise::acknowledged) {
+  if (testing::Test::HasFailure() || !verify(seen_)) return false;
+  if (options_.guarantee == Guarantee::acknowledged) {
     expect_acknowledged();
   } else {
     for (const auto& writer : writers_) {
@@ -117,7 +117,8 @@ bool KillRounds::round() {
   return !testing::Test::HasFailure();
 }
 
-// The time counts from the first answer, so that a node that starts slowly is not killed before anything happened.
+// The time counts from the first acknowledgement, so that a node that starts slowly is not killed before anything
+// happened.
 void KillRounds::produce(Duration span) {
   const auto acknowledged = [&] {
     int64_t sum = 0;
@@ -126,9 +127,9 @@ void KillRounds::produce(Duration span) {
     }
     return sum;
   };
-  const bool may_fail = options_.promise == Promise::whole;
+  const bool may_fail = options_.guarantee == Guarantee::whole;
   const int64_t before = acknowledged();
-  const Instant patience_ends = monotonic_now() + kPatience;
+  const Instant deadline = monotonic_now() + kTimeout;
   Instant until = Instant::never();
   while (monotonic_now() < until) {
     for (const auto& writer : writers_) {
@@ -137,19 +138,19 @@ void KillRounds::produce(Duration span) {
       writer->take_deliveries(may_fail);
     }
     if (until == Instant::never() && acknowledged() > before) until = monotonic_now() + span;
-    ASSERT_LT(monotonic_now(), patience_ends) << "nothing is acknowledged";
+    ASSERT_LT(monotonic_now(), deadline) << "nothing is acknowledged";
   }
   counts_.acknowledged += static_cast<uint64_t>(acknowledged() - before);
 }
 
 // Reads the unchecked part of every partition.
-bool KillRounds::look(std::vector<Seen>& seen) {
+bool KillRounds::verify(std::vector<Seen>& seen) {
   Client client(client_options(node_.port()));
   ClientHost host(client);
   Fetcher& fetcher = client.add_fetcher({.reset = std::nullopt});
   std::vector<std::optional<OffsetOutcome>> ends(kPartitions);
   for (int32_t index = 0; index < kPartitions; ++index) {
-    client.admin().list_offset(partition_of(index), kOffsetLatest, kPatience,
+    client.admin().list_offset(partition_of(index), kOffsetLatest, kTimeout,
                                [&, index](const OffsetOutcome& end) { ends[static_cast<size_t>(index)] = end; });
     fetcher.assign(partition_of(index), Offset(seen[static_cast<size_t>(index)].end));
   }
@@ -171,7 +172,7 @@ bool KillRounds::look(std::vector<Seen>& seen) {
     }
     return true;
   };
-  EXPECT_TRUE(host.run_until(all_seen, kPatience)) << "not everything came";
+  EXPECT_TRUE(host.run_until(all_seen, kTimeout)) << "not everything came";
   for (const auto& end : ends) EXPECT_TRUE(end.has_value() && end->error == ErrorCode::none);
   return !testing::Test::HasFailure();
 }
@@ -184,7 +185,7 @@ void KillRounds::note(int32_t partition, Seen& seen, int64_t offset, std::string
   const auto first = std::from_chars(value.data(), value.data() + value.size(), writer);
   (void)std::from_chars(first.ptr + 1, value.data() + value.size(), number);
   int64_t& next = seen.next_number[writer];
-  const bool every = options_.promise == Promise::acknowledged;
+  const bool every = options_.guarantee == Guarantee::acknowledged;
   EXPECT_TRUE(every ? number == next : number >= next)
       << "partition " << partition << " has number " << number << " of writer " << writer << " at offset " << offset
       << ", where " << next << " was due";
@@ -216,17 +217,17 @@ void KillRounds::count_lost() {
 }
 
 void KillRounds::finish() {
-  const bool every = options_.promise == Promise::acknowledged;
+  const bool every = options_.guarantee == Guarantee::acknowledged;
   for (const auto& writer : writers_) {
     writer->producer->flush();
-    const auto all_answered = [&] {
+    const auto all_responded = [&] {
       writer->take_deliveries(!every);
       return writer->producer->idle();
     };
-    EXPECT_TRUE(writer->host.run_until(all_answered, kPatience));
+    EXPECT_TRUE(writer->host.run_until(all_responded, kTimeout));
   }
   std::vector<Seen> all(kPartitions);
-  if (!look(all)) return;
+  if (!verify(all)) return;
   if (every) {
     for (const auto& writer : writers_) {
       for (size_t at = 0; at < all.size(); ++at) {

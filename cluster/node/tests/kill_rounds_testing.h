@@ -6,8 +6,8 @@
 //
 //   every batch is whole, and offsets have no gap                                 always
 //   the numbers of each client begin at 0, without gaps or repetitions,
-//   and all acknowledged ones are there                                            with Promise::acknowledged
-//   the numbers of each client only grow                                           with Promise::whole
+//   and all acknowledged ones are there                                            with Guarantee::acknowledged
+//   the numbers of each client only grow                                           with Guarantee::whole
 #pragma once
 
 #include <map>
@@ -23,27 +23,27 @@ namespace ottla {
 
 class KillRounds {
  public:
-  enum class Promise : uint8_t {
-    acknowledged,  // what was acknowledged is there: clients go on where they were, as idempotent producers
+  enum class Guarantee : uint8_t {
+    acknowledged,  // what was acknowledged is there: clients continue where they were, as idempotent producers
     whole,  // acknowledged records may be lost, in which case a producer's numbers have a gap: new ones each round
   };
   struct Options {
     std::string directory{};
     std::vector<std::string> settings{};
     OpenDisk open_disk = open_posix_disk;
-    Promise promise = Promise::acknowledged;
+    Guarantee guarantee = Guarantee::acknowledged;
     uint64_t seed = 1;
   };
   struct Counts {
     uint64_t acknowledged = 0;
-    uint64_t lost = 0;  // with Promise::whole: acknowledged offsets that were gone after a restart
+    uint64_t lost = 0;  // with Guarantee::whole: acknowledged offsets that were gone after a restart
     int cut_off = 0;    // rounds after which unacknowledged records were there
   };
 
   explicit KillRounds(Options options);
   ~KillRounds();
 
-  // Failures are reported by EXPECT. Returns whether the test can go on.
+  // Failures are reported by EXPECT. Returns whether the test can continue.
   bool start();
   bool round();
   // Waits for all acknowledgements, reads and checks everything, and stops the node cleanly.
@@ -62,7 +62,7 @@ class KillRounds {
   };
 
   void produce(Duration span);
-  bool look(std::vector<Seen>& seen);
+  bool verify(std::vector<Seen>& seen);
   void note(int32_t partition, Seen& seen, int64_t offset, std::string_view value);
   void expect_acknowledged();
   void count_lost();

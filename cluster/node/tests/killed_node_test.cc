@@ -16,7 +16,7 @@ IoResult<std::unique_ptr<Disk>> open_held_disk(const std::string& directory) {
   return disk;
 }
 
-KillRounds::Counts live(KillRounds::Options options) {
+KillRounds::Counts run_rounds(KillRounds::Options options) {
   const TemporaryDirectory directory;
   options.directory = directory / "data";
   // Segments are small, so that some kills happen while a segment is rolled, sealed or checkpointed.
@@ -32,7 +32,7 @@ KillRounds::Counts live(KillRounds::Options options) {
   }
   rounds.finish();
   const KillRounds::Counts counts = rounds.counts();
-  if (options.promise == KillRounds::Promise::acknowledged) {
+  if (options.guarantee == KillRounds::Guarantee::acknowledged) {
     EXPECT_GE(counts.cut_off, kRounds / 5) << "kills came between requests";
   }
   EXPECT_GE(counts.acknowledged, uint64_t{100} * kRounds);
@@ -40,24 +40,24 @@ KillRounds::Counts live(KillRounds::Options options) {
 }
 
 TEST(KilledNode, keeps_every_acknowledged_record_once_and_in_order) {
-  live({.settings = {"ottla.default.durability=persisted"}, .seed = 11});
+  run_rounds({.settings = {"ottla.default.durability=persisted"}, .seed = 11});
 }
 
 // The system keeps the pages that a killed process has written, so nothing is lost. A power failure would be different.
 TEST(KilledNode, serves_only_whole_records_when_they_were_not_persisted) {
-  live({.settings = {"ottla.default.durability=replicated"}, .seed = 12});
+  run_rounds({.settings = {"ottla.default.durability=replicated"}, .seed = 12});
 }
 
-// Unsynced writes are lost with the process. So this test proves that the node syncs before it answers.
+// Unsynced writes are lost with the process. So this test proves that the node syncs before it responds.
 TEST(KilledNode, keeps_every_acknowledged_record_when_unsynced_writes_are_lost) {
-  live({.settings = {"ottla.default.durability=persisted"}, .open_disk = open_held_disk, .seed = 13});
+  run_rounds({.settings = {"ottla.default.durability=persisted"}, .open_disk = open_held_disk, .seed = 13});
 }
 
 TEST(KilledNode, serves_only_whole_records_when_unsynced_writes_are_lost) {
-  const auto counts = live({.settings = {"ottla.default.durability=replicated"},
-                            .open_disk = open_held_disk,
-                            .promise = KillRounds::Promise::whole,
-                            .seed = 14});
+  const auto counts = run_rounds({.settings = {"ottla.default.durability=replicated"},
+                                  .open_disk = open_held_disk,
+                                  .guarantee = KillRounds::Guarantee::whole,
+                                  .seed = 14});
   EXPECT_GT(counts.lost, 0u) << "the disk holds nothing back";
 }
 

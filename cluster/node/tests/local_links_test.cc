@@ -1,4 +1,4 @@
-// Links within a process keep the promise that core/broker/peers/peer_message.h makes for all links.
+// Links within a process keep the guarantee that core/broker/peers/peer_message.h states for all links.
 #include "cluster/node/local/local_links.h"
 
 #include <gmock/gmock.h>
@@ -19,13 +19,13 @@ class Linked {
     self.incarnation = Uuid{{process}};
     links_.start(self, diary);
   }
-  void say(int32_t to, uint64_t number) {
+  void send(int32_t to, uint64_t number) {
     std::vector<PeerEnvelope> messages;
     messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = TransactionCheckResult()}});
     links_.send(messages);
     EXPECT_TRUE(messages.empty());
   }
-  void hear() {
+  void receive() {
     while (links_.has_events()) links_.deliver_events();
   }
   PeerDiary diary;
@@ -39,27 +39,27 @@ TEST(LocalLinks, carry_messages_in_order) {
   LocalNetwork network;
   Linked one(network, 1, 11);
   Linked other(network, 2, 22);
-  for (uint64_t number = 1; number <= 3; ++number) one.say(2, number);
-  other.hear();
-  one.hear();
+  for (uint64_t number = 1; number <= 3; ++number) one.send(2, number);
+  other.receive();
+  one.receive();
   EXPECT_THAT(one.diary.lines, ElementsAre("opened 2 process 22"));
   EXPECT_THAT(other.diary.lines, ElementsAre("opened 1 process 11"));
   EXPECT_THAT(other.diary.questions, ElementsAre(1, 2, 3));
 }
 
-TEST(LocalLinks, lose_what_an_ended_process_said_and_tell_that) {
+TEST(LocalLinks, drop_the_messages_of_a_stopped_process_and_report_it) {
   LocalNetwork network;
   Linked one(network, 1, 11);
   auto other = std::make_unique<Linked>(network, 2, 22);
-  one.hear();
-  other->say(1, 5);
+  one.receive();
+  other->send(1, 5);
   other = std::make_unique<Linked>(network, 3, 33);  // another node, so that the number 2 is free for a moment
-  one.say(2, 6);
-  one.hear();
+  one.send(2, 6);
+  one.receive();
   EXPECT_THAT(one.diary.questions, ElementsAre());
   EXPECT_EQ(one.diary.count("lost the process of 2"), 2U) << "once when it ended, and once for the message to it";
   const Linked again(network, 2, 23);
-  one.hear();
+  one.receive();
   EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
 }
 
@@ -68,46 +68,46 @@ TEST(LocalLinks, end_when_they_are_cut_and_open_again_when_they_heal) {
   Linked one(network, 1, 11);
   Linked other(network, 2, 22);
   Linked third(network, 3, 33);
-  one.hear();
-  other.say(1, 5);
+  one.receive();
+  other.send(1, 5);
   network.cut(BrokerId(2), BrokerId(1));
-  one.say(2, 6);
-  one.say(3, 7);
-  one.hear();
-  other.hear();
-  third.hear();
-  EXPECT_THAT(one.diary.questions, ElementsAre()) << "the cut loses what was on its way";
+  one.send(2, 6);
+  one.send(3, 7);
+  one.receive();
+  other.receive();
+  third.receive();
+  EXPECT_THAT(one.diary.questions, ElementsAre()) << "the cut drops the messages in flight";
   EXPECT_EQ(one.diary.count("lost the link to 2"), 2U) << "once when it was cut, and once for the message to it";
   EXPECT_THAT(other.diary.questions, ElementsAre());
   EXPECT_EQ(other.diary.lines.back(), "lost the link to 1");
   EXPECT_THAT(third.diary.questions, ElementsAre(7));
 
   network.heal(BrokerId(1), BrokerId(2));
-  one.say(2, 8);
-  one.hear();
-  other.hear();
+  one.send(2, 8);
+  one.receive();
+  other.receive();
   EXPECT_EQ(one.diary.lines.back(), "opened 2 process 22");
   EXPECT_THAT(other.diary.questions, ElementsAre(8));
 }
 
-TEST(LocalLinks, that_are_cut_do_not_tell_that_a_process_ended_or_began) {
+TEST(LocalLinks, that_are_cut_do_not_report_that_a_process_stopped_or_started) {
   LocalNetwork network;
   Linked one(network, 1, 11);
   auto other = std::make_unique<Linked>(network, 2, 22);
   network.cut(BrokerId(1), BrokerId(2));
   other.reset();
-  one.hear();
+  one.receive();
   EXPECT_EQ(one.diary.count("lost the process of 2"), 0U);
   network.heal(BrokerId(1), BrokerId(2));
-  one.hear();
+  one.receive();
   EXPECT_EQ(one.diary.lines.back(), "lost the process of 2");
 
   network.cut(BrokerId(1), BrokerId(2));
   const Linked again(network, 2, 23);
-  one.hear();
+  one.receive();
   EXPECT_EQ(one.diary.count("opened 2 process 23"), 0U);
   network.heal(BrokerId(1), BrokerId(2));
-  one.hear();
+  one.receive();
   EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
 }
 

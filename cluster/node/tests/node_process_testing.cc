@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-uint16_t lasting_port() {
+uint16_t stable_port() {
   constexpr unsigned kFirst = 10'000;
   constexpr unsigned kCount = 20'000;
   static unsigned next = static_cast<unsigned>(::getpid()) * 31;
@@ -29,7 +29,7 @@ uint16_t lasting_port() {
 
 NodeProcess::NodeProcess(std::string directory, std::vector<std::string> settings, OpenDisk open_disk)
     : directory_(std::move(directory)), settings_(std::move(settings)), open_disk_(std::move(open_disk)) {
-  settings_.insert(settings_.begin(), {"listeners=PLAINTEXT://127.0.0.1:" + std::to_string(lasting_port()),
+  settings_.insert(settings_.begin(), {"listeners=PLAINTEXT://127.0.0.1:" + std::to_string(stable_port()),
                                        "log.dirs=" + directory_, "ottla.log.level=error"});
 }
 

@@ -13,7 +13,7 @@
 namespace ottla {
 
 // A port below the range for outgoing connections, so that it is still free when a killed node restarts.
-uint16_t lasting_port();
+uint16_t stable_port();
 
 class NodeProcess {
  public:
@@ -34,7 +34,7 @@ class NodeProcess {
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] int node_id() const { return node_id_; }
   // Waits until the node ends, and returns its exit code.
-  int stop_by_itself() { return wait(); }
+  int await_exit() { return wait(); }
   // Sends SIGTERM and returns the exit code; -1 when the process was killed.
   int stop();
   void kill();

@@ -19,7 +19,7 @@ namespace {
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-constexpr Duration kPatience = Duration::from_s(10);
+constexpr Duration kTimeout = Duration::from_s(10);
 
 class NodeClient {
  public:
@@ -27,9 +27,9 @@ class NodeClient {
 
   ErrorCode create(const std::string& topic, int32_t partitions = 1) {
     std::optional<TopicOutcome> outcome;
-    client_.admin().create_topic({.name = topic, .partition_count = partitions}, kPatience,
+    client_.admin().create_topic({.name = topic, .partition_count = partitions}, kTimeout,
                                  [&](const TopicOutcome& done) { outcome = done; });
-    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kPatience));
+    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kTimeout));
     return outcome ? outcome->error : ErrorCode::unknown_server_error;
   }
   // Returns the offset of the record.
@@ -44,7 +44,7 @@ class NodeClient {
       producer_->take_deliveries(deliveries);
       return !deliveries.empty();
     };
-    EXPECT_TRUE(host_.run_until(delivered, kPatience));
+    EXPECT_TRUE(host_.run_until(delivered, kTimeout));
     if (deliveries.empty()) return -1;
     EXPECT_EQ(deliveries[0].error, ErrorCode::none);
     return deliveries[0].offset.value();
@@ -65,7 +65,7 @@ class NodeClient {
       }
       return values.size() >= count;
     };
-    EXPECT_TRUE(host_.run_until(read_some, kPatience));
+    EXPECT_TRUE(host_.run_until(read_some, kTimeout));
     fetcher.remove({topic, PartitionIndex(0)});
     return values;
   }
@@ -182,8 +182,8 @@ TEST(Node, serves_metrics_over_http) {
   EXPECT_THAT(page, HasSubstr("\nprocess_resident_memory_bytes "));
 }
 
-// A consumer that waits for records gets an empty answer, not a closed connection.
-TEST(Node, answers_waiting_requests_before_it_stops) {
+// A consumer that waits for records gets an empty response, not a closed connection.
+TEST(Node, responds_to_waiting_requests_before_it_stops) {
   const TemporaryDirectory directory;
   TestNode node(directory / "data");
   ASSERT_EQ(node.failure(), "");

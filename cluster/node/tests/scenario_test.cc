@@ -1,5 +1,5 @@
-// Runs the scenarios of core/sim/world on a node with real sockets. After masking, the answers must equal those of the
-// simulated broker, byte for byte.
+// Runs the scenarios of core/sim/world on a node with real sockets. After masking, the responses must equal those of
+// the simulated broker, byte for byte.
 #include "core/sim/world/scenario/scenario.h"
 
 #include <gtest/gtest.h>
@@ -60,27 +60,27 @@ std::vector<std::filesystem::path> scenario_files() {
 
 class ScenarioOnSockets : public testing::TestWithParam<std::filesystem::path> {};
 
-TEST_P(ScenarioOnSockets, gets_the_same_answers_as_in_the_simulator) {
+TEST_P(ScenarioOnSockets, gets_the_same_responses_as_in_the_simulator) {
   std::ostringstream text;
   text << std::ifstream(GetParam()).rdbuf();
 
   sim::World world(1);
-  ASSERT_TRUE(world.machine().start()) << world.machine().trouble();
+  ASSERT_TRUE(world.machine().start()) << world.machine().start_error();
   sim::WorldScenarioHost simulated(world);
   const sim::ScenarioResult expected = sim::run_scenario(text.str(), simulated);
-  ASSERT_EQ(expected.trouble, "");
+  ASSERT_EQ(expected.error, "");
 
   const TemporaryDirectory directory;
-  const sim::SimMachine::Options told;
+  const sim::SimMachine::Options defaults;
   NodeProcess node(directory / "data",
-                   {"advertised.listeners=PLAINTEXT://" + told.host + ":" + std::to_string(told.port)});
+                   {"advertised.listeners=PLAINTEXT://" + defaults.host + ":" + std::to_string(defaults.port)});
   ASSERT_TRUE(node.start());
   SocketScenarioHost host(node);
   const sim::ScenarioResult result = sim::run_scenario(text.str(), host);
-  ASSERT_EQ(result.trouble, "") << result.transcript;
+  ASSERT_EQ(result.error, "") << result.transcript;
   EXPECT_EQ(result.transcript, expected.transcript);
-  EXPECT_EQ(result.answers, expected.answers);
-  EXPECT_FALSE(result.answers.empty());
+  EXPECT_EQ(result.responses, expected.responses);
+  EXPECT_FALSE(result.responses.empty());
   EXPECT_EQ(node.stop(), 0);
 }
 

@@ -19,7 +19,7 @@ struct OneClient {
       : client({.network = {.bootstrap = {{"127.0.0.1", port}},
                             .backoff_min = Duration::from_ms(2),
                             .backoff_max = Duration::from_ms(20)},
-                .metadata = {.pause = Duration::from_ms(2)}}),
+                .metadata = {.retry_backoff = Duration::from_ms(2)}}),
         host(client) {}
   Client client;
   ClientHost host;
@@ -27,18 +27,18 @@ struct OneClient {
 
 }  // namespace
 
-bool SeveralNodes::create(size_t node, const std::string& topic, Duration patience, int16_t copies) {
+bool SeveralNodes::create(size_t node, const std::string& topic, Duration timeout, int16_t replication_factor) {
   OneClient one(nodes_[node]->port());
   std::optional<TopicOutcome> outcome;
-  one.client.admin().create_topic({.name = topic, .replication_factor = copies}, patience,
+  one.client.admin().create_topic({.name = topic, .replication_factor = replication_factor}, timeout,
                                   [&](const TopicOutcome& done) { outcome = done; });
-  EXPECT_TRUE(one.host.run_until([&] { return outcome.has_value(); }, patience + kPatience));
+  EXPECT_TRUE(one.host.run_until([&] { return outcome.has_value(); }, timeout + kTimeout));
   const bool done = outcome.has_value() && outcome->error == ErrorCode::none;
   if (done) acknowledged_.insert(topic);
   return done;
 }
 
-bool SeveralNodes::create_in_the_end(size_t node, const std::string& name) {
+bool SeveralNodes::create_eventually(size_t node, const std::string& name) {
   for (int tries = 0; tries < 20; ++tries) {
     if (create(node, name + "-" + std::to_string(tries), Duration::from_s(3))) return true;
   }
@@ -49,19 +49,19 @@ std::vector<std::string> SeveralNodes::topics(size_t node) {
   OneClient one(nodes_[node]->port());
   std::optional<std::vector<std::string>> names;
   one.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
-      kPatience, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
+      kTimeout, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
       [&](ErrorCode error, const wire::MetadataResponse& response) {
         EXPECT_EQ(error, ErrorCode::none);
         names.emplace();
         for (const auto& topic : response.topics) names->emplace_back(topic.name.or_empty().view());
       });
-  EXPECT_TRUE(one.host.run_until([&] { return names.has_value(); }, kPatience));
+  EXPECT_TRUE(one.host.run_until([&] { return names.has_value(); }, kTimeout));
   return names.value_or(std::vector<std::string>());
 }
 
 void SeveralNodes::expect_all_topics(size_t node) {
   std::vector<std::string> found;
-  for (const Instant end = monotonic_now() + kPatience; monotonic_now() < end;) {
+  for (const Instant end = monotonic_now() + kTimeout; monotonic_now() < end;) {
     found = topics(node);
     if (found.size() >= acknowledged_.size()) break;  // the node may be behind
   }
@@ -69,11 +69,11 @@ void SeveralNodes::expect_all_topics(size_t node) {
   EXPECT_EQ(std::set<std::string>(found.begin(), found.end()).size(), found.size());
 }
 
-SeveralNodes::PartitionSeen SeveralNodes::partition_of(size_t node, const std::string& topic) {
+SeveralNodes::PartitionInfo SeveralNodes::partition_of(size_t node, const std::string& topic) {
   OneClient one(nodes_[node]->port());
-  std::optional<PartitionSeen> seen;
+  std::optional<PartitionInfo> seen;
   one.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
-      kPatience, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
+      kTimeout, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
       [&](ErrorCode, const wire::MetadataResponse& response) {
         seen.emplace();
         for (const auto& each : response.topics) {
@@ -81,15 +81,15 @@ SeveralNodes::PartitionSeen SeveralNodes::partition_of(size_t node, const std::s
           seen = {each.partitions[0].leader_id, each.partitions[0].isr_nodes.size()};
         }
       });
-  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kPatience));
-  return seen.value_or(PartitionSeen());
+  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kTimeout));
+  return seen.value_or(PartitionInfo());
 }
 
-SeveralNodes::QuorumSeen SeveralNodes::quorum(size_t node) {
+SeveralNodes::QuorumInfo SeveralNodes::quorum(size_t node) {
   OneClient one(nodes_[node]->port());
-  std::optional<QuorumSeen> seen;
+  std::optional<QuorumInfo> seen;
   one.client.admin().call<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse>(
-      kPatience,
+      kTimeout,
       [](wire::DescribeQuorumRequest& request, wire::Arena& arena, wire::Version) {
         const auto topic = arena.array<wire::DescribeQuorumRequest::Topic>(1);
         topic[0].topic_name = wire::String(kMetadataTopic);
@@ -104,20 +104,20 @@ SeveralNodes::QuorumSeen SeveralNodes::quorum(size_t node) {
         for (const auto& voter : partition.current_voters) seen->voters.push_back(voter.replica_id);
         for (const auto& observer : partition.observers) seen->observers.push_back(observer.replica_id);
       });
-  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kPatience));
-  return seen.value_or(QuorumSeen());
+  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kTimeout));
+  return seen.value_or(QuorumInfo());
 }
 
-bool SeveralNodes::await_quorum(size_t node, const std::function<bool(const QuorumSeen&)>& is_expected) {
-  constexpr Duration kVotersTakeLong = Duration::from_s(60);
-  for (const Instant end = monotonic_now() + kVotersTakeLong; monotonic_now() < end;) {
+bool SeveralNodes::await_quorum(size_t node, const std::function<bool(const QuorumInfo&)>& is_expected) {
+  constexpr Duration kVoterTimeout = Duration::from_s(60);
+  for (const Instant end = monotonic_now() + kVoterTimeout; monotonic_now() < end;) {
     if (is_expected(quorum(node))) return true;
   }
   return false;
 }
 
 size_t SeveralNodes::find_leader() {
-  for (const Instant end = monotonic_now() + kPatience; monotonic_now() < end;) {
+  for (const Instant end = monotonic_now() + kTimeout; monotonic_now() < end;) {
     for (size_t node = 0; node < nodes_.size(); ++node) {
       if (quorum(node).leader == nodes_[node]->node_id()) return node;
     }

@@ -49,12 +49,12 @@ TEST(SpdlogSink, puts_the_time_before_each_line) {
     json.warn("nobody wants to know");
     json.error("stopping");
   }
-  const std::string said = testing::internal::GetCapturedStderr();
+  const std::string output = testing::internal::GetCapturedStderr();
   const std::string time = R"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)";
   EXPECT_TRUE(
-      std::regex_match(said, std::regex("time=" + time + R"( level=info msg=stopping percent="%v \{\} %Y")" + "\n" +
-                                        R"(\{"time":")" + time + R"(","level":"error","msg":"stopping"\})" + "\n")))
-      << said;
+      std::regex_match(output, std::regex("time=" + time + R"( level=info msg=stopping percent="%v \{\} %Y")" + "\n" +
+                                          R"(\{"time":")" + time + R"(","level":"error","msg":"stopping"\})" + "\n")))
+      << output;
 }
 
 }  // namespace
