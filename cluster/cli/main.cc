@@ -20,7 +20,7 @@ struct Misuse : std::runtime_error {
 
 // Names the commands there are when one is missing or misspelt. The parser would only say that it did not expect the
 // word.
-void check_verbs(const CLI::App& program, int argc, char** argv) {
+void check_commands(const CLI::App& program, int argc, char** argv) {
   const CLI::App* at = &program;
   std::string said = "ottla";
   for (int i = 1; i == argc || argv[i][0] != '-'; ++i) {
@@ -64,25 +64,25 @@ int run(int argc, char** argv) {
   program.set_version_flag("--version", std::string("ottla ") + OTTLA_VERSION);
   program.require_subcommand(1);
   int exit_code = kDone;
-  ottla::cli::add_node_verb(program, exit_code);
-  ottla::cli::add_produce_verb(program);
-  ottla::cli::add_consume_verb(program);
-  ottla::cli::add_cluster_verb(program);
-  ottla::cli::add_quorum_verb(program);
-  ottla::cli::add_topic_verb(program);
-  ottla::cli::add_group_verb(program);
-  ottla::cli::add_config_verb(program);
-  ottla::cli::add_transaction_verb(program);
-  ottla::cli::add_invite_verb(program);
-  ottla::cli::add_user_verb(program);
-  ottla::cli::add_acl_verb(program);
-  ottla::cli::add_demo_verb(program);
-  ottla::cli::add_log_verb(program);
-  ottla::cli::add_wire_verb(program);
-  ottla::cli::add_completion_verb(program);
+  ottla::cli::add_node_command(program, exit_code);
+  ottla::cli::add_produce_command(program);
+  ottla::cli::add_consume_command(program);
+  ottla::cli::add_cluster_command(program);
+  ottla::cli::add_quorum_command(program);
+  ottla::cli::add_topic_command(program);
+  ottla::cli::add_group_command(program);
+  ottla::cli::add_config_command(program);
+  ottla::cli::add_transaction_command(program);
+  ottla::cli::add_invite_command(program);
+  ottla::cli::add_user_command(program);
+  ottla::cli::add_acl_command(program);
+  ottla::cli::add_demo_command(program);
+  ottla::cli::add_log_command(program);
+  ottla::cli::add_wire_command(program);
+  ottla::cli::add_completion_command(program);
   name_outer_options(program);
   try {
-    check_verbs(program, argc, argv);
+    check_commands(program, argc, argv);
     program.parse(argc, argv);
   } catch (const Misuse& misuse) {
     std::fprintf(stderr, "ottla: %s\n", misuse.what());

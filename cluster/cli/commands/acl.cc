@@ -143,14 +143,14 @@ void explain(AclOptions options) {
 
 }  // namespace
 
-void add_acl_verb(CLI::App& program) {
+void add_acl_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("acl", "Says who may do what, and why.");
   const auto options = std::make_shared<AclOptions>();
   add_cluster_options(*verb, *options);
   verb->require_subcommand(1);
-  CLI::App* list_verb = verb->add_subcommand("list", "Lists all access rules.");
-  list_verb->fallthrough();
-  list_verb->callback([options] { list(*options); });
+  CLI::App* list_command = verb->add_subcommand("list", "Lists all access rules.");
+  list_command->fallthrough();
+  list_command->callback([options] { list(*options); });
   const auto add_one = [&](const char* name, const char* what, std::function<void(const AclOptions&)> act) {
     CLI::App* sub = verb->add_subcommand(name, what);
     sub->fallthrough();

@@ -177,7 +177,7 @@ void remove(const ClusterOptions& options) {
 
 }  // namespace
 
-void add_cluster_verb(CLI::App& program) {
+void add_cluster_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("cluster", "Shows the nodes of a cluster, what is wrong and what helps.");
   auto options = std::make_shared<ClusterOptions>();
   add_cluster_options(*verb, *options);

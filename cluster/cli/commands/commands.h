@@ -14,22 +14,22 @@ class Complaint : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-void add_wire_verb(CLI::App& program);
-void add_log_verb(CLI::App& program);
-void add_demo_verb(CLI::App& program);
-void add_cluster_verb(CLI::App& program);
-void add_quorum_verb(CLI::App& program);
-void add_produce_verb(CLI::App& program);
-void add_consume_verb(CLI::App& program);
-void add_topic_verb(CLI::App& program);
-void add_group_verb(CLI::App& program);
-void add_config_verb(CLI::App& program);
-void add_transaction_verb(CLI::App& program);
-void add_invite_verb(CLI::App& program);
-void add_user_verb(CLI::App& program);
-void add_acl_verb(CLI::App& program);
-void add_completion_verb(CLI::App& program);
+void add_wire_command(CLI::App& program);
+void add_log_command(CLI::App& program);
+void add_demo_command(CLI::App& program);
+void add_cluster_command(CLI::App& program);
+void add_quorum_command(CLI::App& program);
+void add_produce_command(CLI::App& program);
+void add_consume_command(CLI::App& program);
+void add_topic_command(CLI::App& program);
+void add_group_command(CLI::App& program);
+void add_config_command(CLI::App& program);
+void add_transaction_command(CLI::App& program);
+void add_invite_command(CLI::App& program);
+void add_user_command(CLI::App& program);
+void add_acl_command(CLI::App& program);
+void add_completion_command(CLI::App& program);
 // A node prints its errors itself, and sets the exit code (node/run_node.h).
-void add_node_verb(CLI::App& program, int& exit_code);
+void add_node_command(CLI::App& program, int& exit_code);
 
 }  // namespace ottla::cli

@@ -215,7 +215,7 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
 
 }  // namespace
 
-void add_completion_verb(CLI::App& program) {
+void add_completion_command(CLI::App& program) {
   CLI::App* verb =
       program.add_subcommand("completion", "Prints the script that has a shell complete ottla's command line.");
   verb->require_subcommand(1);

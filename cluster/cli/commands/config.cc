@@ -199,7 +199,7 @@ void unset(const ConfigOptions& options) {
 
 }  // namespace
 
-void add_config_verb(CLI::App& program) {
+void add_config_command(CLI::App& program) {
   CLI::App* verb =
       program.add_subcommand("config", "Shows and changes settings of topics, nodes and groups while they run.");
   auto options = std::make_shared<ConfigOptions>();
@@ -217,9 +217,9 @@ void add_config_verb(CLI::App& program) {
     sub->callback([options, run] { run(*options); });
     return std::pair(sub, list);
   };
-  const auto [show_verb, shown] = add("show", "Shows settings that differ from their defaults.",
+  const auto [show_command, shown] = add("show", "Shows settings that differ from their defaults.",
                                       "Only these settings, and also if they have defaults.", show);
-  show_verb->add_flag("--all", options->all, "Show all settings.");
+  show_command->add_flag("--all", options->all, "Show all settings.");
   add("set", "Changes settings.", "The settings, as name=value.", set).second->required();
   add("unset", "Gives settings their defaults again.", "The settings.", unset).second->required();
 }

@@ -234,7 +234,7 @@ void consume(const ConsumeOptions& options) {
 
 }  // namespace
 
-void add_consume_verb(CLI::App& program) {
+void add_consume_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
   const auto options = std::make_shared<ConsumeOptions>();
   verb->add_option("TOPIC", options->topic, "the topic")->required();

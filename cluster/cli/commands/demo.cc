@@ -222,7 +222,7 @@ class Demo {
 
 }  // namespace
 
-void add_demo_verb(CLI::App& program) {
+void add_demo_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand(
       "demo", "Writes records to three nodes while one is killed, reads them back, and says what was lost.");
   auto options = std::make_shared<DemoOptions>();

@@ -283,7 +283,7 @@ void remove(const GroupOptions& options) {
 
 }  // namespace
 
-void add_group_verb(CLI::App& program) {
+void add_group_command(CLI::App& program) {
   CLI::App* verb =
       program.add_subcommand("group", "Shows consumer groups and how far they have read, and moves or deletes them.");
   auto options = std::make_shared<GroupOptions>();
@@ -299,12 +299,12 @@ void add_group_verb(CLI::App& program) {
   add("describe", "Shows the members of a group, what it has committed, and how far it is behind.", describe_group)
       ->add_option("GROUP", options->group, "The group.")
       ->required();
-  CLI::App* reset_verb = add("reset", "Moves a group without members to another place in its topics.", reset);
-  reset_verb->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
-  reset_verb->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
-  reset_verb->add_option("--partition", options->partition, "Only this partition of the topic.");
-  reset_verb->add_option("--to", options->to, kPlaceHelp)->required();
-  reset_verb->add_flag("--dry-run", options->dry_run, "Only show what would change.");
+  CLI::App* reset_command = add("reset", "Moves a group without members to another place in its topics.", reset);
+  reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
+  reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
+  reset_command->add_option("--partition", options->partition, "Only this partition of the topic.");
+  reset_command->add_option("--to", options->to, kPlaceHelp)->required();
+  reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
   add("delete", "Deletes groups that have no members, with all that they have committed.", remove)
       ->add_option("GROUP", options->groups, "The groups.")
       ->required();

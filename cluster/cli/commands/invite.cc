@@ -43,7 +43,7 @@ void print_invitation(const InviteOptions& options) {
 
 }  // namespace
 
-void add_invite_verb(CLI::App& program) {
+void add_invite_command(CLI::App& program) {
   CLI::App* verb =
       program.add_subcommand("invite", "Prints the command with which one more node joins a secure cluster.");
   const auto options = std::make_shared<InviteOptions>();

@@ -119,7 +119,7 @@ void run_dump(const LogOptions& options) {
 
 }  // namespace
 
-void add_log_verb(CLI::App& program) {
+void add_log_command(CLI::App& program) {
   auto options = std::make_shared<LogOptions>();
   CLI::App* verb = program.add_subcommand("log", "Shows what is in a log's files.");
   verb->require_subcommand(1);

@@ -18,7 +18,7 @@
 
 namespace ottla::cli {
 
-void add_node_verb(CLI::App& program, int& exit_code) {
+void add_node_command(CLI::App& program, int& exit_code) {
   CLI::App* verb = program.add_subcommand("node", "Runs a node until SIGTERM or SIGINT.");
   auto source = std::make_shared<SettingsSource>();
   verb->add_option("--config", source->file, "A file of settings in Kafka's properties syntax.")->type_name("FILE");

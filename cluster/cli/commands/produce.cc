@@ -237,7 +237,7 @@ void produce(const ProduceOptions& options) {
 
 }  // namespace
 
-void add_produce_verb(CLI::App& program) {
+void add_produce_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
   const auto options = std::make_shared<ProduceOptions>();
   verb->add_option("TOPIC", options->topic, "the topic")->required();

@@ -151,7 +151,7 @@ void remove(const QuorumOptions& options) {
 
 }  // namespace
 
-void add_quorum_verb(CLI::App& program) {
+void add_quorum_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand(
       "quorum", "Shows the nodes that agree on the cluster's metadata, and changes which of them vote.");
   auto options = std::make_shared<QuorumOptions>();

@@ -230,34 +230,34 @@ void delete_topics(const TopicOptions& options) {
 
 }  // namespace
 
-void add_topic_verb(CLI::App& program) {
+void add_topic_command(CLI::App& program) {
   CLI::App* verb =
       program.add_subcommand("topic", "Shows topics and what is wrong there, and creates and deletes them.");
   auto options = std::make_shared<TopicOptions>();
   add_cluster_options(*verb, *options);
   verb->require_subcommand(1);
-  CLI::App* list_verb = verb->add_subcommand("list", "Lists all topics.");
-  list_verb->fallthrough();
-  list_verb->callback([options] { list(*options); });
-  CLI::App* describe_verb = verb->add_subcommand(
+  CLI::App* list_command = verb->add_subcommand("list", "Lists all topics.");
+  list_command->fallthrough();
+  list_command->callback([options] { list(*options); });
+  CLI::App* describe_command = verb->add_subcommand(
       "describe", "Shows the leader of each partition, its copies, and how many records they are behind.");
-  describe_verb->fallthrough();
-  describe_verb->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
-  describe_verb->callback([options] { describe_topics(*options); });
-  CLI::App* create_verb = verb->add_subcommand("create", "Creates topics.");
-  create_verb->fallthrough();
-  create_verb->add_option("NAME", options->topics, "The topics.")->required();
-  create_verb->add_option("--partitions", options->partitions, "How many partitions each has.")
+  describe_command->fallthrough();
+  describe_command->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
+  describe_command->callback([options] { describe_topics(*options); });
+  CLI::App* create_command = verb->add_subcommand("create", "Creates topics.");
+  create_command->fallthrough();
+  create_command->add_option("NAME", options->topics, "The topics.")->required();
+  create_command->add_option("--partitions", options->partitions, "How many partitions each has.")
       ->check(CLI::PositiveNumber);
-  create_verb->add_option("--copies,--replication-factor", options->copies, "On how many nodes each partition is kept.")
+  create_command->add_option("--copies,--replication-factor", options->copies, "On how many nodes each partition is kept.")
       ->check(CLI::PositiveNumber);
-  create_verb->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
+  create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
       ->allow_extra_args(false);
-  create_verb->callback([options] { create_topics(*options); });
-  CLI::App* delete_verb = verb->add_subcommand("delete", "Deletes topics with all their records.");
-  delete_verb->fallthrough();
-  delete_verb->add_option("TOPIC", options->topics, "The topics.")->required();
-  delete_verb->callback([options] { delete_topics(*options); });
+  create_command->callback([options] { create_topics(*options); });
+  CLI::App* delete_command = verb->add_subcommand("delete", "Deletes topics with all their records.");
+  delete_command->fallthrough();
+  delete_command->add_option("TOPIC", options->topics, "The topics.")->required();
+  delete_command->callback([options] { delete_topics(*options); });
 }
 
 }  // namespace ottla::cli

@@ -198,7 +198,7 @@ void abort(const TransactionOptions& options) {
 
 }  // namespace
 
-void add_transaction_verb(CLI::App& program) {
+void add_transaction_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("transaction", "Shows transactions, and ends those that nobody ends.");
   auto options = std::make_shared<TransactionOptions>();
   add_cluster_options(*verb, *options);
@@ -213,9 +213,9 @@ void add_transaction_verb(CLI::App& program) {
   add("describe", "Shows the partitions of a transaction.", describe_transaction)
       ->add_option("ID", options->id, "The transactional id.")
       ->required();
-  CLI::App* abort_verb = add("abort", "Aborts an open transaction, and fences its producer.", abort);
-  abort_verb->add_option("ID", options->id, "The transactional id.");
-  abort_verb->add_option("--partition", options->partition,
+  CLI::App* abort_command = add("abort", "Aborts an open transaction, and fences its producer.", abort);
+  abort_command->add_option("ID", options->id, "The transactional id.");
+  abort_command->add_option("--partition", options->partition,
                          "Abort what hangs in this partition (orders-0): a transaction that no coordinator knows.");
 }
 

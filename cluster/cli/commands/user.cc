@@ -243,37 +243,37 @@ void reset_admin(const UserOptions& options) {
 
 }  // namespace
 
-void add_user_verb(CLI::App& program) {
+void add_user_command(CLI::App& program) {
   CLI::App* verb = program.add_subcommand("user", "Says who may log in, and gives each what it needs.");
   const auto options = std::make_shared<UserOptions>();
   add_cluster_options(*verb, *options);
   verb->require_subcommand(1);
-  CLI::App* list_verb = verb->add_subcommand("list", "Lists all users.");
-  list_verb->fallthrough();
-  list_verb->callback([options] { list(*options); });
-  CLI::App* add_verb = verb->add_subcommand(
+  CLI::App* list_command = verb->add_subcommand("list", "Lists all users.");
+  list_command->fallthrough();
+  list_command->callback([options] { list(*options); });
+  CLI::App* add_command = verb->add_subcommand(
       "add", "Adds a user, or gives it a new password, and writes a file with which its programs log in.");
-  add_verb->fallthrough();
-  add_verb->add_option("NAME", options->name, "The user.")->required();
-  add_verb->add_option("--read", options->reads, "A topic that it may read; orders.* means all that begin so.");
-  add_verb->add_option("--write", options->writes, "A topic that it may write, but not create.");
-  add_verb->add_option("--group", options->groups, "A consumer group that it may belong to.");
-  add_verb->add_option("--file", options->file, "Where to write the settings; NAME.properties by default.");
-  add_verb->add_option("--at", options->at,
+  add_command->fallthrough();
+  add_command->add_option("NAME", options->name, "The user.")->required();
+  add_command->add_option("--read", options->reads, "A topic that it may read; orders.* means all that begin so.");
+  add_command->add_option("--write", options->writes, "A topic that it may write, but not create.");
+  add_command->add_option("--group", options->groups, "A consumer group that it may belong to.");
+  add_command->add_option("--file", options->file, "Where to write the settings; NAME.properties by default.");
+  add_command->add_option("--at", options->at,
                        "The listener at which it logs in, as SASL_SSL://kafka.example:9094; by default where you do.");
-  add_verb->add_option("--trust", options->trust,
+  add_command->add_option("--trust", options->trust,
                        "A PEM file with the certificate that vouches for the nodes, if systems do not know it.");
-  add_verb->callback([options] { add(*options); });
-  CLI::App* reset_verb = verb->add_subcommand(
+  add_command->callback([options] { add(*options); });
+  CLI::App* reset_command = verb->add_subcommand(
       "reset",
       "Gives the admin of a secure node a new password, while the node is stopped: for who has lost the old one.");
-  reset_verb->add_option("NAME", options->name, "admin")->required()->check(CLI::IsMember({"admin"}));
-  reset_verb->add_option("--data", options->data, "The node's first data directory.")->capture_default_str();
-  reset_verb->callback([options] { reset_admin(*options); });
-  CLI::App* remove_verb = verb->add_subcommand("remove", "Lets a user log in no more.");
-  remove_verb->fallthrough();
-  remove_verb->add_option("NAME", options->name, "The user.")->required();
-  remove_verb->callback([options] { remove(*options); });
+  reset_command->add_option("NAME", options->name, "admin")->required()->check(CLI::IsMember({"admin"}));
+  reset_command->add_option("--data", options->data, "The node's first data directory.")->capture_default_str();
+  reset_command->callback([options] { reset_admin(*options); });
+  CLI::App* remove_command = verb->add_subcommand("remove", "Lets a user log in no more.");
+  remove_command->fallthrough();
+  remove_command->add_option("NAME", options->name, "The user.")->required();
+  remove_command->callback([options] { remove(*options); });
 }
 
 }  // namespace ottla::cli

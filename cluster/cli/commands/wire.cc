@@ -364,7 +364,7 @@ void add_options(CLI::App& verb, WireOptions& options, const char* input) {
 
 }  // namespace
 
-void add_wire_verb(CLI::App& program) {
+void add_wire_command(CLI::App& program) {
   auto options = std::make_shared<WireOptions>();
   CLI::App* verb = program.add_subcommand("wire", "Turns Kafka's messages into JSON and back.");
   verb->require_subcommand(1);
