@@ -45,7 +45,7 @@ void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) 
   }
   Request request;
   request.creations = creations;
-  const auto told = client.ask_at<wire::CreateAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  const auto told = client.send_to<wire::CreateAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
   for (const auto& result : told.results) check(result.error_code, result.error_message);
 }
 
@@ -53,7 +53,7 @@ std::vector<StandardAcl> list_rules(ClusterClient& client) {
   wire::DescribeAclsRequest request;
   request.resource_type_filter = request.pattern_type_filter = request.operation = request.permission_type = 1;  // any
   request.resource_name_filter = request.principal_filter = request.host_filter = wire::null;
-  const auto told = client.ask_at<wire::DescribeAclsResponse>(
+  const auto told = client.send_to<wire::DescribeAclsResponse>(
       {}, request, [](const wire::DescribeAclsResponse& response) { return response.error_code; });
   check(told.error_code, told.error_message);
   std::vector<StandardAcl> rules;
@@ -87,7 +87,7 @@ size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules
   }
   Request request;
   request.filters = filters;
-  const auto told = client.ask_at<wire::DeleteAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  const auto told = client.send_to<wire::DeleteAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
   size_t count = 0;
   for (const auto& result : told.filter_results) {
     check(result.error_code, result.error_message);

@@ -201,10 +201,10 @@ ClientResponse ClusterClient::call(const ClientTarget& to, const wire::Message& 
                   why + (is_change(request) ? ". It may still do what was asked" : ""));
 }
 
-bool ClusterClient::wants_again(ErrorCode error) {
-  if (!is_retriable(error)) return impatient_at_ = Instant::never(), false;
-  impatient_at_ = std::min(impatient_at_, monotonic_now() + kPatience);
-  if (monotonic_now() >= impatient_at_) return impatient_at_ = Instant::never(), false;
+bool ClusterClient::should_retry(ErrorCode error) {
+  if (!is_retriable(error)) return retry_deadline_ = Instant::never(), false;
+  retry_deadline_ = std::min(retry_deadline_, monotonic_now() + kPatience);
+  if (monotonic_now() >= retry_deadline_) return retry_deadline_ = Instant::never(), false;
   client_.admin().refresh_metadata();
   host_.run_until([] { return false; }, kPause);
   return true;

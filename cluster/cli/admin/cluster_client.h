@@ -1,5 +1,5 @@
 // A conversation with one node, for the verbs that tell people about its cluster or change it. ask() needs only the
-// node at the given address, so it works where the addresses of the others cannot be reached. ask_at() needs these
+// node at the given address, so it works where the addresses of the others cannot be reached. send_to() needs these
 // addresses.
 //
 //   ClusterClient client("127.0.0.1:9092");
@@ -78,14 +78,14 @@ class ClusterClient {
   // transactional id. Asks again while the answer's error, which error_of(response) finds, is one that passes. Throws a
   // Complaint if nobody answers in time.
   template <wire::WireMessage Response, wire::WireMessage Request, class ErrorOf>
-  Response ask_at(const ClientTarget& to, const Request& request, ErrorOf error_of,
+  Response send_to(const ClientTarget& to, const Request& request, ErrorOf error_of,
                   wire::Version highest = wire::kVersionLast) {
     const auto build = [request](wire::Version, wire::Arena& arena) { return arena.make<Request>(request); };
     while (true) {
       answers_.push_back(call(to, wire::message_of<Request>(), build, highest));
       Response response;
       if (!answers_.back().read(arena_, response)) complain_of(ErrorCode::none);
-      if (!wants_again(error_from_wire(error_of(response)))) return response;
+      if (!should_retry(error_from_wire(error_of(response)))) return response;
     }
   }
   // The offsets of a moment (ListOffsets), as consumers of committed records see them. Partitions that nobody leads are
@@ -101,7 +101,7 @@ class ClusterClient {
   // Asks several of the nodes that find_reachable() has found, each its own question. Those that do not answer in time
   // are missing. What the answers point to lives as long as this object.
   template <wire::WireMessage Response, wire::WireMessage Request>
-  std::map<int32_t, Response> ask_each(const std::map<int32_t, Request>& requests) {
+  std::map<int32_t, Response> send_to_each(const std::map<int32_t, Request>& requests) {
     const auto came = std::make_shared<std::map<int32_t, ClientResponse>>();
     size_t asked = 0;
     for (const auto& [id, request] : requests) {
@@ -128,11 +128,11 @@ class ClusterClient {
   ClientResponse call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::Composer& build,
                     wire::Version highest);
   // Waits a moment if the error is one that passes. False if it does not, or has not passed for a long time.
-  bool wants_again(ErrorCode error);
+  bool should_retry(ErrorCode error);
 
   std::string bootstrap_;
   BrokerId node_{-2};  // the one that answers; -2 is the first address of a ClientNetwork's bootstrap list
-  Instant impatient_at_ = Instant::never();  // when an error that passes has lasted too long
+  Instant retry_deadline_ = Instant::never();  // when an error that passes has lasted too long
   Client client_;
   ClientHost host_;
   wire::Arena arena_;

@@ -38,7 +38,7 @@ QuorumMember read_member(const wire::DescribeQuorumResponse& response,
   return member;
 }
 
-wire::MetadataResponse ask_metadata(ClusterClient& client, const std::vector<std::string>& topics) {
+wire::MetadataResponse fetch_metadata(ClusterClient& client, const std::vector<std::string>& topics) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   const auto wanted = client.arena().array<wire::MetadataRequest::Topic>(topics.size());
@@ -63,10 +63,10 @@ wire::MetadataResponse ask_metadata(ClusterClient& client, const std::vector<std
 }
 
 // Where a copy is missing, it matters how many the topic needs.
-void ask_min_in_sync(ClusterClient& client, ClusterFacts& facts) {
+void fetch_min_isr(ClusterClient& client, ClusterDescription& facts) {
   constexpr int8_t kTopic = 2;
   std::map<std::string_view, size_t> needed;
-  for (const PartitionFacts& partition : facts.partitions) {
+  for (const PartitionInfo& partition : facts.partitions) {
     if (partition.in_sync.size() < partition.replicas.size()) needed[partition.topic] = 0;
   }
   if (needed.empty()) return;
@@ -87,7 +87,7 @@ void ask_min_in_sync(ClusterClient& client, ClusterFacts& facts) {
       std::from_chars(value.data(), value.data() + value.size(), needed[result.resource_name.view()]);
     }
   }
-  for (PartitionFacts& partition : facts.partitions) {
+  for (PartitionInfo& partition : facts.partitions) {
     const auto at = needed.find(partition.topic);
     if (at != needed.end()) partition.min_in_sync = at->second;
   }
@@ -95,30 +95,30 @@ void ask_min_in_sync(ClusterClient& client, ClusterFacts& facts) {
 
 }  // namespace
 
-const QuorumMember* QuorumFacts::find(int32_t id, bool votes) const {
+const QuorumMember* QuorumInfo::find(int32_t id, bool votes) const {
   const auto at = std::find_if(members.begin(), members.end(),
                                [&](const QuorumMember& member) { return member.id == id && member.votes == votes; });
   return at == members.end() ? nullptr : &*at;
 }
 
-int64_t QuorumFacts::lag_of(const QuorumMember& member) const {
+int64_t QuorumInfo::lag_of(const QuorumMember& member) const {
   const QuorumMember* first = find(leader, true);
   const int64_t end = first == nullptr ? committed_end : first->log_end;
   return member.log_end < 0 || end < 0 ? -1 : std::max<int64_t>(end - member.log_end, 0);
 }
 
-bool QuorumFacts::is_heard(const QuorumMember& member) const {
+bool QuorumInfo::is_heard(const QuorumMember& member) const {
   return member.id == leader || (member.heard_ms >= 0 && now_ms - member.heard_ms < kSilenceMaxMs);
 }
 
-int64_t PartitionFacts::lag_of(int32_t id) const {
+int64_t PartitionInfo::lag_of(int32_t id) const {
   const auto leads = log_ends.find(leader);
   const auto follows = log_ends.find(id);
   if (leads == log_ends.end() || follows == log_ends.end()) return -1;
   return std::max<int64_t>(leads->second - follows->second, 0);
 }
 
-std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden) {
+std::optional<QuorumInfo> fetch_quorum(ClusterClient& client, bool* is_hidden) {
   using Request = wire::DescribeQuorumRequest;
   const auto topics = client.arena().array<Request::Topic>(1);
   topics[0].topic_name = wire::String(kMetadataTopic);
@@ -139,7 +139,7 @@ std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden) {
   }
   const auto& partition = told->topics[0].partitions[0];
   if (partition.error_code != 0) throw_refusal(partition.error_code, partition.error_message);
-  QuorumFacts facts;
+  QuorumInfo facts;
   facts.leader = partition.leader_id;
   facts.epoch = partition.leader_epoch;
   facts.committed_end = partition.high_watermark;
@@ -159,13 +159,13 @@ void MissingNodes::report() const {
   if (!text.empty()) std::fprintf(stderr, "ottla: %s\n", text.c_str());
 }
 
-MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask) {
+MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask) {
   MissingNodes missing;
   const auto add = [&](const std::string& reason) { missing.text += (missing.text.empty() ? "" : "; ") + reason; };
   // Metadata lists a fenced node for a while, so its partitions have to show that it is down.
   std::set<int32_t> down;
   std::set<int32_t> leaders;
-  for (const auto& one : ask_metadata(client, {}).topics) {
+  for (const auto& one : fetch_metadata(client, {}).topics) {
     for (const auto& partition : one.partitions) {
       down.insert(partition.offline_replicas.begin(), partition.offline_replicas.end());
       leaders.insert(partition.leader_id);
@@ -186,13 +186,13 @@ MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, con
   return missing;
 }
 
-ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics) {
+ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::string>& topics) {
   const auto described =
       client.ask<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
   if (!described.has_value()) throw Complaint(kTooSlow);
   if (described->error_code != 0) throw_refusal(described->error_code, described->error_message);
-  const wire::MetadataResponse metadata = ask_metadata(client, topics);
-  ClusterFacts facts;
+  const wire::MetadataResponse metadata = fetch_metadata(client, topics);
+  ClusterDescription facts;
   facts.id = described->cluster_id.view();
   for (const auto& broker : described->brokers) {
     facts.brokers[broker.broker_id] = {
@@ -212,11 +212,11 @@ ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& 
       for (const int32_t id : told.replica_nodes) ++facts.brokers[id].copies;
     }
   }
-  std::sort(facts.partitions.begin(), facts.partitions.end(), [](const PartitionFacts& a, const PartitionFacts& b) {
+  std::sort(facts.partitions.begin(), facts.partitions.end(), [](const PartitionInfo& a, const PartitionInfo& b) {
     return std::tie(a.topic, a.index) < std::tie(b.topic, b.index);
   });
-  ask_min_in_sync(client, facts);
-  facts.quorum = ask_quorum(client, &facts.hides_quorum);
+  fetch_min_isr(client, facts);
+  facts.quorum = fetch_quorum(client, &facts.hides_quorum);
   if (facts.quorum.has_value() || facts.hides_quorum) return facts;
   std::map<int32_t, ClientEndpoint> endpoints;
   for (const auto& [id, broker] : facts.brokers) endpoints[id] = broker.endpoint;

@@ -27,7 +27,7 @@ struct QuorumMember {
   std::vector<wire::DescribeQuorumResponse::Listener> listeners;  // point into the client's memory
 };
 
-struct QuorumFacts {
+struct QuorumInfo {
   int32_t leader = -1;
   int32_t epoch = -1;
   int64_t committed_end = -1;
@@ -40,7 +40,7 @@ struct QuorumFacts {
   [[nodiscard]] bool is_heard(const QuorumMember& member) const;
 };
 
-struct PartitionFacts {
+struct PartitionInfo {
   std::string topic;
   int32_t index = 0;
   int32_t leader = -1;  // -1: it is offline
@@ -48,35 +48,35 @@ struct PartitionFacts {
   std::vector<int32_t> replicas;
   std::vector<int32_t> in_sync;
   size_t min_in_sync = 0;               // of its topic; only asked for where a copy is missing
-  std::map<int32_t, int64_t> log_ends;  // of the copies whose nodes have told it (ask_log_ends)
+  std::map<int32_t, int64_t> log_ends;  // of the copies whose nodes have told it (fetch_log_end_offsets)
 
   [[nodiscard]] std::string name() const { return topic + "-" + std::to_string(index); }
   // How many records a copy lacks that the leader has; -1: unknown.
   [[nodiscard]] int64_t lag_of(int32_t id) const;
 };
 
-struct BrokerFacts {
+struct BrokerInfo {
   ClientEndpoint endpoint;  // no host: partitions name the broker, but nobody knows it
   bool is_up = false;       // the controller hears it, and clients may use it
   size_t leads = 0;         // partitions
   size_t copies = 0;        // of partitions
 };
 
-struct ClusterFacts {
+struct ClusterDescription {
   std::string id;
-  std::map<int32_t, BrokerFacts> brokers;
+  std::map<int32_t, BrokerInfo> brokers;
   size_t topic_count = 0;
-  std::vector<PartitionFacts> partitions;  // in the order of their names
-  std::optional<QuorumFacts> quorum;       // none: nobody leads it, or it is hidden
+  std::vector<PartitionInfo> partitions;  // in the order of their names
+  std::optional<QuorumInfo> quorum;       // none: nobody leads it, or it is hidden
   bool hides_quorum = false;               // from this user
   std::vector<int32_t> silent;             // brokers that cannot be reached from here; only looked for without a leader
 };
 
 // Returns nothing if no node leads the quorum. It is a Complaint if the user may not see it, unless `is_hidden` takes
 // that.
-std::optional<QuorumFacts> ask_quorum(ClusterClient& client, bool* is_hidden = nullptr);
+std::optional<QuorumInfo> fetch_quorum(ClusterClient& client, bool* is_hidden = nullptr);
 // With all topics, or only those that are named. Throws a Complaint if there is no such topic.
-ClusterFacts ask_cluster(ClusterClient& client, const std::vector<std::string>& topics = {});
+ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::string>& topics = {});
 
 // The nodes that gave nothing to a list of groups or transactions.
 struct MissingNodes {
@@ -87,10 +87,10 @@ struct MissingNodes {
   void report() const;
 };
 // Calls `ask`, which may throw a Complaint, for each node that may lead a partition of the internal `topic`.
-MissingNodes ask_coordinators(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask);
+MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask);
 
 // Asks each node where its copies end (log_end_offsets.cc).
-void ask_log_ends(ClusterClient& client, ClusterFacts& facts);
+void fetch_log_end_offsets(ClusterClient& client, ClusterDescription& facts);
 
 // Something that is wrong, or will be, and what a person can do about it.
 struct Trouble {
@@ -99,10 +99,10 @@ struct Trouble {
 };
 // How to replace a node that has copies and is gone for good.
 std::string replacement_text(int32_t node);
-void find_troubles(const QuorumFacts& quorum, std::vector<Trouble>& found);
-void find_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found);
+void find_troubles(const QuorumInfo& quorum, std::vector<Trouble>& found);
+void find_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found);
 // Only those that these partitions have, and the nodes with copies of them.
-void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found);
+void find_partition_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found);
 
 // For people: the troubles, or nothing if there are none.
 std::string describe(const std::vector<Trouble>& troubles);

@@ -32,7 +32,7 @@ std::string capital(std::string text) {
 }
 
 // "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)".
-std::string partitions_text(const std::vector<const PartitionFacts*>& partitions) {
+std::string partitions_text(const std::vector<const PartitionInfo*>& partitions) {
   if (partitions.size() == 1) return "Partition " + partitions[0]->name();
   std::string names;
   for (size_t i = 0; i < partitions.size() && i < kNamesMax; ++i) names += (i == 0 ? "" : ", ") + partitions[i]->name();
@@ -41,12 +41,12 @@ std::string partitions_text(const std::vector<const PartitionFacts*>& partitions
 }
 
 using Nodes = std::set<int32_t>;
-using ByNodes = std::map<Nodes, std::vector<const PartitionFacts*>>;
+using ByNodes = std::map<Nodes, std::vector<const PartitionInfo*>>;
 
 // Sorts partitions that have no leader by the nodes that have their records. The node may be down. Or it is up, but the
 // copy was in a directory that it does not have any more.
-void sort_offline(const ClusterFacts& cluster, ByNodes& by_down, ByNodes& by_diskless) {
-  for (const PartitionFacts& partition : cluster.partitions) {
+void sort_offline(const ClusterDescription& cluster, ByNodes& by_down, ByNodes& by_diskless) {
+  for (const PartitionInfo& partition : cluster.partitions) {
     if (partition.leader >= 0) continue;
     const Nodes all(partition.replicas.begin(), partition.replicas.end());
     Nodes down;
@@ -58,12 +58,12 @@ void sort_offline(const ClusterFacts& cluster, ByNodes& by_down, ByNodes& by_dis
 }
 
 // The node follows the metadata log with another directory than the one that votes.
-bool has_new_disk(const QuorumFacts& quorum, int32_t id) {
+bool has_new_disk(const QuorumInfo& quorum, int32_t id) {
   const QuorumMember* observer = quorum.find(id, false);
   return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_heard(*observer);
 }
 
-void find_down(const ClusterFacts& cluster, const ByNodes& offline, std::vector<Trouble>& found) {
+void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Trouble>& found) {
   Nodes down;
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
@@ -88,7 +88,7 @@ void find_down(const ClusterFacts& cluster, const ByNodes& offline, std::vector<
 }
 
 // A node that has lost its directory has forgotten its id, too. If it joins again, it gets a new one.
-void find_renumbered(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+void find_renumbered(const ClusterDescription& cluster, std::vector<Trouble>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (broker.is_up || broker.copies == 0) continue;
     for (const auto& [new_id, other] : cluster.brokers) {
@@ -118,10 +118,10 @@ void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
   }
 }
 
-void find_missing_copies(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+void find_missing_copies(const ClusterDescription& cluster, std::vector<Trouble>& found) {
   ByNodes refusing;
   ByNodes writable;
-  for (const PartitionFacts& partition : cluster.partitions) {
+  for (const PartitionInfo& partition : cluster.partitions) {
     if (partition.leader < 0 || partition.in_sync.size() >= partition.replicas.size()) continue;
     Nodes behind(partition.replicas.begin(), partition.replicas.end());
     for (const int32_t id : partition.in_sync) behind.erase(id);
@@ -141,7 +141,7 @@ void find_missing_copies(const ClusterFacts& cluster, std::vector<Trouble>& foun
   }
 }
 
-void find_silent_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+void find_silent_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
   size_t voter_count = 0;
   Nodes silent;
   for (const QuorumMember& member : quorum.members) {
@@ -166,7 +166,7 @@ void find_silent_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) 
                        "`."});
 }
 
-void find_slow_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+void find_slow_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
   for (const QuorumMember& member : quorum.members) {
     const bool keeps_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
     if (!member.votes || keeps_up || !quorum.is_heard(member)) continue;
@@ -176,7 +176,7 @@ void find_slow_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
   }
 }
 
-void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+void find_few_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
   std::vector<int32_t> voters;
   std::vector<int32_t> others;
   for (const QuorumMember& member : quorum.members) {
@@ -201,7 +201,7 @@ void find_few_voters(const QuorumFacts& quorum, std::vector<Trouble>& found) {
 }
 
 // A node with a misspelt name can still call the others. It looks well until somebody has to call it.
-void find_unknown_names(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+void find_unknown_names(const ClusterDescription& cluster, std::vector<Trouble>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
       continue;
@@ -222,13 +222,13 @@ std::string replacement_text(int32_t node) {
          "`. It gets back the records that other nodes have. A secure cluster takes it with a token of `ottla invite`.";
 }
 
-void find_troubles(const QuorumFacts& quorum, std::vector<Trouble>& found) {
+void find_troubles(const QuorumInfo& quorum, std::vector<Trouble>& found) {
   find_silent_voters(quorum, found);
   find_slow_voters(quorum, found);
   find_few_voters(quorum, found);
 }
 
-void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+void find_partition_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
     found.push_back(
         {"No node leads the cluster: " + std::string(kFrozen) + ", and failures go unnoticed.",
@@ -245,7 +245,7 @@ void find_partition_troubles(const ClusterFacts& cluster, std::vector<Trouble>& 
   find_missing_copies(cluster, found);
 }
 
-void find_troubles(const ClusterFacts& cluster, std::vector<Trouble>& found) {
+void find_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found) {
   find_partition_troubles(cluster, found);
   find_unknown_names(cluster, found);
   if (!cluster.quorum.has_value()) return;

@@ -19,14 +19,14 @@ namespace {
 constexpr wire::Version kOffsetFetchByName = 9;  // later ones name topics by their ids
 
 template <class Member>
-void add_member(GroupFacts& facts, const Member& member) {
+void add_member(GroupDescription& facts, const Member& member) {
   std::string_view host = member.client_host.view();
   if (host.starts_with('/')) host.remove_prefix(1);  // as Java writes an address without a name
   facts.members.push_back(
       {std::string(member.member_id.view()), std::string(member.client_id.view()), std::string(host)});
 }
 
-void assign(GroupFacts& facts, std::string_view topic, const wire::Array<int32_t>& partitions) {
+void assign(GroupDescription& facts, std::string_view topic, const wire::Array<int32_t>& partitions) {
   for (const int32_t index : partitions) {
     facts.partitions[{std::string(topic), PartitionIndex(index)}].member = facts.members.size();
   }
@@ -39,7 +39,7 @@ typename Response::Group ask_coordinator(ClusterClient& client, const std::strin
   const auto error_of = [](const Response& response) {
     return response.groups.size() == 1 ? response.groups[0].error_code : int16_t{0};
   };
-  const auto told = client.ask_at<Response>(CoordinatorKey::of_group(name), request, error_of, highest);
+  const auto told = client.send_to<Response>(CoordinatorKey::of_group(name), request, error_of, highest);
   if (told.groups.size() != 1) throw Complaint("the coordinator of group " + name + " answers for other groups");
   return told.groups[0];
 }
@@ -48,7 +48,7 @@ void check(const std::string& name, int16_t error, const wire::Nullable<wire::St
   if (error != 0) throw Complaint("group " + name + ": " + refusal_text(error, why));
 }
 
-std::optional<GroupFacts> ask_consumer_group(ClusterClient& client, const std::string& name) {
+std::optional<GroupDescription> fetch_consumer_group(ClusterClient& client, const std::string& name) {
   using Response = wire::ConsumerGroupDescribeResponse;
   const auto names = client.arena().array<wire::String>(1);
   names[0] = std::string_view(name);
@@ -59,7 +59,7 @@ std::optional<GroupFacts> ask_consumer_group(ClusterClient& client, const std::s
   // Brokers before 4.0 know the request, but have no such groups.
   if (error == ErrorCode::group_id_not_found || error == ErrorCode::unsupported_version) return std::nullopt;
   check(name, group.error_code, group.error_message);
-  GroupFacts facts;
+  GroupDescription facts;
   facts.name = name;
   facts.type = "consumer";
   facts.state = lower_case(group.group_state.view());
@@ -72,7 +72,7 @@ std::optional<GroupFacts> ask_consumer_group(ClusterClient& client, const std::s
   return facts;
 }
 
-std::optional<GroupFacts> ask_classic_group(ClusterClient& client, const std::string& name) {
+std::optional<GroupDescription> fetch_classic_group(ClusterClient& client, const std::string& name) {
   using Response = wire::DescribeGroupsResponse;
   const auto names = client.arena().array<wire::String>(1);
   names[0] = std::string_view(name);
@@ -81,7 +81,7 @@ std::optional<GroupFacts> ask_classic_group(ClusterClient& client, const std::st
   const Response::Group group = ask_coordinator<Response>(client, name, request);
   if (error_from_wire(group.error_code) == ErrorCode::group_id_not_found) return std::nullopt;
   check(name, group.error_code, group.error_message);
-  GroupFacts facts;
+  GroupDescription facts;
   facts.name = name;
   facts.type = "classic";
   facts.state = lower_case(group.group_state.view());
@@ -98,7 +98,7 @@ std::optional<GroupFacts> ask_classic_group(ClusterClient& client, const std::st
   return facts;
 }
 
-void ask_committed(ClusterClient& client, GroupFacts& facts) {
+void fetch_committed_offsets(ClusterClient& client, GroupDescription& facts) {
   using Response = wire::OffsetFetchResponse;
   const auto groups = client.arena().array<wire::OffsetFetchRequest::Group>(1);
   groups[0].group_id = std::string_view(facts.name);
@@ -118,11 +118,11 @@ void ask_committed(ClusterClient& client, GroupFacts& facts) {
 
 }  // namespace
 
-GroupList ask_groups(ClusterClient& client) {
+GroupList fetch_groups(ClusterClient& client) {
   using Response = wire::ListGroupsResponse;
-  std::map<std::string, GroupLine> groups;
-  MissingNodes missing = ask_coordinators(client, kOffsetsTopic, [&](BrokerId node) {
-    const auto told = client.ask_at<Response>(node, wire::ListGroupsRequest(),
+  std::map<std::string, GroupListing> groups;
+  MissingNodes missing = for_each_coordinator(client, kOffsetsTopic, [&](BrokerId node) {
+    const auto told = client.send_to<Response>(node, wire::ListGroupsRequest(),
                                               [](const Response& response) { return response.error_code; });
     if (told.error_code != 0) {
       throw Complaint("node " + std::to_string(node.value()) + ": " + refusal_text(told.error_code));
@@ -135,22 +135,22 @@ GroupList ask_groups(ClusterClient& client) {
   return {std::move(groups), std::move(missing)};
 }
 
-std::optional<GroupFacts> ask_members(ClusterClient& client, const std::string& group) {
-  auto facts = ask_consumer_group(client, group);
-  return facts.has_value() ? facts : ask_classic_group(client, group);
+std::optional<GroupDescription> fetch_members(ClusterClient& client, const std::string& group) {
+  auto facts = fetch_consumer_group(client, group);
+  return facts.has_value() ? facts : fetch_classic_group(client, group);
 }
 
-GroupFacts ask_group(ClusterClient& client, const std::string& group) {
-  std::optional<GroupFacts> facts = ask_members(client, group);
+GroupDescription fetch_group(ClusterClient& client, const std::string& group) {
+  std::optional<GroupDescription> facts = fetch_members(client, group);
   if (!facts.has_value()) {
     throw Complaint("there is no group \"" + group + "\". `ottla group list` shows all that there are");
   }
-  ask_committed(client, *facts);
+  fetch_committed_offsets(client, *facts);
   // A partition that was empty so far has no committed offset, but belongs to what the group reads.
   std::set<std::string> topics;
   for (const auto& [partition, state] : facts->partitions) topics.insert(partition.topic);
   std::vector<TopicPartition> led;
-  for (const PartitionFacts& partition : ask_cluster(client).partitions) {
+  for (const PartitionInfo& partition : fetch_cluster(client).partitions) {
     if (!topics.contains(partition.topic)) continue;
     TopicPartition name{partition.topic, PartitionIndex(partition.index)};
     facts->partitions[name];
@@ -165,9 +165,9 @@ GroupFacts ask_group(ClusterClient& client, const std::string& group) {
   return *std::move(facts);
 }
 
-std::vector<TopicPartition> ask_partitions(ClusterClient& client, const std::string& topic) {
+std::vector<TopicPartition> fetch_partitions(ClusterClient& client, const std::string& topic) {
   std::vector<TopicPartition> partitions;
-  for (const PartitionFacts& partition : ask_cluster(client, {topic}).partitions) {
+  for (const PartitionInfo& partition : fetch_cluster(client, {topic}).partitions) {
     partitions.push_back({partition.topic, PartitionIndex(partition.index)});
   }
   return partitions;

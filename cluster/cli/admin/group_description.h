@@ -13,13 +13,13 @@
 
 namespace ottla::cli {
 
-struct GroupMemberFacts {
+struct MemberDescription {
   std::string id;
   std::string client;
   std::string host;
 };
 
-struct GroupPartitionFacts {
+struct GroupPartitionInfo {
   std::optional<Offset> committed;
   std::optional<Offset> first;  // of the log; nothing if nobody leads the partition
   std::optional<Offset> end;    // of its committed records
@@ -32,31 +32,31 @@ struct GroupPartitionFacts {
   }
 };
 
-struct GroupFacts {
+struct GroupDescription {
   std::string name;
   std::string type;   // "consumer" or "classic"
   std::string state;  // in lower case, as "stable" or "empty"
   std::string assignor;
-  std::vector<GroupMemberFacts> members;
-  std::map<TopicPartition, GroupPartitionFacts> partitions;  // of the topics that it reads or has read
+  std::vector<MemberDescription> members;
+  std::map<TopicPartition, GroupPartitionInfo> partitions;  // of the topics that it reads or has read
 };
 
-struct GroupLine {
+struct GroupListing {
   std::string type;
   std::string state;
   int32_t coordinator = -1;
 };
 struct GroupList {
-  std::map<std::string, GroupLine> groups;  // by their names
+  std::map<std::string, GroupListing> groups;  // by their names
   MissingNodes missing;
 };
-GroupList ask_groups(ClusterClient& client);
+GroupList fetch_groups(ClusterClient& client);
 
 // Members, and the partitions that they read. Nothing if there is no such group.
-std::optional<GroupFacts> ask_members(ClusterClient& client, const std::string& group);
+std::optional<GroupDescription> fetch_members(ClusterClient& client, const std::string& group);
 // The same with committed offsets and lags. Throws a Complaint if there is no such group.
-GroupFacts ask_group(ClusterClient& client, const std::string& group);
+GroupDescription fetch_group(ClusterClient& client, const std::string& group);
 // The partitions of a topic. Throws a Complaint if it does not exist.
-std::vector<TopicPartition> ask_partitions(ClusterClient& client, const std::string& topic);
+std::vector<TopicPartition> fetch_partitions(ClusterClient& client, const std::string& topic);
 
 }  // namespace ottla::cli

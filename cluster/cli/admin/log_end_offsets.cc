@@ -9,7 +9,7 @@ constexpr int32_t kAnyCopy = -2;   // as replica id: followers answer, too
 constexpr int64_t kAtTheEnd = -1;  // as timestamp
 
 // `partitions` are in the order of their names.
-wire::ListOffsetsRequest make_request(const std::vector<PartitionFacts*>& partitions, wire::Arena& arena) {
+wire::ListOffsetsRequest make_request(const std::vector<PartitionInfo*>& partitions, wire::Arena& arena) {
   using Request = wire::ListOffsetsRequest;
   const auto topics = arena.array<Request::Topic>(partitions.size());
   const auto asked = arena.array<Request::Partition>(partitions.size());
@@ -31,7 +31,7 @@ wire::ListOffsetsRequest make_request(const std::vector<PartitionFacts*>& partit
 
 }  // namespace
 
-void ask_log_ends(ClusterClient& client, ClusterFacts& facts) {
+void fetch_log_end_offsets(ClusterClient& client, ClusterDescription& facts) {
   std::map<int32_t, ClientEndpoint> endpoints;
   for (const auto& [id, broker] : facts.brokers) {
     if (broker.is_up && broker.copies > 0 && !broker.endpoint.host.empty()) endpoints[id] = broker.endpoint;
@@ -39,15 +39,15 @@ void ask_log_ends(ClusterClient& client, ClusterFacts& facts) {
   const std::set<int32_t> reachable = client.find_reachable(endpoints);
   // Followers are asked after the leaders. So whoever keeps up has all that its leader had, also while records come in.
   for (const bool of_leaders : {true, false}) {
-    std::map<int32_t, std::vector<PartitionFacts*>> by_node;
-    for (PartitionFacts& partition : facts.partitions) {
+    std::map<int32_t, std::vector<PartitionInfo*>> by_node;
+    for (PartitionInfo& partition : facts.partitions) {
       for (const int32_t id : partition.replicas) {
         if ((id == partition.leader) == of_leaders && reachable.contains(id)) by_node[id].push_back(&partition);
       }
     }
     std::map<int32_t, wire::ListOffsetsRequest> requests;
     for (const auto& [id, partitions] : by_node) requests.emplace(id, make_request(partitions, client.arena()));
-    for (const auto& [id, response] : client.ask_each<wire::ListOffsetsResponse>(requests)) {
+    for (const auto& [id, response] : client.send_to_each<wire::ListOffsetsResponse>(requests)) {
       auto partition = by_node[id].begin();  // answers come in the order of the questions
       for (const auto& topic : response.topics) {
         for (const auto& told : topic.partitions) {

@@ -15,8 +15,8 @@
 namespace ottla::cli {
 namespace {
 
-TransactionFacts read(const wire::DescribeTransactionsResponse::TransactionState& told) {
-  TransactionFacts facts{.id = std::string(told.transactional_id.view()),
+TransactionDescription read(const wire::DescribeTransactionsResponse::TransactionState& told) {
+  TransactionDescription facts{.id = std::string(told.transactional_id.view()),
                          .state = lower_case(told.transaction_state.view()),
                          .producer = told.producer_id,
                          .epoch = told.producer_epoch,
@@ -34,7 +34,7 @@ TransactionFacts read(const wire::DescribeTransactionsResponse::TransactionState
 }
 
 // The ids must all have this coordinator. Those that have expired meanwhile are missing.
-std::vector<TransactionFacts> ask_coordinator(ClusterClient& client, const ClientTarget& coordinator,
+std::vector<TransactionDescription> ask_coordinator(ClusterClient& client, const ClientTarget& coordinator,
                                               std::span<const wire::String> ids) {
   using Response = wire::DescribeTransactionsResponse;
   wire::DescribeTransactionsRequest request;
@@ -45,8 +45,8 @@ std::vector<TransactionFacts> ask_coordinator(ClusterClient& client, const Clien
     }
     return int16_t{0};
   };
-  std::vector<TransactionFacts> found;
-  for (const auto& state : client.ask_at<Response>(coordinator, request, error_of).transaction_states) {
+  std::vector<TransactionDescription> found;
+  for (const auto& state : client.send_to<Response>(coordinator, request, error_of).transaction_states) {
     if (state.error_code == 0) {
       found.push_back(read(state));
     } else if (error_from_wire(state.error_code) != ErrorCode::transactional_id_not_found) {
@@ -59,11 +59,11 @@ std::vector<TransactionFacts> ask_coordinator(ClusterClient& client, const Clien
 
 }  // namespace
 
-TransactionList ask_transactions(ClusterClient& client) {
+TransactionList fetch_transactions(ClusterClient& client) {
   using Response = wire::ListTransactionsResponse;
-  std::vector<TransactionFacts> all;
-  MissingNodes missing = ask_coordinators(client, kTransactionsTopic, [&](BrokerId node) {
-    const auto told = client.ask_at<Response>(node, wire::ListTransactionsRequest(),
+  std::vector<TransactionDescription> all;
+  MissingNodes missing = for_each_coordinator(client, kTransactionsTopic, [&](BrokerId node) {
+    const auto told = client.send_to<Response>(node, wire::ListTransactionsRequest(),
                                               [](const Response& response) { return response.error_code; });
     if (told.error_code != 0) {
       throw Complaint("node " + std::to_string(node.value()) + ": " + refusal_text(told.error_code));
@@ -73,24 +73,24 @@ TransactionList ask_transactions(ClusterClient& client) {
     for (size_t i = 0; i < ids.size(); ++i) ids[i] = told.transaction_states[i].transactional_id;
     std::ranges::move(ask_coordinator(client, node, ids), std::back_inserter(all));
   });
-  std::ranges::sort(all, {}, &TransactionFacts::id);
+  std::ranges::sort(all, {}, &TransactionDescription::id);
   return {std::move(all), std::move(missing)};
 }
 
-TransactionFacts ask_transaction(ClusterClient& client, const std::string& id) {
+TransactionDescription fetch_transaction(ClusterClient& client, const std::string& id) {
   const auto ids = client.arena().array<wire::String>(1);
   ids[0] = std::string_view(id);
-  std::vector<TransactionFacts> found = ask_coordinator(client, CoordinatorKey::of_transactions(id), ids);
+  std::vector<TransactionDescription> found = ask_coordinator(client, CoordinatorKey::of_transactions(id), ids);
   if (found.size() == 1) return std::move(found.front());
   throw Complaint("there is no transactional id \"" + id + "\". `ottla transaction list` shows all that there are");
 }
 
-std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<TopicPartition>& partitions) {
+std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std::vector<TopicPartition>& partitions) {
   using Request = wire::DescribeProducersRequest;
   using Response = wire::DescribeProducersResponse;
   const std::set<TopicPartition> wanted(partitions.begin(), partitions.end());
   std::map<int32_t, std::vector<TopicPartition>> by_leader;
-  for (const PartitionFacts& partition : ask_cluster(client).partitions) {
+  for (const PartitionInfo& partition : fetch_cluster(client).partitions) {
     TopicPartition name{partition.topic, PartitionIndex(partition.index)};
     if (partition.leader >= 0 && (wanted.empty() || wanted.contains(name))) {
       by_leader[partition.leader].push_back(std::move(name));
@@ -107,7 +107,7 @@ std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<Topi
     }
     Request request;
     request.topics = topics;
-    const auto told = client.ask_at<Response>(BrokerId(leader), request, [](const Response&) { return int16_t{0}; });
+    const auto told = client.send_to<Response>(BrokerId(leader), request, [](const Response&) { return int16_t{0}; });
     for (const auto& topic : told.topics) {
       for (const auto& partition : topic.partitions) {
         for (const auto& producer : partition.active_producers) {
@@ -128,12 +128,12 @@ std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<Topi
 std::vector<OpenProducer> find_hanging(ClusterClient& client) {
   // The partitions are asked first. A coordinator knows a partition before it gets records, and until it has its
   // marker.
-  std::vector<OpenProducer> open = ask_open(client, {});
+  std::vector<OpenProducer> open = fetch_open_producers(client, {});
   if (open.empty()) return {};
   std::set<std::pair<int64_t, TopicPartition>> known;
-  const auto [transactions, missing] = ask_transactions(client);
+  const auto [transactions, missing] = fetch_transactions(client);
   if (!missing.is_complete) throw Complaint("cannot tell which transactions hang: " + missing.text);
-  for (const TransactionFacts& transaction : transactions) {
+  for (const TransactionDescription& transaction : transactions) {
     for (const TopicPartition& partition : transaction.partitions) known.emplace(transaction.producer, partition);
   }
   std::erase_if(open, [&](const OpenProducer& one) { return known.contains({one.producer, one.partition}); });
@@ -142,7 +142,7 @@ std::vector<OpenProducer> find_hanging(ClusterClient& client) {
   std::vector<TopicPartition> suspects;
   for (const OpenProducer& one : open) suspects.push_back(one.partition);
   std::set<std::tuple<TopicPartition, int64_t, Offset>> still;
-  for (const OpenProducer& one : ask_open(client, suspects)) still.emplace(one.partition, one.producer, one.first);
+  for (const OpenProducer& one : fetch_open_producers(client, suspects)) still.emplace(one.partition, one.producer, one.first);
   std::erase_if(open, [&](const OpenProducer& one) {
     return !still.contains({one.partition, one.producer, one.first});
   });

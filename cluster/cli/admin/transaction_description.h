@@ -12,7 +12,7 @@
 
 namespace ottla::cli {
 
-struct TransactionFacts {
+struct TransactionDescription {
   std::string id;
   std::string state;  // in lower case, as "ongoing" or "completecommit"
   int64_t producer = -1;
@@ -35,15 +35,15 @@ struct OpenProducer {
 };
 
 struct TransactionList {
-  std::vector<TransactionFacts> transactions;  // in the order of their ids
+  std::vector<TransactionDescription> transactions;  // in the order of their ids
   MissingNodes missing;
 };
-TransactionList ask_transactions(ClusterClient& client);
+TransactionList fetch_transactions(ClusterClient& client);
 // Throws a Complaint if there is no such id.
-TransactionFacts ask_transaction(ClusterClient& client, const std::string& id);
+TransactionDescription fetch_transaction(ClusterClient& client, const std::string& id);
 
 // What is open in these partitions. Those that nobody leads are left out.
-std::vector<OpenProducer> ask_open(ClusterClient& client, const std::vector<TopicPartition>& partitions);
+std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std::vector<TopicPartition>& partitions);
 // Open transactions that no coordinator knows, so that nobody will end them. Readers of committed records wait there
 // for ever. Throws a Complaint if a coordinator cannot be asked.
 std::vector<OpenProducer> find_hanging(ClusterClient& client);

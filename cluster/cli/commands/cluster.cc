@@ -27,11 +27,11 @@ struct ClusterOptions : ClusterChoice {
 // A node of the cluster, which may be a broker, a member of the quorum, or both.
 struct NodeLine {
   int32_t id;
-  const BrokerFacts* broker = nullptr;
+  const BrokerInfo* broker = nullptr;
   const QuorumMember* member = nullptr;
 };
 
-std::vector<NodeLine> nodes_of(const ClusterFacts& facts) {
+std::vector<NodeLine> nodes_of(const ClusterDescription& facts) {
   std::map<int32_t, NodeLine> nodes;
   for (const auto& [id, broker] : facts.brokers) nodes[id] = {.id = id, .broker = &broker};
   if (facts.quorum.has_value()) {
@@ -46,7 +46,7 @@ std::vector<NodeLine> nodes_of(const ClusterFacts& facts) {
   return list;
 }
 
-std::vector<std::string> roles_of(const ClusterFacts& facts, const NodeLine& node) {
+std::vector<std::string> roles_of(const ClusterDescription& facts, const NodeLine& node) {
   std::vector<std::string> roles;
   if (node.broker != nullptr) roles.emplace_back("broker");
   if (node.member != nullptr && node.member->votes) {
@@ -64,7 +64,7 @@ std::string address_of(const NodeLine& node) {
   return address_text(std::string(listener.host.view()), listener.port);
 }
 
-const char* state_of(const ClusterFacts& facts, const NodeLine& node) {
+const char* state_of(const ClusterDescription& facts, const NodeLine& node) {
   if (std::count(facts.silent.begin(), facts.silent.end(), node.id) != 0) return "silent";
   if (node.broker != nullptr) return node.broker->is_up ? "up" : "down";
   return facts.quorum->is_heard(*node.member) ? "up" : "silent";
@@ -80,7 +80,7 @@ std::string count_text(size_t count, const char* thing) {
   return std::to_string(count) + " " + thing + (count == 1 ? "" : "s");
 }
 
-void print_for_people(const ClusterFacts& facts, bool with_partitions) {
+void print_for_people(const ClusterDescription& facts, bool with_partitions) {
   const std::vector<NodeLine> nodes = nodes_of(facts);
   std::printf("Cluster %s: %s, %s, %s.\n", facts.id.c_str(), count_text(nodes.size(), "node").c_str(),
               count_text(facts.topic_count, "topic").c_str(), count_text(facts.partitions.size(), "partition").c_str());
@@ -97,7 +97,7 @@ void print_for_people(const ClusterFacts& facts, bool with_partitions) {
   std::printf("\n%s", table.text().c_str());
   if (with_partitions && !facts.partitions.empty()) {
     TextTable partitions({"PARTITION", "LEADER", "EPOCH", "COPIES ON", "IN SYNC"});
-    for (const PartitionFacts& partition : facts.partitions) {
+    for (const PartitionInfo& partition : facts.partitions) {
       partitions.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
                       std::to_string(partition.leader_epoch), ids_text(partition.replicas),
                       ids_text(partition.in_sync)});
@@ -115,7 +115,7 @@ void write_ids(JsonWriter& json, const std::vector<int32_t>& ids) {
   json.end_array();
 }
 
-void print_for_programs(const ClusterFacts& facts) {
+void print_for_programs(const ClusterDescription& facts) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -137,7 +137,7 @@ void print_for_programs(const ClusterFacts& facts) {
   }
   json.end_array();
   json.key("partitions"), json.begin_array();
-  for (const PartitionFacts& partition : facts.partitions) {
+  for (const PartitionInfo& partition : facts.partitions) {
     json.begin_object();
     json.key("topic"), json.string(partition.topic);
     json.key("partition"), json.number(partition.index);
@@ -158,7 +158,7 @@ void print_for_programs(const ClusterFacts& facts) {
 // Forgets a broker that is down and has no copies. Otherwise it would be reported as down for ever.
 void remove(const ClusterOptions& options) {
   ClusterClient client(options);
-  const ClusterFacts facts = ask_cluster(client);
+  const ClusterDescription facts = fetch_cluster(client);
   const std::string node = "node " + std::to_string(options.node);
   const auto found = facts.brokers.find(options.node);
   if (found == facts.brokers.end()) throw Complaint("the cluster has no " + node);
@@ -186,7 +186,7 @@ void add_cluster_command(CLI::App& program) {
   verb->callback([options, verb] {
     if (!verb->get_subcommands().empty()) return;
     ClusterClient client(*options);
-    const ClusterFacts facts = ask_cluster(client);
+    const ClusterDescription facts = fetch_cluster(client);
     options->json ? print_for_programs(facts) : print_for_people(facts, options->partitions);
   });
   CLI::App* removal = verb->add_subcommand("remove", "Forgets a node that is gone for good.");

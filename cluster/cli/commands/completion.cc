@@ -129,11 +129,11 @@ void add_names(const Line& line, bool of_groups, Candidates& candidates) {
   try {
     ClusterClient client({.bootstrap = line.bootstrap, .config = line.config});
     if (of_groups) {
-      for (const auto& [name, group] : ask_groups(client).groups) candidates.push_back({name, group.state});
+      for (const auto& [name, group] : fetch_groups(client).groups) candidates.push_back({name, group.state});
       return;
     }
     std::set<std::string> topics;
-    for (const PartitionFacts& partition : ask_cluster(client).partitions) topics.insert(partition.topic);
+    for (const PartitionInfo& partition : fetch_cluster(client).partitions) topics.insert(partition.topic);
     for (const std::string& topic : topics) candidates.push_back({topic, ""});
   } catch (const Complaint&) {
   }

@@ -64,7 +64,7 @@ void check(const ConfigOptions& options, const Told& told) {
 }
 
 // A topic that does not exist will not exist in a moment either.
-int16_t passing_error(int16_t error) {
+int16_t retriable_error(int16_t error) {
   return error_from_wire(error) == ErrorCode::unknown_topic_or_partition ? int16_t{0} : error;
 }
 
@@ -99,8 +99,8 @@ void show(const ConfigOptions& options) {
   }
   Request request;
   request.resources = resources;
-  const auto told = client.ask_at<Response>(resource.to, request, [](const Response& response) {
-    return response.results.size() == 1 ? passing_error(response.results[0].error_code) : int16_t{0};
+  const auto told = client.send_to<Response>(resource.to, request, [](const Response& response) {
+    return response.results.size() == 1 ? retriable_error(response.results[0].error_code) : int16_t{0};
   });
   if (told.results.size() != 1) throw Complaint("the node says nothing of " + text_of(options));
   check(options, told.results[0]);
@@ -151,8 +151,8 @@ void alter(const ConfigOptions& options, ClusterClient& client, std::span<Change
   resources[0] = {.resource_type = resource.type, .resource_name = std::string_view(resource.name), .configs = changes};
   Request request;
   request.resources = resources;
-  const auto told = client.ask_at<Response>(resource.to, request, [](const Response& response) {
-    return response.responses.size() == 1 ? passing_error(response.responses[0].error_code) : int16_t{0};
+  const auto told = client.send_to<Response>(resource.to, request, [](const Response& response) {
+    return response.responses.size() == 1 ? retriable_error(response.responses[0].error_code) : int16_t{0};
   });
   if (told.responses.size() != 1) throw Complaint("the node says nothing of " + text_of(options));
   check(options, told.responses[0]);

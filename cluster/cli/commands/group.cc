@@ -43,7 +43,7 @@ void write_offset(JsonWriter& json, const char* name, const std::optional<Offset
 
 // ---- list
 
-void print_groups(const GroupOptions& options, const std::map<std::string, GroupLine>& groups) {
+void print_groups(const GroupOptions& options, const std::map<std::string, GroupListing>& groups) {
   if (options.json) {
     for (const auto& [name, group] : groups) {
       std::string text;
@@ -68,14 +68,14 @@ void print_groups(const GroupOptions& options, const std::map<std::string, Group
 
 void list(const GroupOptions& options) {
   ClusterClient client(options);
-  const auto [groups, missing] = ask_groups(client);
+  const auto [groups, missing] = fetch_groups(client);
   if (!groups.empty() || missing.is_complete) print_groups(options, groups);
   missing.report();
 }
 
 // ---- describe
 
-void print_for_people(const GroupFacts& facts) {
+void print_for_people(const GroupDescription& facts) {
   int64_t lag = 0;
   for (const auto& [name, partition] : facts.partitions) lag += std::max<int64_t>(0, partition.lag());
   std::printf("Group %s is %s, with %zu member%s. It is %lld record%s behind.\n", facts.name.c_str(),
@@ -93,16 +93,16 @@ void print_for_people(const GroupFacts& facts) {
   if (facts.members.empty()) return;
   TextTable table({"MEMBER", "CLIENT", "HOST", "ID"});
   for (size_t i = 0; i < facts.members.size(); ++i) {
-    const GroupMemberFacts& member = facts.members[i];
+    const MemberDescription& member = facts.members[i];
     table.add({std::to_string(i + 1), member.client, member.host, member.id});
   }
   std::printf("\n%s", table.text().c_str());
 }
 
 // A line for each partition, and one for each member that reads none.
-void print_for_programs(const GroupFacts& facts) {
-  const auto print = [&](const TopicPartition* name, const GroupPartitionFacts& partition,
-                         const GroupMemberFacts* member) {
+void print_for_programs(const GroupDescription& facts) {
+  const auto print = [&](const TopicPartition* name, const GroupPartitionInfo& partition,
+                         const MemberDescription* member) {
     std::string text;
     JsonWriter json(text);
     json.begin_object();
@@ -131,26 +131,26 @@ void print_for_programs(const GroupFacts& facts) {
 
 void describe_group(const GroupOptions& options) {
   ClusterClient client(options);
-  const GroupFacts facts = ask_group(client, options.group);
+  const GroupDescription facts = fetch_group(client, options.group);
   options.json ? print_for_programs(facts) : print_for_people(facts);
 }
 
 // ---- reset
 
 // The partitions that the options name, with what the group has committed there.
-std::map<TopicPartition, GroupPartitionFacts> choose_partitions(ClusterClient& client, const GroupOptions& options) {
-  const std::optional<GroupFacts> members = ask_members(client, options.group);
+std::map<TopicPartition, GroupPartitionInfo> choose_partitions(ClusterClient& client, const GroupOptions& options) {
+  const std::optional<GroupDescription> members = fetch_members(client, options.group);
   if (members.has_value() && !members->members.empty()) {
     throw Complaint("group " + options.group +
                     " has members, which would go on where they are. Stop them first; `ottla group "
                     "describe " +
                     options.group + "` shows them");
   }
-  std::map<TopicPartition, GroupPartitionFacts> chosen;
-  if (members.has_value()) chosen = ask_group(client, options.group).partitions;
+  std::map<TopicPartition, GroupPartitionInfo> chosen;
+  if (members.has_value()) chosen = fetch_group(client, options.group).partitions;
   if (!options.topic.empty()) {
-    std::map<TopicPartition, GroupPartitionFacts> wanted;
-    for (const TopicPartition& partition : ask_partitions(client, options.topic)) wanted[partition] = chosen[partition];
+    std::map<TopicPartition, GroupPartitionInfo> wanted;
+    for (const TopicPartition& partition : fetch_partitions(client, options.topic)) wanted[partition] = chosen[partition];
     chosen = std::move(wanted);
   }
   if (chosen.empty()) {
@@ -167,7 +167,7 @@ std::map<TopicPartition, GroupPartitionFacts> choose_partitions(ClusterClient& c
 
 // Where each partition goes on. Throws a Complaint if one has no such place.
 std::map<TopicPartition, Offset> find_places(ClusterClient& client, const std::string& to,
-                                             const std::map<TopicPartition, GroupPartitionFacts>& partitions) {
+                                             const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
   std::vector<TopicPartition> names;
   for (const auto& [name, partition] : partitions) names.push_back(name);
   const Place place = read_place("--to", to);
@@ -215,7 +215,7 @@ void commit(ClusterClient& client, const std::string& group, const std::map<Topi
     }
     return int16_t{0};
   };
-  const auto told = client.ask_at<Response>(CoordinatorKey::of_group(group), request, error_of, kOffsetCommitByName);
+  const auto told = client.send_to<Response>(CoordinatorKey::of_group(group), request, error_of, kOffsetCommitByName);
   if (const int16_t error = error_of(told)) throw Complaint("group " + group + ": " + refusal_text(error));
 }
 
@@ -258,7 +258,7 @@ void remove(const GroupOptions& options) {
     const auto error_of = [](const Response& response) {
       return response.results.size() == 1 ? response.results[0].error_code : int16_t{0};
     };
-    const int16_t number = error_of(client.ask_at<Response>(CoordinatorKey::of_group(group), request, error_of));
+    const int16_t number = error_of(client.send_to<Response>(CoordinatorKey::of_group(group), request, error_of));
     const ErrorCode error = error_from_wire(number);
     if (error == ErrorCode::group_id_not_found) {
       throw Complaint("there is no group \"" + group + "\". `ottla group list` shows all that there are");

@@ -25,8 +25,8 @@ struct QuorumOptions : ClusterChoice {
   int32_t node = -1;
 };
 
-QuorumFacts ask(ClusterClient& client) {
-  std::optional<QuorumFacts> facts = ask_quorum(client);
+QuorumInfo ask(ClusterClient& client) {
+  std::optional<QuorumInfo> facts = fetch_quorum(client);
   if (!facts.has_value()) {
     throw Complaint(
         "no node leads the metadata quorum. More than half of its voters must run, and reach each other. "
@@ -40,12 +40,12 @@ std::string address_of(const QuorumMember& member) {
   return address_text(std::string(member.listeners.front().host.view()), member.listeners.front().port);
 }
 
-std::string role_of(const QuorumFacts& facts, const QuorumMember& member) {
+std::string role_of(const QuorumInfo& facts, const QuorumMember& member) {
   if (member.id == facts.leader && member.votes) return "leader";
   return member.votes ? "voter" : "observer";
 }
 
-std::string heard_text(const QuorumFacts& facts, const QuorumMember& member) {
+std::string heard_text(const QuorumInfo& facts, const QuorumMember& member) {
   if (facts.is_heard(member)) return "now";
   if (member.heard_ms < 0) return "never";
   const int64_t seconds = (facts.now_ms - member.heard_ms) / 1000;
@@ -54,7 +54,7 @@ std::string heard_text(const QuorumFacts& facts, const QuorumMember& member) {
 
 std::string number_text(int64_t number) { return number < 0 ? "?" : std::to_string(number); }
 
-void print_for_people(const QuorumFacts& facts) {
+void print_for_people(const QuorumInfo& facts) {
   std::printf("Node %d leads in epoch %d. The metadata log is committed up to offset %lld.\n\n", facts.leader,
               facts.epoch, static_cast<long long>(facts.committed_end));
   TextTable table({"NODE", "ROLE", "LOG END", "LAG", "HEARD", "ADDRESS"});
@@ -67,7 +67,7 @@ void print_for_people(const QuorumFacts& facts) {
   std::printf("%s%s", table.text().c_str(), describe(troubles).c_str());
 }
 
-void print_for_programs(const QuorumFacts& facts) {
+void print_for_programs(const QuorumInfo& facts) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -104,7 +104,7 @@ void tell(const QuorumOptions& options, const std::optional<Response>& response,
 }
 
 // The node's entry among those that vote or do not. The request names it by its directory, too.
-const QuorumMember& find_node(const QuorumFacts& facts, int32_t id, bool votes) {
+const QuorumMember& find_node(const QuorumInfo& facts, int32_t id, bool votes) {
   const QuorumMember* member = facts.find(id, votes);
   if (member != nullptr) return *member;
   const std::string node = "node " + std::to_string(id);
@@ -121,7 +121,7 @@ const QuorumMember& find_node(const QuorumFacts& facts, int32_t id, bool votes) 
 void add(const QuorumOptions& options) {
   using Request = wire::AddRaftVoterRequest;
   ClusterClient client(options);
-  const QuorumFacts facts = ask(client);
+  const QuorumInfo facts = ask(client);
   const QuorumMember& node = find_node(facts, options.node, false);
   const auto listeners = client.arena().array<Request::Listener>(node.listeners.size());
   for (size_t i = 0; i < listeners.size(); ++i) {
@@ -139,7 +139,7 @@ void add(const QuorumOptions& options) {
 
 void remove(const QuorumOptions& options) {
   ClusterClient client(options);
-  const QuorumFacts facts = ask(client);
+  const QuorumInfo facts = ask(client);
   const QuorumMember& node = find_node(facts, options.node, true);
   wire::RemoveRaftVoterRequest request;
   request.cluster_id = wire::null;

@@ -28,7 +28,7 @@ struct TopicOptions : ClusterChoice {
   std::vector<std::string> settings;
 };
 
-void print_troubles(ClusterFacts& facts) {
+void print_troubles(ClusterDescription& facts) {
   std::erase_if(facts.brokers, [](const auto& each) { return each.second.copies == 0; });
   std::vector<Trouble> troubles;
   find_partition_troubles(facts, troubles);
@@ -45,9 +45,9 @@ struct TopicLine {
   size_t behind = 0;   // other partitions that lack a copy in sync
 };
 
-std::vector<TopicLine> topics_of(const ClusterFacts& facts) {
+std::vector<TopicLine> topics_of(const ClusterDescription& facts) {
   std::vector<TopicLine> lines;
-  for (const PartitionFacts& partition : facts.partitions) {
+  for (const PartitionInfo& partition : facts.partitions) {
     if (lines.empty() || lines.back().name != partition.topic) lines.push_back({.name = partition.topic});
     TopicLine& line = lines.back();
     ++line.partitions;
@@ -63,7 +63,7 @@ std::vector<TopicLine> topics_of(const ClusterFacts& facts) {
 
 void list(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterFacts facts = ask_cluster(client);
+  ClusterDescription facts = fetch_cluster(client);
   const std::vector<TopicLine> topics = topics_of(facts);
   if (options.json) {
     for (const TopicLine& topic : topics) {
@@ -92,13 +92,13 @@ void list(const TopicOptions& options) {
 
 // ---- describe
 
-bool is_in_sync(const PartitionFacts& partition, int32_t id) {
+bool is_in_sync(const PartitionInfo& partition, int32_t id) {
   return std::ranges::find(partition.in_sync, id) != partition.in_sync.end();
 }
 
 // "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known
 // to be missing there.
-std::string behind_text(const PartitionFacts& partition) {
+std::string behind_text(const PartitionInfo& partition) {
   std::string text;
   for (const int32_t id : partition.replicas) {
     const int64_t lag = partition.lag_of(id);
@@ -109,9 +109,9 @@ std::string behind_text(const PartitionFacts& partition) {
   return text.empty() ? "-" : text;
 }
 
-void print_for_people(const ClusterFacts& facts) {
+void print_for_people(const ClusterDescription& facts) {
   TextTable table({"PARTITION", "LEADER", "EPOCH", "COPIES ON", "IN SYNC", "LOG END", "BEHIND"});
-  for (const PartitionFacts& partition : facts.partitions) {
+  for (const PartitionInfo& partition : facts.partitions) {
     const auto end = partition.log_ends.find(partition.leader);
     table.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
                std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.in_sync),
@@ -120,7 +120,7 @@ void print_for_people(const ClusterFacts& facts) {
   std::printf("%s", table.text().c_str());
 }
 
-void print_for_programs(const PartitionFacts& partition) {
+void print_for_programs(const PartitionInfo& partition) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -145,10 +145,10 @@ void print_for_programs(const PartitionFacts& partition) {
 
 void describe_topics(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterFacts facts = ask_cluster(client, options.topics);
-  ask_log_ends(client, facts);
+  ClusterDescription facts = fetch_cluster(client, options.topics);
+  fetch_log_end_offsets(client, facts);
   if (options.json) {
-    for (const PartitionFacts& partition : facts.partitions) print_for_programs(partition);
+    for (const PartitionInfo& partition : facts.partitions) print_for_programs(partition);
     return;
   }
   if (facts.partitions.empty()) return void(std::puts("There are no topics."));
@@ -171,7 +171,7 @@ void print_change(const TopicOptions& options, const std::string& topic, const c
 }
 
 // A request that timed out may have been done, so it is not repeated.
-int16_t passing_error(int16_t error) {
+int16_t retriable_error(int16_t error) {
   const ErrorCode code = error_from_wire(error);
   return code == ErrorCode::request_timed_out || code == ErrorCode::unknown_topic_or_partition ? int16_t{0} : error;
 }
@@ -196,8 +196,8 @@ void create_topics(const TopicOptions& options) {
     Request request;
     request.topics = topic;
     request.timeout_ms = kChangeMaxMs;
-    const auto told = client.ask_at<Response>({}, request, [](const Response& response) {
-      return response.topics.size() == 1 ? passing_error(response.topics[0].error_code) : int16_t{0};
+    const auto told = client.send_to<Response>({}, request, [](const Response& response) {
+      return response.topics.size() == 1 ? retriable_error(response.topics[0].error_code) : int16_t{0};
     });
     if (told.topics.size() != 1) throw Complaint("the node says nothing of topic " + name);
     if (const int16_t error = told.topics[0].error_code) {
@@ -217,8 +217,8 @@ void delete_topics(const TopicOptions& options) {
     Request request;
     request.topics = topic;
     request.timeout_ms = kChangeMaxMs;
-    const auto told = client.ask_at<Response>({}, request, [](const Response& response) {
-      return response.responses.size() == 1 ? passing_error(response.responses[0].error_code) : int16_t{0};
+    const auto told = client.send_to<Response>({}, request, [](const Response& response) {
+      return response.responses.size() == 1 ? retriable_error(response.responses[0].error_code) : int16_t{0};
     });
     if (told.responses.size() != 1) throw Complaint("the node says nothing of topic " + name);
     const int16_t error = told.responses[0].error_code;

@@ -35,7 +35,7 @@ std::string age_text(int64_t since_ms) {
   return since_ms < 0 ? "-" : std::to_string(std::max<int64_t>(0, wall_now().ms() - since_ms) / 1000) + " s";
 }
 
-void print_json(const TransactionFacts& facts) {
+void print_json(const TransactionDescription& facts) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -68,17 +68,17 @@ void print_json(const OpenProducer& hanging) {
   std::puts(text.c_str());
 }
 
-void print_transactions(const TransactionOptions& options, const std::vector<TransactionFacts>& transactions,
+void print_transactions(const TransactionOptions& options, const std::vector<TransactionDescription>& transactions,
                         const std::vector<OpenProducer>& hanging) {
   if (options.json) {
-    for (const TransactionFacts& facts : transactions) print_json(facts);
+    for (const TransactionDescription& facts : transactions) print_json(facts);
     for (const OpenProducer& one : hanging) print_json(one);
     return;
   }
   if (transactions.empty() && hanging.empty()) return void(std::puts("There are no transactions."));
   if (!transactions.empty()) {
     TextTable table({"TRANSACTIONAL ID", "STATE", "OPEN FOR", "PRODUCER", "PARTITIONS"});
-    for (const TransactionFacts& facts : transactions) {
+    for (const TransactionDescription& facts : transactions) {
       table.add({facts.id, facts.state, age_text(facts.began_ms), std::to_string(facts.producer),
                  std::to_string(facts.partitions.size())});
     }
@@ -98,7 +98,7 @@ void print_transactions(const TransactionOptions& options, const std::vector<Tra
 
 void list(const TransactionOptions& options) {
   ClusterClient client(options);
-  const auto [transactions, missing] = ask_transactions(client);
+  const auto [transactions, missing] = fetch_transactions(client);
   if (missing.is_complete) {
     print_transactions(options, transactions, find_hanging(client));
   } else if (!transactions.empty()) {
@@ -109,7 +109,7 @@ void list(const TransactionOptions& options) {
 
 void describe_transaction(const TransactionOptions& options) {
   ClusterClient client(options);
-  const TransactionFacts facts = ask_transaction(client, options.id);
+  const TransactionDescription facts = fetch_transaction(client, options.id);
   if (options.json) return print_json(facts);
   std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", facts.id.c_str(), facts.state.c_str(),
               static_cast<long long>(facts.producer), facts.epoch);
@@ -117,7 +117,7 @@ void describe_transaction(const TransactionOptions& options) {
   std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(facts.began_ms).c_str(),
               static_cast<long long>(facts.timeout_ms / 1000));
   std::map<TopicPartition, Offset> firsts;
-  for (const OpenProducer& one : ask_open(client, facts.partitions)) {
+  for (const OpenProducer& one : fetch_open_producers(client, facts.partitions)) {
     if (one.producer == facts.producer) firsts[one.partition] = one.first;
   }
   TextTable table({"PARTITION", "FIRST OFFSET"});
@@ -133,12 +133,12 @@ void describe_transaction(const TransactionOptions& options) {
 // A new producer of the same id fences the old one, and the coordinator aborts what that has left open.
 void abort_known(ClusterClient& client, const std::string& id) {
   using Response = wire::InitProducerIdResponse;
-  const TransactionFacts facts = ask_transaction(client, id);
+  const TransactionDescription facts = fetch_transaction(client, id);
   if (!facts.is_open()) throw Complaint(id + " has no transaction open; its state is " + facts.state);
   wire::InitProducerIdRequest request;
   request.transactional_id = std::string_view(id);
   request.transaction_timeout_ms = static_cast<int32_t>(facts.timeout_ms);
-  const auto told = client.ask_at<Response>(
+  const auto told = client.send_to<Response>(
       CoordinatorKey::of_transactions(id), request, [](const Response& response) { return response.error_code; },
       kInitWithoutTwoPhases);
   if (told.error_code != 0) throw Complaint(id + ": " + refusal_text(told.error_code));
@@ -167,7 +167,7 @@ void abort_hanging(ClusterClient& client, const OpenProducer& hanging) {
     }
     return int16_t{0};
   };
-  const int16_t error = error_of(client.ask_at<Response>(hanging.partition, request, error_of));
+  const int16_t error = error_of(client.send_to<Response>(hanging.partition, request, error_of));
   if (error != 0) throw Complaint("partition " + hanging.partition.text() + ": " + refusal_text(error));
 }
 

@@ -192,7 +192,7 @@ void remove(const UserOptions& options) {
 
 void list(const UserOptions& options) {
   ClusterClient client(options);
-  const auto told = client.ask_at<wire::DescribeUserScramCredentialsResponse>(
+  const auto told = client.send_to<wire::DescribeUserScramCredentialsResponse>(
       {}, wire::DescribeUserScramCredentialsRequest(), [](const auto& response) { return response.error_code; });
   if (told.error_code != 0) throw Complaint(refusal_text(told.error_code, told.error_message));
   TextTable table({"USER", "LOGS IN WITH"});
