@@ -93,20 +93,20 @@ MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
 void fetch_log_end_offsets(ClusterClient& client, ClusterDescription& facts);
 
 // Something that is wrong, or will be, and what a person can do about it.
-struct Trouble {
+struct Diagnosis {
   std::string what;
   std::string remedy;
 };
 // How to replace a node that has copies and is gone for good.
 std::string replacement_text(int32_t node);
-void find_troubles(const QuorumInfo& quorum, std::vector<Trouble>& found);
-void find_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found);
+void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found);
+void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found);
 // Only those that these partitions have, and the nodes with copies of them.
-void find_partition_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found);
+void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found);
 
 // For people: the troubles, or nothing if there are none.
-std::string describe(const std::vector<Trouble>& troubles);
+std::string describe(const std::vector<Diagnosis>& diagnoses);
 // For programs, as the member "problems" of an object.
-void write(const std::vector<Trouble>& troubles, JsonWriter& json);
+void write(const std::vector<Diagnosis>& diagnoses, JsonWriter& json);
 
 }  // namespace ottla::cli

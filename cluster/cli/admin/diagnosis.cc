@@ -63,7 +63,7 @@ bool has_new_disk(const QuorumInfo& quorum, int32_t id) {
   return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_heard(*observer);
 }
 
-void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Trouble>& found) {
+void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Diagnosis>& found) {
   Nodes down;
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
@@ -88,7 +88,7 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
 }
 
 // A node that has lost its directory has forgotten its id, too. If it joins again, it gets a new one.
-void find_renumbered(const ClusterDescription& cluster, std::vector<Trouble>& found) {
+void find_renumbered(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (broker.is_up || broker.copies == 0) continue;
     for (const auto& [new_id, other] : cluster.brokers) {
@@ -104,7 +104,7 @@ void find_renumbered(const ClusterDescription& cluster, std::vector<Trouble>& fo
   }
 }
 
-void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
+void find_diskless(const ByNodes& offline, std::vector<Diagnosis>& found) {
   for (const auto& [nodes, partitions] : offline) {
     const bool one = partitions.size() == 1;
     found.push_back(
@@ -118,7 +118,7 @@ void find_diskless(const ByNodes& offline, std::vector<Trouble>& found) {
   }
 }
 
-void find_missing_copies(const ClusterDescription& cluster, std::vector<Trouble>& found) {
+void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   ByNodes refusing;
   ByNodes writable;
   for (const PartitionInfo& partition : cluster.partitions) {
@@ -141,7 +141,7 @@ void find_missing_copies(const ClusterDescription& cluster, std::vector<Trouble>
   }
 }
 
-void find_silent_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
+void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   size_t voter_count = 0;
   Nodes silent;
   for (const QuorumMember& member : quorum.members) {
@@ -166,7 +166,7 @@ void find_silent_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
                        "`."});
 }
 
-void find_slow_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
+void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   for (const QuorumMember& member : quorum.members) {
     const bool keeps_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
     if (!member.votes || keeps_up || !quorum.is_heard(member)) continue;
@@ -176,7 +176,7 @@ void find_slow_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
   }
 }
 
-void find_few_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
+void find_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   std::vector<int32_t> voters;
   std::vector<int32_t> others;
   for (const QuorumMember& member : quorum.members) {
@@ -201,7 +201,7 @@ void find_few_voters(const QuorumInfo& quorum, std::vector<Trouble>& found) {
 }
 
 // A node with a misspelt name can still call the others. It looks well until somebody has to call it.
-void find_unknown_names(const ClusterDescription& cluster, std::vector<Trouble>& found) {
+void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
       continue;
@@ -222,13 +222,13 @@ std::string replacement_text(int32_t node) {
          "`. It gets back the records that other nodes have. A secure cluster takes it with a token of `ottla invite`.";
 }
 
-void find_troubles(const QuorumInfo& quorum, std::vector<Trouble>& found) {
-  find_silent_voters(quorum, found);
+void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+  find_unresponsive_voters(quorum, found);
   find_slow_voters(quorum, found);
   find_few_voters(quorum, found);
 }
 
-void find_partition_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found) {
+void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
     found.push_back(
         {"No node leads the cluster: " + std::string(kFrozen) + ", and failures go unnoticed.",
@@ -242,29 +242,29 @@ void find_partition_troubles(const ClusterDescription& cluster, std::vector<Trou
   sort_offline(cluster, by_down, by_diskless);
   find_down(cluster, by_down, found);
   find_diskless(by_diskless, found);
-  find_missing_copies(cluster, found);
+  find_under_replicated(cluster, found);
 }
 
-void find_troubles(const ClusterDescription& cluster, std::vector<Trouble>& found) {
-  find_partition_troubles(cluster, found);
+void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  diagnose_partitions(cluster, found);
   find_unknown_names(cluster, found);
   if (!cluster.quorum.has_value()) return;
   find_renumbered(cluster, found);
-  find_troubles(*cluster.quorum, found);
+  diagnose(*cluster.quorum, found);
 }
 
-std::string describe(const std::vector<Trouble>& troubles) {
+std::string describe(const std::vector<Diagnosis>& diagnoses) {
   std::string text;
-  for (const Trouble& trouble : troubles) text += '\n' + wrapped("! ", trouble.what) + wrapped("  ", trouble.remedy);
+  for (const Diagnosis& diagnosis : diagnoses) text += '\n' + wrapped("! ", diagnosis.what) + wrapped("  ", diagnosis.remedy);
   return text;
 }
 
-void write(const std::vector<Trouble>& troubles, JsonWriter& json) {
+void write(const std::vector<Diagnosis>& diagnoses, JsonWriter& json) {
   json.key("problems"), json.begin_array();
-  for (const Trouble& trouble : troubles) {
+  for (const Diagnosis& diagnosis : diagnoses) {
     json.begin_object();
-    json.key("problem"), json.string(trouble.what);
-    json.key("remedy"), json.string(trouble.remedy);
+    json.key("problem"), json.string(diagnosis.what);
+    json.key("remedy"), json.string(diagnosis.remedy);
     json.end_object();
   }
   json.end_array();

@@ -104,9 +104,9 @@ void print_for_people(const ClusterDescription& facts, bool with_partitions) {
     }
     std::printf("\n%s", partitions.text().c_str());
   }
-  std::vector<Trouble> troubles;
-  find_troubles(facts, troubles);
-  std::printf("%s", troubles.empty() ? "\nNothing is wrong.\n" : describe(troubles).c_str());
+  std::vector<Diagnosis> diagnoses;
+  diagnose(facts, diagnoses);
+  std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
 }
 
 void write_ids(JsonWriter& json, const std::vector<int32_t>& ids) {
@@ -148,9 +148,9 @@ void print_for_programs(const ClusterDescription& facts) {
     json.end_object();
   }
   json.end_array();
-  std::vector<Trouble> troubles;
-  find_troubles(facts, troubles);
-  write(troubles, json);
+  std::vector<Diagnosis> diagnoses;
+  diagnose(facts, diagnoses);
+  write(diagnoses, json);
   json.end_object();
   std::puts(text.c_str());
 }

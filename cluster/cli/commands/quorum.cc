@@ -62,9 +62,9 @@ void print_for_people(const QuorumInfo& facts) {
     table.add({std::to_string(member.id), role_of(facts, member), number_text(member.log_end),
                number_text(facts.lag_of(member)), heard_text(facts, member), address_of(member)});
   }
-  std::vector<Trouble> troubles;
-  find_troubles(facts, troubles);
-  std::printf("%s%s", table.text().c_str(), describe(troubles).c_str());
+  std::vector<Diagnosis> diagnoses;
+  diagnose(facts, diagnoses);
+  std::printf("%s%s", table.text().c_str(), describe(diagnoses).c_str());
 }
 
 void print_for_programs(const QuorumInfo& facts) {
@@ -87,9 +87,9 @@ void print_for_programs(const QuorumInfo& facts) {
     json.end_object();
   }
   json.end_array();
-  std::vector<Trouble> troubles;
-  find_troubles(facts, troubles);
-  write(troubles, json);
+  std::vector<Diagnosis> diagnoses;
+  diagnose(facts, diagnoses);
+  write(diagnoses, json);
   json.end_object();
   std::puts(text.c_str());
 }

@@ -28,11 +28,11 @@ struct TopicOptions : ClusterChoice {
   std::vector<std::string> settings;
 };
 
-void print_troubles(ClusterDescription& facts) {
+void print_diagnoses(ClusterDescription& facts) {
   std::erase_if(facts.brokers, [](const auto& each) { return each.second.copies == 0; });
-  std::vector<Trouble> troubles;
-  find_partition_troubles(facts, troubles);
-  std::printf("%s", troubles.empty() ? "\nNothing is wrong.\n" : describe(troubles).c_str());
+  std::vector<Diagnosis> diagnoses;
+  diagnose_partitions(facts, diagnoses);
+  std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
 }
 
 // ---- list
@@ -87,7 +87,7 @@ void list(const TopicOptions& options) {
                std::to_string(topic.offline), std::to_string(topic.behind)});
   }
   std::printf("%s", table.text().c_str());
-  print_troubles(facts);
+  print_diagnoses(facts);
 }
 
 // ---- describe
@@ -153,7 +153,7 @@ void describe_topics(const TopicOptions& options) {
   }
   if (facts.partitions.empty()) return void(std::puts("There are no topics."));
   print_for_people(facts);
-  print_troubles(facts);
+  print_diagnoses(facts);
 }
 
 // ---- create and delete

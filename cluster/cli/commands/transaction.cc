@@ -84,16 +84,16 @@ void print_transactions(const TransactionOptions& options, const std::vector<Tra
     }
     std::printf("%s", table.text().c_str());
   }
-  std::vector<Trouble> troubles;
+  std::vector<Diagnosis> diagnoses;
   for (const OpenProducer& one : hanging) {
     const std::string partition = one.partition.text();
-    troubles.push_back({"Partition " + partition +
+    diagnoses.push_back({"Partition " + partition +
                             " has a transaction that no coordinator knows. Readers of committed "
                             "records stop at offset " +
                             std::to_string(one.first.value()) + ".",
                         "`ottla transaction abort --partition " + partition + "` ends it."});
   }
-  std::printf("%s", describe(troubles).c_str());
+  std::printf("%s", describe(diagnoses).c_str());
 }
 
 void list(const TransactionOptions& options) {
