@@ -24,9 +24,9 @@ std::vector<int32_t> owners_before(const GroupView& view) {
 
 // For equal subscriptions. Each member keeps as much as its share allows, and some may have one more than the share.
 // Then the free partitions fill up the members below their shares, one member after the other.
-void fill_shares(const GroupView& view, std::vector<int32_t>& owner) {
-  const int32_t share = view.subscribed_slot_count() / view.member_count();
-  int32_t longer_left = view.subscribed_slot_count() % view.member_count();
+void assign_homogeneous(const GroupView& view, std::vector<int32_t>& owner) {
+  const int32_t min_quota = view.subscribed_slot_count() / view.member_count();
+  int32_t extra_left = view.subscribed_slot_count() % view.member_count();
 
   std::vector<std::vector<int32_t>> held(view.member_count());
   std::vector<int32_t> free;
@@ -38,34 +38,34 @@ void fill_shares(const GroupView& view, std::vector<int32_t>& owner) {
     }
   }
 
-  std::vector<int32_t> room(view.member_count());
+  std::vector<int32_t> capacity(view.member_count());
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
     const auto had = static_cast<int32_t>(held[rank].size());
     // Some members get one more than the share. A member that does not have one more already leaves the place to a
     // later member that may have it, as long as enough members follow.
-    const bool longer = longer_left > 0 && (had > share || view.member_count() - rank <= longer_left);
-    const int32_t quota = share + (longer ? 1 : 0);
-    if (longer) --longer_left;
+    const bool gets_extra = extra_left > 0 && (had > min_quota || view.member_count() - rank <= extra_left);
+    const int32_t quota = min_quota + (gets_extra ? 1 : 0);
+    if (gets_extra) --extra_left;
     for (int32_t i = quota; i < had; ++i) {
       owner[held[rank][i]] = kNobody;
       free.push_back(held[rank][i]);
     }
-    room[rank] = std::max(0, quota - had);
+    capacity[rank] = std::max(0, quota - had);
   }
 
   size_t next = 0;
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
-    for (; room[rank] > 0 && next < free.size(); --room[rank]) owner[free[next++]] = rank;
+    for (; capacity[rank] > 0 && next < free.size(); --capacity[rank]) owner[free[next++]] = rank;
   }
 }
 
 // For unequal subscriptions. The free partitions of each topic go to its least loaded subscribers. Then, topic by
 // topic, partitions move from the most loaded to the least loaded subscribers, until a round over all topics moves
 // nothing.
-class Leveller {
+class HeterogeneousBalancer {
  public:
-  Leveller(const GroupView& view, std::vector<int32_t>& owner)
-      : view_(view), owner_(owner), count_(view.member_count()), stock_(view.member_count()) {}
+  HeterogeneousBalancer(const GroupView& view, std::vector<int32_t>& owner)
+      : view_(view), owner_(owner), count_(view.member_count()), owned_slots_(view.member_count()) {}
 
   void level() {
     for (const int32_t rank : owner_) {
@@ -111,9 +111,9 @@ class Leveller {
 
   // The members in the order in which they receive partitions. The members at the lowest level take turns until all of
   // them are one level higher. Then the members that were at that level before join in.
-  class Takers {
+  class Receivers {
    public:
-    Takers(const std::vector<int32_t>& by_load, const std::vector<int32_t>& count)
+    Receivers(const std::vector<int32_t>& by_load, const std::vector<int32_t>& count)
         : by_load_(by_load), count_(count), level_(count[by_load.front()] - 1) {}
 
     int32_t next() {
@@ -136,15 +136,15 @@ class Leveller {
 
   // The members in the order in which they give partitions: those at the highest level take turns. A member that has
   // nothing left to give is struck off, and the first member of the turn takes its place.
-  class Givers {
+  class Donors {
    public:
-    Givers(std::vector<int32_t> by_load, const std::vector<int32_t>& count)
+    Donors(std::vector<int32_t> by_load, const std::vector<int32_t>& count)
         : heaviest_first_(by_load.rbegin(), by_load.rend()), count_(count) {}
 
     // kNobody: no member is left. `can_give` says whether a member still has a partition of the topic.
     template <class CanGive>
     int32_t next(CanGive can_give) {
-      for (;; strike_off()) {
+      for (;; drop_exhausted()) {
         if (next_ == end_) start_turn();
         if (next_ == heaviest_first_.size()) return kNobody;
         const int32_t rank = heaviest_first_[next_++];
@@ -163,7 +163,7 @@ class Leveller {
       while (end_ < heaviest_first_.size() && count_[heaviest_first_[end_]] == level_) ++end_;
       next_ = begin_;
     }
-    void strike_off() { heaviest_first_[next_ - 1] = heaviest_first_[begin_++]; }
+    void drop_exhausted() { heaviest_first_[next_ - 1] = heaviest_first_[begin_++]; }
 
     std::vector<int32_t> heaviest_first_;
     const std::vector<int32_t>& count_;
@@ -178,9 +178,9 @@ class Leveller {
     const auto end = owner_.begin() + view_.slot_end(topic);
     if (std::find(first, end, kNobody) == end) return;
     const std::vector<int32_t> ranks = by_load(topic);
-    Takers takers(ranks, count_);
+    Receivers receivers(ranks, count_);
     for (int32_t slot = view_.first_slot(topic); slot < view_.slot_end(topic); ++slot) {
-      if (owner_[slot] == kNobody) give(slot, takers.next());
+      if (owner_[slot] == kNobody) give(slot, receivers.next());
     }
   }
 
@@ -189,21 +189,21 @@ class Leveller {
     if (count_[ranks.back()] - count_[ranks.front()] <= 1) return false;
 
     // A subscriber gives its last partitions first, and never passes on what it received here.
-    for (const int32_t rank : ranks) stock_[rank].clear();
+    for (const int32_t rank : ranks) owned_slots_[rank].clear();
     for (int32_t slot = view_.first_slot(topic); slot < view_.slot_end(topic); ++slot) {
-      stock_[owner_[slot]].push_back(slot);
+      owned_slots_[owner_[slot]].push_back(slot);
     }
 
-    Takers takers(ranks, count_);
-    Givers givers(ranks, count_);
+    Receivers receivers(ranks, count_);
+    Donors donors(ranks, count_);
     bool moved = false;
     while (true) {
-      const int32_t from = givers.next([&](int32_t rank) { return !stock_[rank].empty(); });
+      const int32_t from = donors.next([&](int32_t rank) { return !owned_slots_[rank].empty(); });
       if (from == kNobody) return moved;
-      const int32_t to = takers.next();
-      if (givers.level() - takers.level() <= 1) return moved;
-      const int32_t slot = stock_[from].back();
-      stock_[from].pop_back();
+      const int32_t to = receivers.next();
+      if (donors.level() - receivers.level() <= 1) return moved;
+      const int32_t slot = owned_slots_[from].back();
+      owned_slots_[from].pop_back();
       --count_[from];
       give(slot, to);
       moved = true;
@@ -217,8 +217,8 @@ class Leveller {
 
   const GroupView& view_;
   std::vector<int32_t>& owner_;
-  std::vector<int32_t> count_;               // by rank
-  std::vector<std::vector<int32_t>> stock_;  // by rank: its slots of the present topic, ascending
+  std::vector<int32_t> count_;                     // by rank
+  std::vector<std::vector<int32_t>> owned_slots_;  // by rank: its slots of the present topic, ascending
 };
 
 }  // namespace
@@ -228,9 +228,9 @@ Assignment coordinator_uniform(const Group& group) {
   std::vector<int32_t> owner = owners_before(view);
   if (view.member_count() > 0) {
     if (view.equal_subscriptions()) {
-      fill_shares(view, owner);
+      assign_homogeneous(view, owner);
     } else {
-      Leveller(view, owner).level();
+      HeterogeneousBalancer(view, owner).level();
     }
   }
   return view.to_assignment(owner);

@@ -33,21 +33,22 @@ bool racks_matter(const GroupView& view, std::span<const int32_t> ranks, std::sp
   of_members = sorted_once(std::move(of_members));
 
   bool all_alike = true;
-  bool any_near = false;
+  bool any_rack_local = false;
   std::vector<RackIndex> first;
   bool has_first = false;
   for (const int32_t topic : topics) {
     for (int32_t slot = view.first_slot(topic); slot < view.slot_end(topic); ++slot) {
       const std::span<const RackIndex> racks = racks_of(view, slot);
-      any_near = any_near || std::ranges::any_of(
-                                 racks, [&](RackIndex rack) { return std::ranges::binary_search(of_members, rack); });
+      any_rack_local = any_rack_local || std::ranges::any_of(racks, [&](RackIndex rack) {
+                         return std::ranges::binary_search(of_members, rack);
+                       });
       if (!has_first) {
         first = sorted_once({racks.begin(), racks.end()});
         has_first = true;
       } else if (all_alike && !std::ranges::equal(racks, first)) {
         all_alike = sorted_once({racks.begin(), racks.end()}) == first;
       }
-      if (any_near && !all_alike) return true;
+      if (any_rack_local && !all_alike) return true;
     }
   }
   return false;

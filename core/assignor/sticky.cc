@@ -17,7 +17,7 @@ int32_t claimed_slot(const GroupView& view, const Partition& partition) {
   return slot;
 }
 
-StickyAnswer sticky_answer(const GroupView& view) {
+StickyResult sticky_result(const GroupView& view) {
   if (view.member_count() == 0) {
     return {std::vector<int32_t>(view.slot_count(), kNobody), std::vector<bool>(view.slot_count())};
   }
@@ -34,7 +34,7 @@ StickyAnswer sticky_answer(const GroupView& view) {
 
 }  // namespace
 
-bool near(const GroupView& view, int32_t rank, int32_t slot) {
+bool is_rack_local(const GroupView& view, int32_t rank, int32_t slot) {
   const RackIndex rack = view.member(rank).rack;
   return rack == kNoRack || has_replica_on(view, slot, rack);
 }
@@ -68,16 +68,16 @@ Claims::Claims(const GroupView& view)
 
 Assignment sticky(const Group& group) {
   const GroupView view(group, MemberOrder::by_id);
-  return view.to_assignment(sticky_answer(view).owner);
+  return view.to_assignment(sticky_result(view).owner);
 }
 
 Assignment cooperative_sticky(const Group& group) {
   const GroupView view(group, MemberOrder::by_id);
-  StickyAnswer answer = sticky_answer(view);
+  StickyResult result = sticky_result(view);
   for (int32_t slot = 0; slot < view.slot_count(); ++slot) {
-    if (answer.must_wait[slot]) answer.owner[slot] = kNobody;
+    if (result.must_wait[slot]) result.owner[slot] = kNobody;
   }
-  return view.to_assignment(answer.owner);
+  return view.to_assignment(result.owner);
 }
 
 }  // namespace ottla::assignor

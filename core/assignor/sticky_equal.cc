@@ -10,24 +10,24 @@ namespace ottla::assignor {
 namespace {
 
 // With P partitions and M members, each member gets P / M partitions, its share, and P % M members get one more.
-class Filler {
+class ConstrainedAssignmentBuilder {
  public:
-  Filler(const GroupView& view, const Claims& claims, bool by_rack)
+  ConstrainedAssignmentBuilder(const GroupView& view, const Claims& claims, bool by_rack)
       : view_(view),
         claims_(claims),
         by_rack_(by_rack),
-        share_(view.subscribed_slot_count() / view.member_count()),
-        longer_left_(view.subscribed_slot_count() % view.member_count()),
+        min_quota_(view.subscribed_slot_count() / view.member_count()),
+        extra_left_(view.subscribed_slot_count() % view.member_count()),
         count_(view.member_count()),
-        let_go_(view.slot_count(), kNobody),
-        answer_{std::vector<int32_t>(view.slot_count(), kNobody), std::vector<bool>(view.slot_count())} {}
+        revoked_from_(view.slot_count(), kNobody),
+        result_{std::vector<int32_t>(view.slot_count(), kNobody), std::vector<bool>(view.slot_count())} {}
 
-  StickyAnswer fill() {
+  StickyResult fill() {
     keep_what_fits();
     std::vector<int32_t> free = free_slots();
-    if (by_rack_) free = give_near(std::move(free));
-    give_in_turn(free);
-    return std::move(answer_);
+    if (by_rack_) free = assign_rack_local(std::move(free));
+    assign_round_robin(free);
+    return std::move(result_);
   }
 
  private:
@@ -39,8 +39,8 @@ class Filler {
     for (int32_t slot = 0; slot < view_.slot_count(); ++slot) {
       const int32_t holder = claims_.holder[slot];
       if (holder == kNobody) continue;
-      if (by_rack_ && !near(view_, holder, slot)) {
-        let_go_[slot] = holder;
+      if (by_rack_ && !is_rack_local(view_, holder, slot)) {
+        revoked_from_[slot] = holder;
       } else if (!claims_.disputed[slot]) {
         held[holder].push_back(slot);
       }
@@ -48,17 +48,17 @@ class Filler {
     for (int32_t rank = 0; rank < view_.member_count(); ++rank) {
       std::vector<int32_t>& mine = held[rank];
       std::ranges::stable_sort(mine, {}, [&](int32_t slot) { return view_.partition_of(slot); });
-      int32_t kept = std::min(static_cast<int32_t>(mine.size()), share_);
-      if (static_cast<int32_t>(mine.size()) < share_) {
-        short_.push_back(rank);
-      } else if (static_cast<int32_t>(mine.size()) > share_ && longer_left_ > 0) {
+      int32_t kept = std::min(static_cast<int32_t>(mine.size()), min_quota_);
+      if (static_cast<int32_t>(mine.size()) < min_quota_) {
+        unfilled_.push_back(rank);
+      } else if (static_cast<int32_t>(mine.size()) > min_quota_ && extra_left_ > 0) {
         ++kept;
-        one_longer();
-      } else if (longer_left_ > 0) {
-        at_share_.push_back(rank);
+        count_extra();
+      } else if (extra_left_ > 0) {
+        at_min_quota_.push_back(rank);
       }
-      for (int32_t i = 0; i < kept; ++i) answer_.owner[mine[i]] = rank;
-      for (size_t i = kept; i < mine.size(); ++i) let_go_[mine[i]] = rank;
+      for (int32_t i = 0; i < kept; ++i) result_.owner[mine[i]] = rank;
+      for (size_t i = kept; i < mine.size(); ++i) revoked_from_[mine[i]] = rank;
       count_[rank] = kept;
     }
   }
@@ -68,7 +68,7 @@ class Filler {
     for (int32_t topic = 0; topic < view_.topic_count(); ++topic) {
       if (view_.subscribers(topic).empty()) continue;
       for (int32_t slot = view_.first_slot(topic); slot < view_.slot_end(topic); ++slot) {
-        if (answer_.owner[slot] == kNobody) free.push_back(slot);
+        if (result_.owner[slot] == kNobody) free.push_back(slot);
       }
     }
     return free;
@@ -76,31 +76,31 @@ class Filler {
 
   // Gives free partitions to members on the rack of a replica. Partitions with the fewest such members go first.
   // Returns the partitions that found no member.
-  std::vector<int32_t> give_near(std::vector<int32_t> free) {
+  std::vector<int32_t> assign_rack_local(std::vector<int32_t> free) {
     std::vector<RackIndex> member_racks;
     for (int32_t rank = 0; rank < view_.member_count(); ++rank) member_racks.push_back(view_.member(rank).rack);
     std::ranges::sort(member_racks);
-    std::vector<int64_t> near_count(view_.slot_count());
-    for (const int32_t slot : free) near_count[slot] = count_on(member_racks, racks_of(view_, slot));
-    std::ranges::stable_sort(free, {}, [&](int32_t slot) { return near_count[slot]; });
+    std::vector<int64_t> rack_local_count(view_.slot_count());
+    for (const int32_t slot : free) rack_local_count[slot] = count_on(member_racks, racks_of(view_, slot));
+    std::ranges::stable_sort(free, {}, [&](int32_t slot) { return rack_local_count[slot]; });
 
     std::vector<int32_t> rest;
-    size_t turn = 0;  // where in short_ the search for the next member begins
+    size_t turn = 0;  // where in unfilled_ the search for the next member begins
     for (const int32_t slot : free) {
-      if (const size_t at = find_on_rack(short_, slot, turn); at < short_.size()) {
-        const int32_t rank = short_[at];
+      if (const size_t at = find_on_rack(unfilled_, slot, turn); at < unfilled_.size()) {
+        const int32_t rank = unfilled_[at];
         give(slot, rank);
         turn = at + 1;
-        if (count_[rank] >= share_) {
-          short_.erase(short_.begin() + at);
-          if (longer_left_ > 0) at_share_.push_back(rank);
+        if (count_[rank] >= min_quota_) {
+          unfilled_.erase(unfilled_.begin() + at);
+          if (extra_left_ > 0) at_min_quota_.push_back(rank);
           turn = at;
         }
-        if (turn >= short_.size()) turn = 0;
-      } else if (const size_t other = find_on_rack(at_share_, slot, 0); other < at_share_.size()) {
-        give(slot, at_share_[other]);
-        at_share_.erase(at_share_.begin() + other);
-        one_longer();
+        if (turn >= unfilled_.size()) turn = 0;
+      } else if (const size_t other = find_on_rack(at_min_quota_, slot, 0); other < at_min_quota_.size()) {
+        give(slot, at_min_quota_[other]);
+        at_min_quota_.erase(at_min_quota_.begin() + other);
+        count_extra();
       } else {
         rest.push_back(slot);
       }
@@ -110,37 +110,37 @@ class Filler {
 
   // Gives the remaining partitions in turn to members below their share, and then one more each to members that have
   // it.
-  void give_in_turn(const std::vector<int32_t>& free) {
+  void assign_round_robin(const std::vector<int32_t>& free) {
     size_t turn = 0;
-    size_t next_at_share = 0;
+    size_t next_at_min_quota = 0;
     for (const int32_t slot : free) {
-      if (short_.empty()) {
-        OTTLA_ASSERT(next_at_share < at_share_.size(), next_at_share, at_share_.size());
-        give(slot, at_share_[next_at_share++]);
+      if (unfilled_.empty()) {
+        OTTLA_ASSERT(next_at_min_quota < at_min_quota_.size(), next_at_min_quota, at_min_quota_.size());
+        give(slot, at_min_quota_[next_at_min_quota++]);
         continue;
       }
-      if (turn == short_.size()) turn = 0;
-      const int32_t rank = short_[turn];
+      if (turn == unfilled_.size()) turn = 0;
+      const int32_t rank = unfilled_[turn];
       give(slot, rank);
-      if (count_[rank] == share_) {
-        short_.erase(short_.begin() + turn);
-        at_share_.push_back(rank);
+      if (count_[rank] == min_quota_) {
+        unfilled_.erase(unfilled_.begin() + turn);
+        at_min_quota_.push_back(rank);
       } else {
         ++turn;
       }
     }
-    OTTLA_ASSERT(short_.empty(), short_.size());
+    OTTLA_ASSERT(unfilled_.empty(), unfilled_.size());
   }
 
   void give(int32_t slot, int32_t rank) {
-    answer_.owner[slot] = rank;
-    answer_.must_wait[slot] = claims_.disputed[slot] || (let_go_[slot] != kNobody && let_go_[slot] != rank);
+    result_.owner[slot] = rank;
+    result_.must_wait[slot] = claims_.disputed[slot] || (revoked_from_[slot] != kNobody && revoked_from_[slot] != rank);
     ++count_[rank];
   }
 
   // Another member has got one more than the share. When no such place is left, no member can get more than its share.
-  void one_longer() {
-    if (--longer_left_ == 0) at_share_.clear();
+  void count_extra() {
+    if (--extra_left_ == 0) at_min_quota_.clear();
   }
 
   // How many entries of `sorted` are among `racks`.
@@ -172,19 +172,19 @@ class Filler {
   const GroupView& view_;
   const Claims& claims_;
   const bool by_rack_;
-  const int32_t share_;
-  int32_t longer_left_;            // members that may still get one more than the share
-  std::vector<int32_t> count_;     // by rank
-  std::vector<int32_t> let_go_;    // by slot: the holder that did not keep it
-  std::vector<int32_t> short_;     // ranks below the share, in turn
-  std::vector<int32_t> at_share_;  // ranks that have the share and may get one more
-  StickyAnswer answer_;
+  const int32_t min_quota_;
+  int32_t extra_left_;                 // members that may still get one more than the share
+  std::vector<int32_t> count_;         // by rank
+  std::vector<int32_t> revoked_from_;  // by slot: the holder that did not keep it
+  std::vector<int32_t> unfilled_;      // ranks below the share, in turn
+  std::vector<int32_t> at_min_quota_;  // ranks that have the share and may get one more
+  StickyResult result_;
 };
 
 }  // namespace
 
-StickyAnswer sticky_equal(const GroupView& view, const Claims& claims, bool by_rack) {
-  return Filler(view, claims, by_rack).fill();
+StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool by_rack) {
+  return ConstrainedAssignmentBuilder(view, claims, by_rack).fill();
 }
 
 }  // namespace ottla::assignor

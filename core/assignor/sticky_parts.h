@@ -20,19 +20,19 @@ struct Claims {
   std::vector<int32_t> previous;  // by slot: the owner in the latest past generation, if it still subscribes
 };
 
-struct StickyAnswer {
+struct StickyResult {
   std::vector<int32_t> owner;   // by slot
   std::vector<bool> must_wait;  // by slot: another member has to give it up first
 };
 
 // For equal subscriptions. Each member's share is known beforehand and is filled.
-StickyAnswer sticky_equal(const GroupView& view, const Claims& claims, bool by_rack);
+StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool by_rack);
 
 // For unequal subscriptions. Free partitions go to the members with the fewest, then partitions move until no single
 // move would make two members more even.
-StickyAnswer sticky_unequal(const GroupView& view, const Claims& claims, bool by_rack);
+StickyResult sticky_unequal(const GroupView& view, const Claims& claims, bool by_rack);
 
 // Whether the partition has a replica on the member's rack. Always true for a member without a rack.
-bool near(const GroupView& view, int32_t rank, int32_t slot);
+bool is_rack_local(const GroupView& view, int32_t rank, int32_t slot);
 
 }  // namespace ottla::assignor

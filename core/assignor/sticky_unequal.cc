@@ -42,9 +42,9 @@ class Moves {
   std::set<std::array<int32_t, 4>> moved_;  // topic, from, to, slot
 };
 
-class Balancer {
+class GeneralAssignmentBuilder {
  public:
-  Balancer(const GroupView& view, const Claims& claims, bool by_rack)
+  GeneralAssignmentBuilder(const GroupView& view, const Claims& claims, bool by_rack)
       : view_(view),
         claims_(claims),
         by_rack_(by_rack),
@@ -53,7 +53,7 @@ class Balancer {
         lowest_(view.topic_count()),
         moves_(view) {}
 
-  StickyAnswer balance() {
+  StickyResult balance() {
     keep_what_is_valid();
     const bool had_none = *std::ranges::max_element(count_) == 0;
     const std::vector<int32_t> all = slots_by_choice();
@@ -86,7 +86,7 @@ class Balancer {
     for (int32_t slot = 0; slot < view_.slot_count(); ++slot) {
       const int32_t holder = claims_.holder[slot];
       if (holder == kNobody) continue;
-      if (!view_.subscribes(holder, view_.topic_of(slot)) || (by_rack_ && !near(view_, holder, slot))) {
+      if (!view_.subscribes(holder, view_.topic_of(slot)) || (by_rack_ && !is_rack_local(view_, holder, slot))) {
         revoked_ = true;
         continue;
       }
@@ -109,13 +109,13 @@ class Balancer {
     return slots;
   }
 
-  void give(const std::vector<int32_t>& slots, bool only_near) {
+  void give(const std::vector<int32_t>& slots, bool rack_local_only) {
     for (const int32_t slot : slots) {
       if (owner_[slot] != kNobody) continue;
       int32_t to = kNobody;
       for (const int32_t rank : view_.subscribers(view_.topic_of(slot))) {
         if (to != kNobody && count_[rank] >= count_[to]) continue;
-        if (!only_near || near(view_, rank, slot)) to = rank;
+        if (!rack_local_only || is_rack_local(view_, rank, slot)) to = rank;
       }
       if (to == kNobody) continue;
       owner_[slot] = to;
@@ -229,8 +229,8 @@ class Balancer {
 
 }  // namespace
 
-StickyAnswer sticky_unequal(const GroupView& view, const Claims& claims, bool by_rack) {
-  return Balancer(view, claims, by_rack).balance();
+StickyResult sticky_unequal(const GroupView& view, const Claims& claims, bool by_rack) {
+  return GeneralAssignmentBuilder(view, claims, by_rack).balance();
 }
 
 }  // namespace ottla::assignor

@@ -14,19 +14,19 @@ class LogRateLimiter {
   bool may_log(Instant now) {
     if (now >= second_ends_) {
       second_ends_ = now + Duration::from_s(1);
-      told_ = 0;
+      logged_ = 0;
     }
-    if (told_ == kEachSecond) return ++untold_, false;
-    return ++told_, true;
+    if (logged_ == kLinesPerSecond) return ++suppressed_, false;
+    return ++logged_, true;
   }
   // Counts the lines that were left out since the last call.
-  uint64_t take_suppressed_count() { return std::exchange(untold_, 0); }
+  uint64_t take_suppressed_count() { return std::exchange(suppressed_, 0); }
 
  private:
-  static constexpr int kEachSecond = 10;
+  static constexpr int kLinesPerSecond = 10;
   Instant second_ends_;
-  int told_ = 0;
-  uint64_t untold_ = 0;
+  int logged_ = 0;
+  uint64_t suppressed_ = 0;
 };
 
 }  // namespace ottla

@@ -96,8 +96,8 @@ class Parser {
     if (!is_utf8(text_)) return Failure(PatternError{"it is not UTF-8"});
     Flags flags;
     tree_.root = choice(flags);
-    if (more()) complain("a ) closes no group");
-    if (!trouble_.empty()) return Failure(PatternError{std::move(trouble_)});
+    if (more()) fail("a ) closes no group");
+    if (!error_.empty()) return Failure(PatternError{std::move(error_)});
     return std::move(tree_);
   }
 
@@ -110,8 +110,8 @@ class Parser {
     at_ += wanted.size();
     return true;
   }
-  void complain(std::string_view what) {
-    if (trouble_.empty()) trouble_ = std::string(what) + ", at " + std::to_string(at_);
+  void fail(std::string_view what) {
+    if (error_.empty()) error_ = std::string(what) + ", at " + std::to_string(at_);
     at_ = text_.size();
   }
   // Returns one value for all characters above ASCII, since no name contains them.
@@ -185,7 +185,7 @@ class Parser {
       case '?':
       case '{':
         if (!repetition_follows()) break;  // a brace that starts no repetition is a plain character
-        complain("there is nothing before it to repeat");
+        fail("there is nothing before it to repeat");
         return std::nullopt;
       case '.': ++at_; return add(flags.dot_is_all ? Set().inverted() : any_of("\n").inverted(), Flags());
       case '^': ++at_; return add(flags.many_lines ? Kind::line_begin : Kind::text_begin);
@@ -199,7 +199,7 @@ class Parser {
     const auto counts = repetition();
     if (!counts) return child;
     (void)take("?");
-    if (repetition_follows()) complain("a repetition is repeated");
+    if (repetition_follows()) fail("a repetition is repeated");
     PatternNode node;
     node.kind = Kind::repeat;
     node.child = child;
@@ -218,8 +218,8 @@ class Parser {
       return std::nullopt;
     }
     const auto [least, most] = *counts;
-    if (least > Pattern::kRepeatMax || most > Pattern::kRepeatMax) complain("a repetition of more than 1000 times");
-    if (most != PatternNode::kUnbounded && least > most) complain("a repetition's least count is above its greatest");
+    if (least > Pattern::kRepeatMax || most > Pattern::kRepeatMax) fail("a repetition of more than 1000 times");
+    if (most != PatternNode::kUnbounded && least > most) fail("a repetition's least count is above its greatest");
     return counts;
   }
   // {n}, {n,}, {n,m}
@@ -264,12 +264,12 @@ class Parser {
         ++at_;  // skips the colon
       }
     }
-    if (++depth_ > bounds_.depth_max) complain("groups are nested too deeply");
+    if (++depth_ > bounds_.depth_max) fail("groups are nested too deeply");
     const uint32_t node = choice(inner);
     --depth_;
     if (!take(")")) {
       at_ = start;
-      complain("a group is not closed");
+      fail("a group is not closed");
     }
     return node;
   }
@@ -277,7 +277,7 @@ class Parser {
     const size_t start = at_;
     while (more() && kWord.has(static_cast<uint8_t>(peek()))) ++at_;
     if (at_ > start && take(">")) return true;
-    complain("a group has no valid name");
+    fail("a group has no valid name");
     return false;
   }
   // Reads flags up to the colon or the closing parenthesis.
@@ -299,12 +299,12 @@ class Parser {
       } else if (flag == 's') {
         flags.dot_is_all = on;
       } else if (flag != 'U') {  // U swaps lazy and greedy, which match the same names
-        complain("there is no such group or flag");
+        fail("there is no such group or flag");
         return false;
       }
     }
     if (more() && (any || on)) return true;
-    complain("there is no such group or flag");
+    fail("there is no such group or flag");
     return false;
   }
 
@@ -325,7 +325,7 @@ class Parser {
   }
   uint32_t escaped_character() {
     ++at_;
-    if (!more()) return complain("a \\ has nothing to escape"), 0;
+    if (!more()) return fail("a \\ has nothing to escape"), 0;
     const char c = peek();
     switch (c) {
       case 'a': ++at_; return '\a';
@@ -336,15 +336,15 @@ class Parser {
       case 'v': ++at_; return '\v';
       case 'x': ++at_; return hexadecimal();
       case 'p':
-      case 'P': return complain("Unicode classes (\\p) are not supported"), 0;
-      case 'C': return complain("single bytes (\\C) are not supported"), 0;
+      case 'P': return fail("Unicode classes (\\p) are not supported"), 0;
+      case 'C': return fail("single bytes (\\C) are not supported"), 0;
       default: break;
     }
     if (c >= '0' && c <= '7') return octal();
     const auto byte = static_cast<uint8_t>(c);
     if (byte < 128 && !kWord.has(byte)) return character();
     if (c == '_') return character();
-    return complain("there is no such escape"), 0;
+    return fail("there is no such escape"), 0;
   }
   // \1 to \7 are characters only if two more digits follow. Alone they would be back references.
   uint32_t octal() {
@@ -352,7 +352,7 @@ class Parser {
     uint32_t value = 0;
     size_t digits = 0;
     for (; digits < 3 && more() && digit_of(peek(), 8); ++digits, ++at_) value = value * 8 + *digit_of(peek(), 8);
-    if (!zero && digits < 2) complain("back references are not supported");
+    if (!zero && digits < 2) fail("back references are not supported");
     return value;
   }
   uint32_t hexadecimal() {
@@ -363,7 +363,7 @@ class Parser {
       value = std::min(value * 16 + *digit_of(peek(), 16), kBeyond);
     }
     const bool right = braced ? digits > 0 && take("}") && value <= kUnicodeLast : digits == 2;
-    if (!right) complain("\\x is not followed by the code of a character");
+    if (!right) fail("\\x is not followed by the code of a character");
     return value;
   }
 
@@ -375,7 +375,7 @@ class Parser {
     for (bool first = true; more() && (first || peek() != ']'); first = false) bracket_item(set);
     if (!take("]")) {
       at_ = start;
-      complain("a class is not closed");
+      fail("a class is not closed");
     }
     if (flags.any_case) set.add_other_case();
     return inverted ? set.inverted() : set;
@@ -386,9 +386,9 @@ class Parser {
     const uint32_t first = peek() == '\\' ? escaped_character() : character();
     if (at_ + 1 >= text_.size() || peek() != '-' || text_[at_ + 1] == ']') return set.add(first, first);
     ++at_;
-    if (escaped_class()) return complain("a range ends with a class");
+    if (escaped_class()) return fail("a range ends with a class");
     const uint32_t last = peek() == '\\' ? escaped_character() : character();
-    if (last < first) return complain("a range goes backwards");
+    if (last < first) return fail("a range goes backwards");
     set.add(first, last);
   }
   void named_set(Set& set) {
@@ -400,7 +400,7 @@ class Parser {
       at_ += known.name.size() + 2;
       return set.add(inverted ? known.set.inverted() : known.set);
     }
-    complain("there is no such class");
+    fail("there is no such class");
   }
 
   static constexpr uint32_t kUnicodeLast = 0x10ffff;
@@ -410,7 +410,7 @@ class Parser {
   const Pattern::Bounds& bounds_;
   size_t at_ = 0;
   int depth_ = 0;
-  std::string trouble_;
+  std::string error_;
   PatternTree tree_;
 };
 

@@ -62,7 +62,7 @@ IoResult<> rename_directory(int root, const char* from, const char* to) {
 }
 
 // Whether syncfs reports failed writes, as it does since Linux 5.8.
-bool syncfs_tells_errors() {
+bool syncfs_reports_errors() {
   utsname system{};
   if (::uname(&system) < 0) return false;
   char* rest = nullptr;
@@ -193,7 +193,7 @@ IoResult<> PosixDisk::sync_directory(std::string_view path) {
 
 IoResult<> PosixDisk::sync_all() {
   if (syncs_ == Syncs::not_at_all) return {};
-  if (!syncfs_tells_errors()) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
+  if (!syncfs_reports_errors()) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
   if (retry_interrupted([&] { return ::syncfs(root_.number()); }) < 0) return last_os_failure(IoOperation::sync_all);
   return {};
 }

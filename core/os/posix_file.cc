@@ -69,7 +69,7 @@ IoResult<size_t> PosixFile::read(int64_t position, std::span<uint8_t> out) const
 
 IoResult<size_t> PosixFile::read_cached(int64_t position, std::span<uint8_t> out) const {
   OTTLA_ASSERT(position >= 0, position);
-  if (!tells_cached_.load(std::memory_order_relaxed)) return read(position, out);
+  if (!supports_nowait_.load(std::memory_order_relaxed)) return read(position, out);
   size_t got = 0;
   while (got < out.size()) {
     const iovec rest{.iov_base = out.data() + got, .iov_len = out.size() - got};
@@ -81,7 +81,7 @@ IoResult<size_t> PosixFile::read_cached(int64_t position, std::span<uint8_t> out
     } else if (errno == EAGAIN) {
       return Failure(IoError(IoError::would_block, IoOperation::read_cached));
     } else if (errno == EOPNOTSUPP || errno == ENOSYS) {
-      tells_cached_.store(false, std::memory_order_relaxed);
+      supports_nowait_.store(false, std::memory_order_relaxed);
       return read(position, out);
     } else {
       return last_os_failure(IoOperation::read_cached);

@@ -39,7 +39,7 @@ class PosixFile final : public File {
   Access access_;
   bool syncs_;
   int64_t size_seen_ = 0;  // the file had at least this size when its owner last wrote, cut or looked
-  mutable std::atomic<bool> tells_cached_{true};
+  mutable std::atomic<bool> supports_nowait_{true};
 };
 
 }  // namespace ottla

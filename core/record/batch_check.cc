@@ -14,9 +14,9 @@ using record_grammar::WindowCursor;
 constexpr int32_t kControlKeySizeMin = 4;
 
 // Checks each record against its batch and the rules, and gathers the facts.
-class Judge {
+class RecordValidator {
  public:
-  Judge(const BatchView& batch, const AppendRules& rules, bool compacted)
+  RecordValidator(const BatchView& batch, const AppendRules& rules, bool compacted)
       : base_timestamp_(batch.base_timestamp().ms()),
         earliest_(rules.earliest.ms()),
         latest_(rules.latest.ms()),
@@ -96,7 +96,7 @@ bool read_length(ContiguousCursor& in, int32_t& length, BatchFlaw& flaw) {
   return true;
 }
 
-Result<BatchFacts, BatchRefusal> walk_in_place(const BatchView& batch, Judge judge) {
+Result<BatchFacts, BatchRefusal> walk_in_place(const BatchView& batch, RecordValidator validator) {
   const BytesView body = batch.body();
   ContiguousCursor at(body.begin(), body.end());
   BatchFlaw flaw{};
@@ -107,15 +107,15 @@ Result<BatchFacts, BatchRefusal> walk_in_place(const BatchView& batch, Judge jud
     RecordFields record;
     ContiguousCursor in(at.place(), at.place() + length);
     if (!read_fields(in, record)) return Failure(BatchRefusal(in.flaw(), i));
-    if (!judge.take(record, flaw)) return Failure(BatchRefusal(flaw, i));
+    if (!validator.take(record, flaw)) return Failure(BatchRefusal(flaw, i));
     at = ContiguousCursor(in.place(), body.end());
   }
   if (!at.at_end()) return Failure(BatchFlaw::bytes_after_records);
-  return judge.facts(batch, body.size());
+  return validator.facts(batch, body.size());
 }
 
-Result<BatchFacts, BatchRefusal> walk_stream(const BatchView& batch, Judge judge, DecompressionScratch& scratch,
-                                             size_t uncompressed_size_max) {
+Result<BatchFacts, BatchRefusal> walk_stream(const BatchView& batch, RecordValidator validator,
+                                             DecompressionScratch& scratch, size_t uncompressed_size_max) {
   RecordWindow window(scratch, batch, uncompressed_size_max);
   BatchFlaw flaw{};
   for (int32_t i = 0; i < batch.record_count(); ++i) {
@@ -137,22 +137,22 @@ Result<BatchFacts, BatchRefusal> walk_stream(const BatchView& batch, Judge judge
       WindowCursor in(window, size);
       if (!read_fields(in, record)) return Failure(BatchRefusal(in.flaw(), i));
     }
-    if (!judge.take(record, flaw)) return Failure(BatchRefusal(flaw, i));
+    if (!validator.take(record, flaw)) return Failure(BatchRefusal(flaw, i));
   }
   // Only the end of the stream proves that its checksums are right and that nothing follows.
   if (!window.fill(1)) return Failure(window.flaw());
   if (window.size() > 0) return Failure(BatchFlaw::bytes_after_records);
-  return judge.facts(batch, window.total_size());
+  return validator.facts(batch, window.total_size());
 }
 
-Result<BatchFacts, BatchRefusal> walk(const BatchView& batch, const Judge& judge, DecompressionScratch& scratch,
-                                      size_t uncompressed_size_max) {
-  if (batch.record_count() == 0 || batch.compression() == CompressionType::none) return walk_in_place(batch, judge);
-  return walk_stream(batch, judge, scratch, uncompressed_size_max);
+Result<BatchFacts, BatchRefusal> walk(const BatchView& batch, const RecordValidator& validator,
+                                      DecompressionScratch& scratch, size_t uncompressed_size_max) {
+  if (batch.record_count() == 0 || batch.compression() == CompressionType::none) return walk_in_place(batch, validator);
+  return walk_stream(batch, validator, scratch, uncompressed_size_max);
 }
 
 // Checks what must hold for every batch, whoever sent it.
-std::optional<BatchFlaw> find_lie(const BatchView& batch) {
+std::optional<BatchFlaw> find_header_flaw(const BatchView& batch) {
   const int64_t base = batch.base_offset().value();
   const int32_t last_delta = batch.last_offset_delta();
   if (batch.record_count() < 0) return BatchFlaw::record_count_invalid;
@@ -165,7 +165,7 @@ std::optional<BatchFlaw> find_lie(const BatchView& batch) {
 }
 
 // Checks for what a producer must leave to the broker, or must do before it sends a batch.
-std::optional<BatchFlaw> find_presumption(const BatchView& batch, const AppendRules& rules) {
+std::optional<BatchFlaw> find_producer_flaw(const BatchView& batch, const AppendRules& rules) {
   const BatchAttributes attributes = batch.attributes();
   if (batch.base_offset() != Offset(0)) return BatchFlaw::base_offset_not_zero;
   if (batch.record_count() <= 0) return BatchFlaw::record_count_invalid;
@@ -191,16 +191,16 @@ Result<BatchFacts, BatchRefusal> check_append(const BatchView& batch, const Appe
                                               DecompressionScratch& scratch) {
   if (batch.size() > rules.batch_size_max) return Failure(BatchFlaw::size_too_large);
   if (!batch.crc_matches()) return Failure(BatchFlaw::crc_mismatch);
-  if (const auto flaw = find_presumption(batch, rules)) return Failure(*flaw);
-  if (const auto flaw = find_lie(batch)) return Failure(*flaw);
-  return walk(batch, Judge(batch, rules, /*compacted=*/false), scratch, rules.uncompressed_size_max);
+  if (const auto flaw = find_producer_flaw(batch, rules)) return Failure(*flaw);
+  if (const auto flaw = find_header_flaw(batch)) return Failure(*flaw);
+  return walk(batch, RecordValidator(batch, rules, /*compacted=*/false), scratch, rules.uncompressed_size_max);
 }
 
 Result<BatchFacts, BatchRefusal> check_stored(const BatchView& batch, DecompressionScratch& scratch,
                                               size_t uncompressed_size_max) {
   if (!batch.crc_matches()) return Failure(BatchFlaw::crc_mismatch);
-  if (const auto flaw = find_lie(batch)) return Failure(*flaw);
-  return walk(batch, Judge(batch, AppendRules(), /*compacted=*/true), scratch, uncompressed_size_max);
+  if (const auto flaw = find_header_flaw(batch)) return Failure(*flaw);
+  return walk(batch, RecordValidator(batch, AppendRules(), /*compacted=*/true), scratch, uncompressed_size_max);
 }
 
 }  // namespace ottla

@@ -6,20 +6,20 @@ namespace ottla {
 
 Result<std::vector<BatchRefusal>, BatchRefusal> find_record_errors(const BatchView& batch, const AppendRules& rules,
                                                                    DecompressionScratch& scratch, size_t count_max) {
-  std::vector<BatchRefusal> breaches;
+  std::vector<BatchRefusal> record_errors;
   RecordIterator records(batch, scratch, rules.uncompressed_size_max);
   RecordView record;
-  for (int32_t index = 0; breaches.size() < count_max; ++index) {
+  for (int32_t index = 0; record_errors.size() < count_max; ++index) {
     OTTLA_TRY(const bool more, records.next(record));
     if (!more) break;
     const Timestamp time = record.timestamp();
     if (rules.keys_required && !record.has_key()) {
-      breaches.emplace_back(BatchFlaw::key_missing, index);
+      record_errors.emplace_back(BatchFlaw::key_missing, index);
     } else if (time != Timestamp::none() && (time < rules.earliest || time > rules.latest)) {
-      breaches.emplace_back(BatchFlaw::timestamp_out_of_range, index);
+      record_errors.emplace_back(BatchFlaw::timestamp_out_of_range, index);
     }
   }
-  return breaches;
+  return record_errors;
 }
 
 }  // namespace ottla

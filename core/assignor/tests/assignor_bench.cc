@@ -49,10 +49,10 @@ double best_ms(AssignorFunction assignor, const GroupModel& model) {
   double best = 1e9;
   for (int i = 0; i < 5; ++i) {
     const std::clock_t start = std::clock();
-    const Assignment answer = assignor(borrowed.group());
+    const Assignment result = assignor(borrowed.group());
     const std::clock_t end = std::clock();
     best = std::min(best, static_cast<double>(end - start) * 1e3 / CLOCKS_PER_SEC);
-    if (answer.empty()) std::puts("no answer");
+    if (result.empty()) std::puts("no answer");
   }
   return best;
 }
@@ -61,10 +61,10 @@ double best_ms(AssignorFunction assignor, const GroupModel& model) {
 // measures again.
 void measure(const char* name, AssignorFunction assignor, const char* what, GroupModel model) {
   const double fresh = best_ms(assignor, model);
-  const Assignment answer = run(assignor, model);
+  const Assignment result = run(assignor, model);
   for (size_t m = 0; m < model.members.size(); ++m) {
     model.members[m].generation = 1;
-    model.members[m].owned = answer[m];
+    model.members[m].owned = result[m];
     if (m % 10 == 0)
       model.members[m] = {"new-" + std::to_string(m), {}, model.members[m].rack,
                           model.members[m].topics,    {}, kNoGeneration};

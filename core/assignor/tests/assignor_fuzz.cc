@@ -43,10 +43,10 @@ GroupModel group_from(ByteDraw& bytes) {
 }
 
 void check(AssignorFunction assignor, const GroupModel& model, bool complete) {
-  const Assignment answer = run(assignor, model);
-  const std::string fault = fault_of(model, answer, complete);
-  OTTLA_ASSERT(fault.empty(), fault);
-  OTTLA_ASSERT(run(assignor, model) == answer);
+  const Assignment result = run(assignor, model);
+  const std::string violation = violation_of(model, result, complete);
+  OTTLA_ASSERT(violation.empty(), violation);
+  OTTLA_ASSERT(run(assignor, model) == result);
 }
 
 }  // namespace

@@ -93,7 +93,7 @@ TEST_P(EveryAssignor, gives_each_partition_to_one_subscriber) {
   EXPECT_TRUE(rc::check([&] {
     const GroupShape shape{.racks_max = draw_below(4), .equal_subscriptions = draw_below(2) == 0};
     const GroupModel model = any_running_group(shape, GetParam().function);
-    RC_ASSERT(fault_of(model, run(GetParam().function, model), GetParam().complete) == "");
+    RC_ASSERT(violation_of(model, run(GetParam().function, model), GetParam().complete) == "");
   }));
 }
 
@@ -101,7 +101,7 @@ TEST_P(EveryAssignor, gives_the_same_answer_for_any_order_of_members_and_claims)
   EXPECT_TRUE(rc::check([&] {
     const GroupShape shape{.racks_max = draw_below(4), .equal_subscriptions = draw_below(2) == 0};
     const GroupModel model = any_running_group(shape, GetParam().function);
-    const Assignment answer = run(GetParam().function, model);
+    const Assignment result = run(GetParam().function, model);
 
     std::vector<size_t> places(model.members.size());
     for (size_t i = 0; i < places.size(); ++i) places[i] = i;
@@ -112,7 +112,7 @@ TEST_P(EveryAssignor, gives_the_same_answer_for_any_order_of_members_and_claims)
       std::ranges::reverse(shuffled.members.back().owned);
     }
     const Assignment other = run(GetParam().function, shuffled);
-    for (size_t i = 0; i < places.size(); ++i) RC_ASSERT(other[i] == answer[places[i]]);
+    for (size_t i = 0; i < places.size(); ++i) RC_ASSERT(other[i] == result[places[i]]);
   }));
 }
 
@@ -126,21 +126,21 @@ TEST_P(EveryAssignor, accepts_claims_of_missing_partitions_and_of_partitions_tha
                                 PartitionIndex(static_cast<int32_t>(draw_below(14)) - 2)});
       }
     }
-    RC_ASSERT(fault_of(model, run(GetParam().function, model), GetParam().complete) == "");
+    RC_ASSERT(violation_of(model, run(GetParam().function, model), GetParam().complete) == "");
   }));
 }
 
 TEST(Range, cuts_each_topic_into_ranges_that_differ_by_at_most_one_longest_first) {
   EXPECT_TRUE(rc::check([] {
     const GroupModel model = any_group({});
-    const Assignment answer = run(range, model);
+    const Assignment result = run(range, model);
     for (uint32_t t = 0; t < model.topics.size(); ++t) {
       // Where each subscriber's range begins, and its length. Empty ranges stand behind the last partition.
       std::vector<std::pair<int32_t, size_t>> parts;
       for (size_t m = 0; m < model.members.size(); ++m) {
         if (!subscribes(model.members[m], TopicIndex(t))) continue;
         std::vector<int32_t> mine;
-        for (const Partition& p : answer[m]) {
+        for (const Partition& p : result[m]) {
           if (p.topic == TopicIndex(t)) mine.push_back(p.partition.value());
         }
         if (!mine.empty()) RC_ASSERT(mine.back() - mine.front() + 1 == static_cast<int32_t>(mine.size()));
@@ -174,8 +174,8 @@ TEST(RoundRobin, counts_differ_by_at_most_one_when_subscriptions_are_equal) {
   EXPECT_TRUE(rc::check([] {
     GroupModel model = any_group({});
     same_topics_for_all(model);
-    const Assignment answer = run(round_robin, model);
-    RC_ASSERT(largest(answer) <= smallest(answer) + 1);
+    const Assignment result = run(round_robin, model);
+    RC_ASSERT(largest(result) <= smallest(result) + 1);
   }));
 }
 
@@ -183,8 +183,8 @@ TEST_P(StickyAssignor, counts_differ_by_at_most_one_when_subscriptions_are_equal
   EXPECT_TRUE(rc::check([&] {
     GroupShape shape{.racks_max = draw_below(4), .equal_subscriptions = true};
     const GroupModel model = any_running_group(shape, GetParam().function);
-    const Assignment answer = run(GetParam().function, model);
-    RC_ASSERT(largest(answer) <= smallest(answer) + 1);
+    const Assignment result = run(GetParam().function, model);
+    RC_ASSERT(largest(result) <= smallest(result) + 1);
   }));
 }
 
@@ -216,8 +216,8 @@ TEST_P(StickyAssignor, when_a_member_joins_no_partition_moves_between_others) {
     GroupModel after = with_owned(before, run(GetParam().function, before), 1);
     after.members.push_back(
         draw_member(draw_below, shape, after.topics.size(), std::to_string(draw_below(1000)) + "-new"));
-    const Assignment answer = run(GetParam().function, after);
-    RC_ASSERT(moved_count(after, answer) == answer.back().size());
+    const Assignment result = run(GetParam().function, after);
+    RC_ASSERT(moved_count(after, result) == result.back().size());
   }));
 }
 
@@ -225,10 +225,10 @@ TEST_P(StickyAssignor, when_a_member_joins_no_partition_moves_between_others) {
 TEST(Sticky, leaves_no_partition_with_a_subscriber_two_below_its_owner) {
   EXPECT_TRUE(rc::check([] {
     const GroupModel model = any_group({.members_max = 8});
-    const Assignment answer = run(sticky, model);
-    for (const auto& [partition, owner] : owners(answer)) {
+    const Assignment result = run(sticky, model);
+    for (const auto& [partition, owner] : owners(result)) {
       for (size_t m = 0; m < model.members.size(); ++m) {
-        if (subscribes(model.members[m], partition.topic)) RC_ASSERT(answer[owner].size() <= answer[m].size() + 1);
+        if (subscribes(model.members[m], partition.topic)) RC_ASSERT(result[owner].size() <= result[m].size() + 1);
       }
     }
   }));
@@ -244,9 +244,9 @@ TEST(Sticky, gives_a_partition_that_two_claim_to_the_later_generation) {
   };
   model.members = {{"a", {}, kNoRack, {TopicIndex(0)}, claims({0, 1}), 3},
                    {"b", {}, kNoRack, {TopicIndex(0)}, claims({1, 2}), 4}};
-  const Assignment answer = run(sticky, model);
-  EXPECT_EQ(answer[0], claims({0, 3}));
-  EXPECT_EQ(answer[1], claims({1, 2}));
+  const Assignment result = run(sticky, model);
+  EXPECT_EQ(result[0], claims({0, 3}));
+  EXPECT_EQ(result[1], claims({1, 2}));
 }
 
 // The one promise of the cooperative protocol. It holds when all members know the latest generation, so their claims do
@@ -275,11 +275,11 @@ TEST(CooperativeSticky, gives_away_in_the_next_round_what_it_held_back) {
     const int rounds_max = shape.equal_subscriptions ? 1 : 6;
     model = with_owned(model, run(cooperative_sticky, model), 2);
     for (int round = 1; round < rounds_max; ++round) {
-      const Assignment answer = run(cooperative_sticky, model);
-      RC_ASSERT(moved_count(model, answer) == 0U);
-      model = with_owned(model, answer, 2 + round);
+      const Assignment result = run(cooperative_sticky, model);
+      RC_ASSERT(moved_count(model, result) == 0U);
+      model = with_owned(model, result, 2 + round);
     }
-    RC_ASSERT(fault_of(model, run(cooperative_sticky, model)) == "");
+    RC_ASSERT(violation_of(model, run(cooperative_sticky, model)) == "");
   }));
 }
 

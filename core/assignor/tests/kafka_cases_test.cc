@@ -85,7 +85,8 @@ Score score_of(const GroupModel& model, const Assignment& assignment, bool compl
   return score;
 }
 
-void expect_kafkas_answers(const std::string& name, AssignorFunction assignor, size_t exact_min, size_t scored_min) {
+void expect_kafkas_assignments(const std::string& name, AssignorFunction assignor, size_t exact_min,
+                               size_t scored_min) {
   const bool complete = name != "cooperative_sticky";
   size_t exact = 0;
   size_t scored = 0;
@@ -93,7 +94,7 @@ void expect_kafkas_answers(const std::string& name, AssignorFunction assignor, s
     SCOPED_TRACE(json["name"].get<std::string>());
     const GroupModel model = group_of(json);
     const Assignment ours = run(assignor, model);
-    EXPECT_EQ(fault_of(model, ours, complete), "");
+    EXPECT_EQ(violation_of(model, ours, complete), "");
     if (!json.contains("answer")) continue;
 
     Assignment kafkas;
@@ -110,17 +111,17 @@ void expect_kafkas_answers(const std::string& name, AssignorFunction assignor, s
   EXPECT_GE(scored, scored_min);
 }
 
-TEST(KafkaCases, range_gives_the_same) { expect_kafkas_answers("range", range, 100, 0); }
-TEST(KafkaCases, round_robin_gives_the_same) { expect_kafkas_answers("round_robin", round_robin, 50, 0); }
-TEST(KafkaCases, sticky_gives_the_same) { expect_kafkas_answers("sticky", sticky, 200, 10); }
+TEST(KafkaCases, range_gives_the_same) { expect_kafkas_assignments("range", range, 100, 0); }
+TEST(KafkaCases, round_robin_gives_the_same) { expect_kafkas_assignments("round_robin", round_robin, 50, 0); }
+TEST(KafkaCases, sticky_gives_the_same) { expect_kafkas_assignments("sticky", sticky, 200, 10); }
 TEST(KafkaCases, cooperative_sticky_gives_the_same) {
-  expect_kafkas_answers("cooperative_sticky", cooperative_sticky, 200, 10);
+  expect_kafkas_assignments("cooperative_sticky", cooperative_sticky, 200, 10);
 }
 TEST(KafkaCases, coordinator_range_gives_the_same) {
-  expect_kafkas_answers("coordinator_range", coordinator_range, 40, 0);
+  expect_kafkas_assignments("coordinator_range", coordinator_range, 40, 0);
 }
 TEST(KafkaCases, coordinator_uniform_gives_the_same) {
-  expect_kafkas_answers("coordinator_uniform", coordinator_uniform, 200, 0);
+  expect_kafkas_assignments("coordinator_uniform", coordinator_uniform, 200, 0);
 }
 
 // The cases list their topics in the order of Java's Uuid.compareTo.

@@ -29,17 +29,17 @@
 
 namespace ottla::explore_testing {
 
-struct Found {
-  uint64_t states = 0;           // different ones that were seen
-  unsigned depth = 0;            // length of the longest shortest way
-  bool complete = false;         // every state within the model's bounds was seen
-  double seconds = 0;            // of one core
-  std::string promise;           // that was broken; empty if none was
-  std::vector<std::string> way;  // the steps that lead there
+struct SearchResult {
+  uint64_t states = 0;             // different ones that were seen
+  unsigned depth = 0;              // length of the longest shortest way
+  bool complete = false;           // every state within the model's bounds was seen
+  double seconds = 0;              // of one core
+  std::string invariant;           // that was broken; empty if none was
+  std::vector<std::string> trace;  // the steps that lead there
 
   // Says whether every state kept its promises. A sanitizer looks for mistakes in the code, not in the protocol, so a
   // few states are enough there.
-  [[nodiscard]] bool holds() const { return promise.empty() && (complete || OTTLA_SANITIZED); }
+  [[nodiscard]] bool holds() const { return invariant.empty() && (complete || OTTLA_SANITIZED); }
 };
 
 inline constexpr uint64_t kSanitizedStatesMax = 100'000;
@@ -93,43 +93,43 @@ class Seen {
 // Tells the steps that lead to a state. Their texts were not kept, so the way is gone once more from the start, and the
 // names stay the same along it.
 template <class State, class Steps, class Same>
-std::vector<std::string> tell_way(const Seen<State>& seen, const std::vector<uint32_t>& from, size_t at, Steps& steps,
+std::vector<std::string> trace_to(const Seen<State>& seen, const std::vector<uint32_t>& from, size_t at, Steps& steps,
                                   Same& same) {
-  std::vector<size_t> way;
-  for (; at != 0; at = from[at]) way.push_back(at);
-  std::vector<std::string> told;
-  for (State here = seen[0]; !way.empty(); way.pop_back()) {
-    const State there = seen[way.back()];
+  std::vector<size_t> trace;
+  for (; at != 0; at = from[at]) trace.push_back(at);
+  std::vector<std::string> labels;
+  for (State here = seen[0]; !trace.empty(); trace.pop_back()) {
+    const State there = seen[trace.back()];
     State next = here;
-    const size_t before = told.size();
+    const size_t before = labels.size();
     steps(here, [&](const auto& what, const State& candidate) {
-      if (told.size() > before) return;
+      if (labels.size() > before) return;
       const State one = same(candidate);
       if (std::memcmp(&one, &there, sizeof(State)) != 0) return;
-      told.push_back(std::string(what));
+      labels.push_back(std::string(what));
       next = candidate;
     });
     here = next;
   }
-  return told;
+  return labels;
 }
 
 // The outcome in a line, and below it the way to a broken promise, a line a step.
-inline std::string describe(const char* name, const Found& found) {
+inline std::string describe(const char* name, const SearchResult& found) {
   char line[200];
   std::snprintf(line, sizeof line, "%-34s %9llu states, depth %2u%s, %4.1f s: %s\n", name,
                 static_cast<unsigned long long>(found.states), found.depth, found.complete ? ", all" : "",
-                found.seconds, found.promise.empty() ? "every promise holds" : found.promise.c_str());
+                found.seconds, found.invariant.empty() ? "every promise holds" : found.invariant.c_str());
   std::string all = line;
-  for (size_t i = 0; i < found.way.size(); ++i) {
-    all += (i < 9 ? "   " : "  ") + std::to_string(i + 1) + " " + found.way[i] + "\n";
+  for (size_t i = 0; i < found.trace.size(); ++i) {
+    all += (i < 9 ? "   " : "  ") + std::to_string(i + 1) + " " + found.trace[i] + "\n";
   }
   return all;
 }
 
 // Stops at the first broken promise, or when `limit` states were seen.
 template <class State, class Steps, class Broken, class Same = std::identity>
-Found explore(const State& start, Steps steps, Broken broken, uint64_t limit, Same same = {}) {
+SearchResult explore(const State& start, Steps steps, Broken broken, uint64_t limit, Same same = {}) {
   static_assert(std::is_trivially_copyable_v<State>);
   if (OTTLA_SANITIZED) limit = std::min(limit, kSanitizedStatesMax);
   const std::clock_t begun = std::clock();
@@ -137,16 +137,16 @@ Found explore(const State& start, Steps steps, Broken broken, uint64_t limit, Sa
   std::vector<uint32_t> from{0};  // the state before each, on the shortest way to it
   seen.insert(same(start));
 
-  Found found;
+  SearchResult found;
   size_t level_end = 1;
   for (size_t at = 0; at < seen.size() && seen.size() < limit; ++at) {
     if (at == level_end) {
       ++found.depth;
       level_end = seen.size();
     }
-    if (const char* promise = broken(seen[at])) {
-      found.promise = promise;
-      found.way = tell_way(seen, from, at, steps, same);
+    if (const char* invariant = broken(seen[at])) {
+      found.invariant = invariant;
+      found.trace = trace_to(seen, from, at, steps, same);
       break;
     }
     const State state = seen[at];

@@ -19,7 +19,7 @@ bool matches(std::string_view pattern, std::string_view name) {
   return compiled.ok() && compiled->matches(name);
 }
 
-std::string trouble(std::string_view pattern) {
+std::string compile_error(std::string_view pattern) {
   const auto compiled = Pattern::compile(pattern, kBounds);
   return compiled.ok() ? "none" : compiled.error().text;
 }
@@ -86,35 +86,35 @@ TEST(Pattern, accepts_characters_above_ascii_and_never_matches_them) {
 }
 
 TEST(Pattern, error_texts_name_the_mistake_and_its_place) {
-  EXPECT_EQ(trouble("a("), "a group is not closed, at 1");
-  EXPECT_EQ(trouble("a)"), "a ) closes no group, at 1");
-  EXPECT_EQ(trouble("*a"), "there is nothing before it to repeat, at 0");
-  EXPECT_EQ(trouble("a|{2}"), "there is nothing before it to repeat, at 2");
-  EXPECT_EQ(trouble("a**"), "a repetition is repeated, at 2");
-  EXPECT_EQ(trouble("a{2}{3}"), "a repetition is repeated, at 4");
-  EXPECT_EQ(trouble("a{1001}"), "a repetition of more than 1000 times, at 7");
-  EXPECT_EQ(trouble("a{3,2}"), "a repetition's least count is above its greatest, at 6");
-  EXPECT_EQ(trouble("[a"), "a class is not closed, at 0");
-  EXPECT_EQ(trouble("[z-a]"), "a range goes backwards, at 4");
-  EXPECT_EQ(trouble("[a-\\d]"), "a range ends with a class, at 5");
-  EXPECT_EQ(trouble("[[:nope:]]"), "there is no such class, at 3");
-  EXPECT_EQ(trouble("a\\"), "a \\ has nothing to escape, at 2");
-  EXPECT_EQ(trouble("\\y"), "there is no such escape, at 1");
-  EXPECT_EQ(trouble("(a)\\1"), "back references are not supported, at 5");
-  EXPECT_EQ(trouble("\\pN"), "Unicode classes (\\p) are not supported, at 1");
-  EXPECT_EQ(trouble("(?=a)"), "there is no such group or flag, at 2");
-  EXPECT_EQ(trouble("(?<!a)"), "a group has no valid name, at 3");
-  EXPECT_EQ(trouble("\\x{110000}"), "\\x is not followed by the code of a character, at 10");
-  EXPECT_EQ(trouble("\xff"), "it is not UTF-8");
-  EXPECT_EQ(trouble(std::string(5000, 'a')), "it is too long");
-  EXPECT_EQ(trouble(std::string(201, '(') + std::string(201, ')')), "groups are nested too deeply, at 201");
+  EXPECT_EQ(compile_error("a("), "a group is not closed, at 1");
+  EXPECT_EQ(compile_error("a)"), "a ) closes no group, at 1");
+  EXPECT_EQ(compile_error("*a"), "there is nothing before it to repeat, at 0");
+  EXPECT_EQ(compile_error("a|{2}"), "there is nothing before it to repeat, at 2");
+  EXPECT_EQ(compile_error("a**"), "a repetition is repeated, at 2");
+  EXPECT_EQ(compile_error("a{2}{3}"), "a repetition is repeated, at 4");
+  EXPECT_EQ(compile_error("a{1001}"), "a repetition of more than 1000 times, at 7");
+  EXPECT_EQ(compile_error("a{3,2}"), "a repetition's least count is above its greatest, at 6");
+  EXPECT_EQ(compile_error("[a"), "a class is not closed, at 0");
+  EXPECT_EQ(compile_error("[z-a]"), "a range goes backwards, at 4");
+  EXPECT_EQ(compile_error("[a-\\d]"), "a range ends with a class, at 5");
+  EXPECT_EQ(compile_error("[[:nope:]]"), "there is no such class, at 3");
+  EXPECT_EQ(compile_error("a\\"), "a \\ has nothing to escape, at 2");
+  EXPECT_EQ(compile_error("\\y"), "there is no such escape, at 1");
+  EXPECT_EQ(compile_error("(a)\\1"), "back references are not supported, at 5");
+  EXPECT_EQ(compile_error("\\pN"), "Unicode classes (\\p) are not supported, at 1");
+  EXPECT_EQ(compile_error("(?=a)"), "there is no such group or flag, at 2");
+  EXPECT_EQ(compile_error("(?<!a)"), "a group has no valid name, at 3");
+  EXPECT_EQ(compile_error("\\x{110000}"), "\\x is not followed by the code of a character, at 10");
+  EXPECT_EQ(compile_error("\xff"), "it is not UTF-8");
+  EXPECT_EQ(compile_error(std::string(5000, 'a')), "it is too long");
+  EXPECT_EQ(compile_error(std::string(201, '(') + std::string(201, ')')), "groups are nested too deeply, at 201");
 }
 
 TEST(Pattern, bounds_programs_with_nested_repetitions) {
-  EXPECT_EQ(trouble("((a{1000}){1000}){1000}"), "its repetitions multiply to too many steps");
-  EXPECT_EQ(trouble("(((){1000}){1000}){1000}"), "its repetitions multiply to too many steps")
+  EXPECT_EQ(compile_error("((a{1000}){1000}){1000}"), "its repetitions multiply to too many steps");
+  EXPECT_EQ(compile_error("(((){1000}){1000}){1000}"), "its repetitions multiply to too many steps")
       << "nothing takes time too";
-  EXPECT_EQ(trouble("(a?){1000}"), "none");
+  EXPECT_EQ(compile_error("(a?){1000}"), "none");
 }
 
 // A backtracking matcher needs 2^30 steps and more for these.

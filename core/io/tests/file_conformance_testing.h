@@ -70,7 +70,7 @@ TYPED_TEST_P(FileConformance, read_exactly_fails_if_the_file_is_too_short) {
 
 TYPED_TEST_P(FileConformance, answers_cached_reads_with_the_bytes_or_would_block) {
   const FilePtr file = this->create("a", "abcdef");
-  int answered = 0;
+  int succeeded = 0;
   for (int i = 0; i < 100; ++i) {
     std::array<uint8_t, 8> out{};
     const auto count = file->read_cached(2, out);
@@ -78,11 +78,11 @@ TYPED_TEST_P(FileConformance, answers_cached_reads_with_the_bytes_or_would_block
       EXPECT_TRUE(count.error() == IoError::would_block || count.error() == IoError::unsupported);
       continue;
     }
-    ++answered;
+    ++succeeded;
     ASSERT_EQ(count.value(), 4u);
     EXPECT_EQ(BytesView(out).first(4).text(), "cdef");
   }
-  EXPECT_GT(answered, 0) << "what was just written is in memory";
+  EXPECT_GT(succeeded, 0) << "what was just written is in memory";
   std::array<uint8_t, 8> out{};
   EXPECT_EQ(file->read_cached(6, out).value_or(99), 0u) << "nothing is missing at the end";
 }

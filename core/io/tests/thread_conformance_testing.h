@@ -23,11 +23,11 @@ TYPED_TEST_P(ThreadConformance, several_threads_may_use_it) {
   const FilePtr file = this->create("a");
   std::atomic<int64_t> end{0};
   std::atomic<bool> stop{false};
-  std::vector<std::thread> hands;
-  hands.emplace_back([&] {
+  std::vector<std::thread> threads;
+  threads.emplace_back([&] {
     while (!stop) EXPECT_IO_OK(file->sync());
   });
-  hands.emplace_back([&] {
+  threads.emplace_back([&] {
     std::string out(64, '?');
     while (!stop) {
       const int64_t published = end;
@@ -36,7 +36,7 @@ TYPED_TEST_P(ThreadConformance, several_threads_may_use_it) {
       EXPECT_EQ(out, std::string(64, out[0])) << "below a published end bytes are whole";
     }
   });
-  hands.emplace_back([&] {
+  threads.emplace_back([&] {
     for (int i = 0; !stop; ++i) {
       const std::string path = "h" + std::to_string(i % 7);
       EXPECT_IO_OK(this->disk().create(path));
@@ -49,7 +49,7 @@ TYPED_TEST_P(ThreadConformance, several_threads_may_use_it) {
     end += 64;
   }
   stop = true;
-  for (std::thread& hand : hands) hand.join();
+  for (std::thread& thread : threads) thread.join();
 }
 
 REGISTER_TYPED_TEST_SUITE_P(ThreadConformance, several_threads_may_use_it);

@@ -24,19 +24,19 @@ class OtherProcess {
       ::_exit(fine ? 0 : 1);
     }
     ::close(ends[1]);
-    told_ = ends[0];
+    ready_pipe_ = ends[0];
   }
   OtherProcess(const OtherProcess&) = delete;
   OtherProcess& operator=(const OtherProcess&) = delete;
   ~OtherProcess() {
     if (id_ > 0) kill();
-    ::close(told_);
+    ::close(ready_pipe_);
   }
 
   // False if the child ended without telling.
-  bool wait_until_told() {
+  bool wait_until_ready() {
     char byte = 0;
-    return ::read(told_, &byte, 1) == 1;
+    return ::read(ready_pipe_, &byte, 1) == 1;
   }
   void kill() {
     ::kill(id_, SIGKILL);
@@ -52,7 +52,7 @@ class OtherProcess {
 
  private:
   pid_t id_ = -1;
-  int told_ = -1;
+  int ready_pipe_ = -1;
 };
 
 }  // namespace ottla

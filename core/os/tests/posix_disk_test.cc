@@ -122,16 +122,16 @@ TEST_F(PosixDiskTest, follows_links_to_folders) {
 // --- the lock -----------------------------------------------------------------------------------------------------
 
 TEST_F(PosixDiskTest, stays_locked_until_the_process_that_has_the_lock_is_killed) {
-  OtherProcess owner([&](auto tell) {
+  OtherProcess owner([&](auto notify_ready) {
     auto disk = PosixDisk::open(directory().path());
     if (!disk.ok()) return false;
     const auto lock = disk.value()->lock();
     if (!lock.ok()) return false;
-    tell();
+    notify_ready();
     ::pause();
     return true;
   });
-  ASSERT_TRUE(owner.wait_until_told());
+  ASSERT_TRUE(owner.wait_until_ready());
   EXPECT_IO_ERROR(locked, disk().lock());
   owner.kill();
   EXPECT_IO_OK(disk().lock());
@@ -140,12 +140,12 @@ TEST_F(PosixDiskTest, stays_locked_until_the_process_that_has_the_lock_is_killed
 TEST_F(PosixDiskTest, unlocks_although_a_forked_child_lives_on) {
   auto lock = disk().lock();
   ASSERT_TRUE(lock.ok());
-  OtherProcess child([](auto tell) {
-    tell();
+  OtherProcess child([](auto notify_ready) {
+    notify_ready();
     ::pause();
     return true;
   });
-  ASSERT_TRUE(child.wait_until_told());
+  ASSERT_TRUE(child.wait_until_ready());
   lock.value().reset();
   EXPECT_IO_OK(disk().lock());
 }
@@ -169,7 +169,7 @@ TEST_F(PosixDiskTest, programs_that_it_starts_inherit_no_descriptor) {
 
 TEST_F(PosixDiskTest, accepted_writes_survive_the_death_of_the_process) {
   const std::string block(100'000, 'x');
-  OtherProcess writer([&](auto tell) {
+  OtherProcess writer([&](auto notify_ready) {
     auto disk = PosixDisk::open(directory().path());
     if (!disk.ok()) return false;
     auto file = disk.value()->create("a.log");
@@ -177,11 +177,11 @@ TEST_F(PosixDiskTest, accepted_writes_survive_the_death_of_the_process) {
     for (int i = 0; i < 20; ++i) {
       if (!file.value()->write(i * 100'000, BytesView::of(block)).ok()) return false;
     }
-    tell();
+    notify_ready();
     ::pause();
     return true;
   });
-  ASSERT_TRUE(writer.wait_until_told());
+  ASSERT_TRUE(writer.wait_until_ready());
   writer.kill();
   const FilePtr file = open("a.log");
   EXPECT_EQ(file->size().value(), 2'000'000);
@@ -288,7 +288,7 @@ TEST_F(PosixDiskTest, reports_missing_permissions) {
   create("a", "abc");
   ASSERT_EQ(::chmod((directory() / "a").c_str(), 0), 0);
   ASSERT_EQ(::chmod(directory().path().c_str(), 0555), 0);
-  OtherProcess stranger([&](auto) {
+  OtherProcess other_user([&](auto) {
     // Root may do everything, so another user tries.
     if (::geteuid() == 0 && ::seteuid(65'534) != 0) return false;
     const auto opened = disk().open("a", Access::read);
@@ -297,7 +297,7 @@ TEST_F(PosixDiskTest, reports_missing_permissions) {
     return !opened.ok() && opened.error() == IoError::denied && !created.ok() && created.error() == IoError::denied &&
            !removed.ok() && removed.error() == IoError::denied;
   });
-  EXPECT_TRUE(stranger.wait_until_end());
+  EXPECT_TRUE(other_user.wait_until_end());
   ASSERT_EQ(::chmod(directory().path().c_str(), 0755), 0);
 }
 

@@ -34,7 +34,7 @@ Result<BatchFacts, BatchRefusal> store(const std::string& bytes) {
 }
 
 // A wrong batch and the flaw that it must be refused with. Its checksum is right, unless that is the flaw.
-struct Lie {
+struct BadBatch {
   BatchFlaw flaw;
   RawBatch batch;
   AppendRules rules = {};
@@ -69,7 +69,7 @@ AppendRules rules_with(void (*change)(AppendRules&)) {
   return rules;
 }
 
-std::vector<Lie> lies_of_the_header() {
+std::vector<BadBatch> bad_headers() {
   return {
       {BatchFlaw::size_too_small, with([](RawBatch& b) { b.length = 13; })},
       {BatchFlaw::size_too_small, with([](RawBatch& b) { b.length = 48; })},
@@ -111,12 +111,12 @@ std::vector<Lie> lies_of_the_header() {
 }
 
 // These flaws are in the records, so they are tried with every codec.
-std::vector<Lie> lies_of_the_records() {
+std::vector<BadBatch> bad_records() {
   const std::string one = RawRecord().encode();
   const std::string overflowing = "\xff\xff\xff\xff\x7f";
   RawRecord wrong_delta;
   wrong_delta.offset_delta = 1;
-  std::vector<Lie> lies = {
+  std::vector<BadBatch> bad_batches = {
       {BatchFlaw::records_missing, with_body(one, 2), {}, 1},
       {BatchFlaw::bytes_after_records, with_body(one + one)},
       {BatchFlaw::bytes_after_records, with_body(one + '\0')},
@@ -172,29 +172,29 @@ std::vector<Lie> lies_of_the_records() {
        }),
        rules_with([](AppendRules& r) { r.keys_required = true; }), 0},
   };
-  return lies;
+  return bad_batches;
 }
 
 TEST(BatchCheck, refuses_each_wrong_header_with_its_own_flaw) {
-  for (const Lie& lie : lies_of_the_header()) {
-    SCOPED_TRACE(flaw_name(lie.flaw));
-    const auto facts = append(lie.batch.encode(), lie.rules);
+  for (const BadBatch& bad : bad_headers()) {
+    SCOPED_TRACE(flaw_name(bad.flaw));
+    const auto facts = append(bad.batch.encode(), bad.rules);
     ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(lie.flaw));
-    EXPECT_EQ(facts.error().record_index, lie.record_index);
+    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+    EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
 
 TEST(BatchCheck, refuses_each_wrong_record_in_every_codec) {
   for (const CompressionType type : kAllTypes) {
     SCOPED_TRACE(compression_name(type));
-    for (const Lie& lie : lies_of_the_records()) {
-      SCOPED_TRACE(flaw_name(lie.flaw));
-      const RawBatch batch = type == CompressionType::none ? lie.batch : lie.batch.compressed(type);
-      const auto facts = append(batch.encode(), lie.rules);
+    for (const BadBatch& bad : bad_records()) {
+      SCOPED_TRACE(flaw_name(bad.flaw));
+      const RawBatch batch = type == CompressionType::none ? bad.batch : bad.batch.compressed(type);
+      const auto facts = append(batch.encode(), bad.rules);
       ASSERT_FALSE(facts.ok());
-      EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(lie.flaw));
-      EXPECT_EQ(facts.error().record_index, lie.record_index);
+      EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+      EXPECT_EQ(facts.error().record_index, bad.record_index);
     }
   }
 }
@@ -211,33 +211,33 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
       return facts.ok() ? "none" : flaw_name(facts.error().flaw);
     };
     EXPECT_EQ(flaw_of(large), "none");
-    RawRecord lie = large;
-    lie.attributes = 1;
-    EXPECT_EQ(flaw_of(lie), "record_attributes");
-    lie = large;
-    lie.value_size = 300'001;
-    EXPECT_EQ(flaw_of(lie), "record_cut_off");
-    lie = large;
-    lie.value_size = 299'990;
-    EXPECT_NE(flaw_of(lie), "none");
-    lie = large;
-    lie.key_size = -2;
-    EXPECT_EQ(flaw_of(lie), "negative_size");
-    lie = large;
-    lie.header_count = 1;
-    EXPECT_EQ(flaw_of(lie), "record_cut_off");
-    lie = large;
-    lie.header_count = 2;
-    lie.headers = encode_varint(1) + "k" + encode_varint(-1) + encode_varint(200'000) + std::string(200'000, 'k') +
+    RawRecord bad = large;
+    bad.attributes = 1;
+    EXPECT_EQ(flaw_of(bad), "record_attributes");
+    bad = large;
+    bad.value_size = 300'001;
+    EXPECT_EQ(flaw_of(bad), "record_cut_off");
+    bad = large;
+    bad.value_size = 299'990;
+    EXPECT_NE(flaw_of(bad), "none");
+    bad = large;
+    bad.key_size = -2;
+    EXPECT_EQ(flaw_of(bad), "negative_size");
+    bad = large;
+    bad.header_count = 1;
+    EXPECT_EQ(flaw_of(bad), "record_cut_off");
+    bad = large;
+    bad.header_count = 2;
+    bad.headers = encode_varint(1) + "k" + encode_varint(-1) + encode_varint(200'000) + std::string(200'000, 'k') +
                   encode_varint(1) + "v";
-    EXPECT_EQ(flaw_of(lie), "none");
-    lie.headers += "x";
-    EXPECT_EQ(flaw_of(lie), "record_length_mismatch");
+    EXPECT_EQ(flaw_of(bad), "none");
+    bad.headers += "x";
+    EXPECT_EQ(flaw_of(bad), "record_length_mismatch");
   }
 }
 
 TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
-  const std::vector<Lie> lies = {
+  const std::vector<BadBatch> bad_batches = {
       {BatchFlaw::offset_out_of_range, with([](RawBatch& b) { b.base_offset = -1; })},
       {BatchFlaw::offset_out_of_range, with([](RawBatch& b) { b.base_offset = std::numeric_limits<int64_t>::max(); })},
       {BatchFlaw::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
@@ -245,22 +245,22 @@ TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
       {BatchFlaw::bytes_after_records, with([](RawBatch& b) { b.record_count = 0; })},
       {BatchFlaw::control_key_too_short, with([](RawBatch& b) { b.attributes = 0x20; }), {}, 0},
   };
-  for (const Lie& lie : lies) {
-    const auto facts = store(lie.batch.encode());
-    ASSERT_FALSE(facts.ok()) << flaw_name(lie.flaw);
-    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(lie.flaw));
-    EXPECT_EQ(facts.error().record_index, lie.record_index);
+  for (const BadBatch& bad : bad_batches) {
+    const auto facts = store(bad.batch.encode());
+    ASSERT_FALSE(facts.ok()) << flaw_name(bad.flaw);
+    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+    EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
 
 TEST(BatchCheck, every_flaw_has_a_test) {
-  std::set<BatchFlaw> told = {BatchFlaw::control_value_too_short,
-                              BatchFlaw::control_version_invalid,                                 // control_records
-                              BatchFlaw::control_key_too_short, BatchFlaw::offset_out_of_range};  // stored batches
-  for (const Lie& lie : lies_of_the_header()) told.insert(lie.flaw);
-  for (const Lie& lie : lies_of_the_records()) told.insert(lie.flaw);
+  std::set<BatchFlaw> described = {BatchFlaw::control_value_too_short,
+                                   BatchFlaw::control_version_invalid,  // control_records
+                                   BatchFlaw::control_key_too_short, BatchFlaw::offset_out_of_range};  // stored batches
+  for (const BadBatch& bad : bad_headers()) described.insert(bad.flaw);
+  for (const BadBatch& bad : bad_records()) described.insert(bad.flaw);
   for (size_t i = 0; i < kBatchFlawCount; ++i) {
-    EXPECT_TRUE(told.contains(static_cast<BatchFlaw>(i))) << flaw_name(static_cast<BatchFlaw>(i));
+    EXPECT_TRUE(described.contains(static_cast<BatchFlaw>(i))) << flaw_name(static_cast<BatchFlaw>(i));
   }
 }
 

@@ -53,7 +53,7 @@ std::string base64(BytesView bytes) {
 json nullable(const std::optional<BytesView>& bytes) { return bytes.has_value() ? json(base64(*bytes)) : json(); }
 
 // The file shortens long repetitive values. This shortens ours in the same way, with the unit that the file chose.
-json told_like(const json& expected, const std::optional<BytesView>& bytes) {
+json abbreviated_like(const json& expected, const std::optional<BytesView>& bytes) {
   if (!expected.is_object() || !bytes.has_value()) return nullable(bytes);
   const size_t count = expected["count"];
   const BytesView unit = bytes->first(bytes->size() / count);
@@ -65,7 +65,7 @@ json told_like(const json& expected, const std::optional<BytesView>& bytes) {
 
 json describe(const BatchView& batch, const json& expected, DecompressionScratch& scratch) {
   const BatchAttributes attributes = batch.attributes();
-  json told = {
+  json described = {
       {"baseOffset", batch.base_offset().value()},
       {"batchLength", batch.size() - batch_format::kLengthEnd},
       {"partitionLeaderEpoch", batch.leader_epoch().value()},
@@ -93,13 +93,13 @@ json describe(const BatchView& batch, const json& expected, DecompressionScratch
     for (const HeaderView& header : record.headers()) {
       headers.push_back({{"key", base64(header.key)}, {"value", nullable(header.value)}});
     }
-    told["records"].push_back({{"offset", record.offset().value()},
-                               {"timestamp", record.timestamp().ms()},
-                               {"key", nullable(record.key())},
-                               {"value", told_like(expected["records"][i]["value"], record.value())},
-                               {"headers", headers}});
+    described["records"].push_back({{"offset", record.offset().value()},
+                                    {"timestamp", record.timestamp().ms()},
+                                    {"key", nullable(record.key())},
+                                    {"value", abbreviated_like(expected["records"][i]["value"], record.value())},
+                                    {"headers", headers}});
   }
-  return told;
+  return described;
 }
 
 TEST(GoldenBatches, read_as_kafka_reads_them) {
