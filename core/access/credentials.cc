@@ -6,7 +6,7 @@
 namespace ottla {
 std::optional<ScramCredential> find_credential(const MetadataImage& image, ScramMechanism mechanism,
                                                std::string_view user) {
-  const BytesView found = image.carried(credential_key(static_cast<int8_t>(mechanism), user));
+  const BytesView found = image.opaque_record(credential_key(static_cast<int8_t>(mechanism), user));
   if (found.empty()) return std::nullopt;
   wire::Arena arena;
   const auto record = read_carried<wire::UserScramCredentialRecord>(found, arena);
@@ -23,7 +23,7 @@ bool has_password(const MetadataImage& image, std::string_view user) {
 bool has_same_password(const MetadataImage& one, const MetadataImage& other, std::string_view user) {
   const auto is_same = [&](ScramMechanism mechanism) {
     const auto key = credential_key(static_cast<int8_t>(mechanism), user);
-    return one.carried(key) == other.carried(key);
+    return one.opaque_record(key) == other.opaque_record(key);
   };
   return is_same(ScramMechanism::sha256) && is_same(ScramMechanism::sha512);
 }

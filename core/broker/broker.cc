@@ -19,8 +19,7 @@ constexpr int kRoundsMax = 64;
 // The controller waits until all brokers have a change of rights, or know that another one stops.
 bool is_awaited(const MetadataDelta& delta) {
   const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
-  return delta.acls_changed() || delta.credentials_changed() ||
-         std::ranges::any_of(delta.after()->brokers(), stops);
+  return delta.acls_changed() || delta.credentials_changed() || std::ranges::any_of(delta.after()->brokers(), stops);
 }
 
 }  // namespace
@@ -122,7 +121,7 @@ Incarnation Broker::Parts::last_known(BrokerId peer) const {
 }
 
 void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
-  quorum->peer_ended(peer);
+  quorum->on_peer_exited(peer);
   lost_nodes.process_ended(peer, incarnation);
   controller->broker_exited(peer, incarnation);
 }
@@ -143,8 +142,9 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
   for (QuorumEnvelope& said : quorum->take_messages()) {
     messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
   }
-  replicas->speak(copies);
-  for (ReplicationEnvelope& said : copies) messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
+  replicas->drain_messages(copies);
+  for (ReplicationEnvelope& said : copies)
+    messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
   copies.clear();
   route->collect(messages);
   if (transaction_route != nullptr) transaction_route->collect(messages);
@@ -188,7 +188,7 @@ void Broker::take_effects(Effects& effects) {
     p.woken = round + 1 == kRoundsMax;
   }
   if (!p.failure.has_value()) {
-    if (!p.quorum->trouble().empty()) p.failure = StartError{p.quorum->trouble()};
+    if (!p.quorum->failure().empty()) p.failure = StartError{p.quorum->failure()};
     if (p.controller->failed().has_value()) p.failure = StartError{*p.controller->failed()};
     if (!p.registration->trouble().empty()) p.failure = StartError{p.registration->trouble(), ErrorCode::bad_setting};
   }

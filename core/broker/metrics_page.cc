@@ -186,7 +186,7 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
     for (const QuorumNode& node : nodes) {
       if (node.log_end < Offset(0)) continue;  // it has not spoken to this leader
       write(name,
-            label("node", std::to_string(node.node.id.value())) + (node.votes ? ",votes=\"yes\"" : ",votes=\"no\""),
+            label("node", std::to_string(node.node.id.value())) + (node.is_voter ? ",votes=\"yes\"" : ",votes=\"no\""),
             node);
     }
   };
@@ -196,7 +196,7 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
        });
   each("ottla_quorum_silence_seconds", "Time since the controller last heard a node.",
        [&](auto name, const auto& labels, const QuorumNode& node) {
-         page.seconds(name, labels, std::max(now - node.heard, Duration()));
+         page.seconds(name, labels, std::max(now - node.last_contact, Duration()));
        });
 }
 

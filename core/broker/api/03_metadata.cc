@@ -188,7 +188,7 @@ class MetadataAnswer {
     told.leader_id = view_.leader(partition).value();
     told.leader_epoch = partition.leader_epoch.value();
     told.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    told.isr_nodes = broker_numbers(partition.in_sync(), arena_);
+    told.isr_nodes = broker_numbers(partition.isr(), arena_);
     told.offline_replicas = view_.offline_replicas(partition, arena_);
     ErrorCode error = ErrorCode::none;
     if (told.leader_id == kNoBroker.value()) {
@@ -197,7 +197,7 @@ class MetadataAnswer {
     if (request_.version() == 0) {
       const size_t known = told.replica_nodes.size() + told.isr_nodes.size();
       told.replica_nodes = view_.reachable(partition.replicas(), arena_);
-      told.isr_nodes = view_.reachable(partition.in_sync(), arena_);
+      told.isr_nodes = view_.reachable(partition.isr(), arena_);
       if (error == ErrorCode::none && told.replica_nodes.size() + told.isr_nodes.size() < known) {
         error = ErrorCode::replica_not_available;
       }

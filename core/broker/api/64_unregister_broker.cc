@@ -10,7 +10,7 @@ void handle_unregister_broker(Services& services, RequestPtr request, const wire
   // The quorum may refuse before the controller has judged the client, and strangers must not learn who votes.
   if (!Rights(services, *request).cluster(AclOperation::alter)) {
     return refuse_whole<wire::UnregisterBrokerResponse>(*request, asked, ErrorCode::cluster_authorization_failed,
-                                                        "This needs the right to ALTER the cluster.");
+                                                        "This needs permission to ALTER the cluster.");
   }
   forward<wire::UnregisterBrokerRequest, refuse_whole<wire::UnregisterBrokerResponse>>(services, std::move(request),
                                                                                        asked, kControllerWaitMs);

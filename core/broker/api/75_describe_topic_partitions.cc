@@ -70,8 +70,8 @@ class Page {
     told.leader_id = view_.leader(partition).value();
     told.leader_epoch = partition.leader_epoch.value();
     told.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    told.isr_nodes = broker_numbers(partition.in_sync(), arena_);
-    told.eligible_leader_replicas = broker_numbers(partition.eligible(), arena_);
+    told.isr_nodes = broker_numbers(partition.isr(), arena_);
+    told.eligible_leader_replicas = broker_numbers(partition.elr(), arena_);
     told.last_known_elr = broker_numbers(partition.last_known_elr(), arena_);
     told.offline_replicas = view_.offline_replicas(partition, arena_);
   }

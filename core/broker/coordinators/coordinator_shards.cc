@@ -83,12 +83,12 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
   CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
-                                 .maker = options_.maker,
-                                 .log = &replica->replicated(),
-                                 .sink = options_.sink,
-                                 .batch_size_max = limits::kMaxMessageBytesDefault,
-                                 .compression = options_.compression,
-                                 .commit_timeout = options_.commit_timeout};
+                                      .maker = options_.maker,
+                                      .log = &replica->replicated(),
+                                      .sink = options_.sink,
+                                      .batch_size_max = limits::kMaxMessageBytesDefault,
+                                      .compression = options_.compression,
+                                      .commit_timeout = options_.commit_timeout};
   Shard& made = shards_[index];
   made.number = replica->number();
   made.runtime = std::make_unique<CoordinatorRuntime>(std::move(runtime), now_, wall_);
@@ -128,7 +128,7 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
   drop_gone();
   std::vector<CoordinatorShard*> found;
   for (auto& [index, shard] : shards_) {
-    if (shard.runtime->check() == ErrorCode::none) found.push_back(&shard.runtime->tenant());
+    if (shard.runtime->check() == ErrorCode::none) found.push_back(&shard.runtime->shard());
   }
   return found;
 }
@@ -136,7 +136,7 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
 std::string CoordinatorShards::trouble() const {
   for (const auto& [index, shard] : shards_) {
     if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
-    return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->trouble();
+    return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->failure();
   }
   return {};
 }
@@ -146,13 +146,13 @@ CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, Par
   Shard* found = shard(topic, index);
   if (found == nullptr) return {ErrorCode::coordinator_not_available};
   const ErrorCode error = found->runtime->check();
-  if (error == ErrorCode::none) return {error, &found->runtime->tenant(), false, found->number, index};
+  if (error == ErrorCode::none) return {error, &found->runtime->shard(), false, found->number, index};
   const bool later = will_load(*found->runtime);
   return {later ? ErrorCode::coordinator_load_in_progress : error, nullptr, later};
 }
 
-void CoordinatorShards::end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
-                                   ReplyPtr reply) {
+void CoordinatorShards::end_transaction(PartitionIndex partition, const TransactionEnd& end,
+                                        int16_t transaction_version, ReplyPtr reply) {
   drop_gone();
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr || topic->find(partition) == nullptr) {

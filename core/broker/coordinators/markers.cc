@@ -109,7 +109,7 @@ void Markers::write_markers(const TransactionMarkers& markers, MarkerReplyPtr re
   const Marker marker = Marker::of(markers);
   const std::shared_ptr<MarkerReply> asker = std::move(reply);
   for (const TopicPartition& partition : markers.partitions) {
-    write(marker, partition, [asker, partition](ErrorCode error) { asker->told(partition, error); });
+    write(marker, partition, [asker, partition](ErrorCode error) { asker->on_result(partition, error); });
   }
 }
 

@@ -33,7 +33,7 @@ void InSyncRequests::turn(int64_t broker_epoch) {
                                   .index = one.index,
                                   .leader_epoch = one.leader_epoch,
                                   .partition_epoch = one.partition_epoch,
-                                  .in_sync = std::move(members),
+                                  .isr = std::move(members),
                                   .on_disk = one.on_disk});
   }
   under_way_.emplace(controller_.send({.what = std::move(request)}), std::move(wanted));
@@ -45,7 +45,7 @@ bool InSyncRequests::answered(const ControllerReply& answer) {
   const auto* taken = std::get_if<AlterPartitionResult>(&answer.response.what);
   for (size_t i = 0; i < asked.mapped().size(); ++i) {
     const bool is_told = answer.response.error == ErrorCode::none && taken != nullptr && i < taken->errors.size();
-    replicas_.answered(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : AlterIsrResult::none);
+    replicas_.on_alter_isr_result(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : AlterIsrResult::none);
   }
   return true;
 }

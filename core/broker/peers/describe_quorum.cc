@@ -37,12 +37,12 @@ void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumRes
     const auto states = arena.array<State>(nodes.size());
     size_t count = 0;
     for (const QuorumNode& node : nodes) {
-      if (node.votes != votes) continue;
+      if (node.is_voter != votes) continue;
       states[count++] = {.replica_id = node.node.id.value(),
                          .replica_directory_id = node.node.directory,
                          .log_end_offset = node.log_end.value(),
-                         .last_fetch_timestamp = node.heard.ms(),
-                         .last_caught_up_timestamp = node.caught_up.ms()};
+                         .last_fetch_timestamp = node.last_contact.ms(),
+                         .last_caught_up_timestamp = node.last_caught_up.ms()};
     }
     return states.first(count);
   };

@@ -33,13 +33,14 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
     waits_for_ = controller_.send({.what = broker_});
     said_so_ = false;
   } else if (image.end() >= registered_end_) {
-    waits_for_ = controller_.send(
-        {.what = BrokerHeartbeat{.id = broker_.id,
-                                 .epoch = epoch_,
-                                 .metadata_end = image.end(),
-                                 .wants_fence = false,
-                                 .wants_shutdown = leaving_,
-                                 .remains = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->remains()}});
+    waits_for_ =
+        controller_.send({.what = BrokerHeartbeat{.id = broker_.id,
+                                                  .epoch = epoch_,
+                                                  .metadata_end = image.end(),
+                                                  .wants_fence = false,
+                                                  .wants_shutdown = leaving_,
+                                                  .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>()
+                                                                                   : replicas->log_infos()}});
     said_so_ = leaving_;
     reported_end_ = image.end();
   }

@@ -91,7 +91,7 @@ void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerRe
     const PartitionImage* image = find(partition);
     if (image == nullptr || image->leader == kNoBroker || image->leader == services_.self) {
       services_.markers->write(marker, partition,
-                               [asker, partition](ErrorCode error) { asker->told(partition, error); });
+                               [asker, partition](ErrorCode error) { asker->on_result(partition, error); });
       continue;
     }
     WriteMarkersRequest& wanted = elsewhere[image->leader];
@@ -116,7 +116,7 @@ void TransactionRoute::ask_for_markers(BrokerId leader, WriteMarkersRequest want
   Question question{.partition_count = wanted.markers.partitions.size(),
                     .told = [asker, partitions = wanted.markers.partitions](const TransactionCheckResult& verdict) {
                       for (size_t i = 0; i < partitions.size(); ++i) {
-                        asker->told(partitions[i], verdict.errors[i]);
+                        asker->on_result(partitions[i], verdict.errors[i]);
                       }
                     }};
   ask(leader, Duration(), std::move(wanted), std::move(question));

@@ -1,6 +1,5 @@
-// Each attack first shows that its request works, so a refusal cannot come from a faulty request.
-#include "core/broker/tests/holes_testing.h"
-
+// Attacker on a broker with ACLs. Each first shows that its request works, so a rejection cannot come from a malformed
+// request.
 #include <gtest/gtest.h>
 
 #include "core/access/authorizer.h"
@@ -15,9 +14,9 @@
 namespace ottla {
 namespace {
 
-class Attacks {
+class Attacker {
  public:
-  Attacks() {
+  Attacker() {
     host_.create_topic("orders", 1);
     EXPECT_TRUE(writes(root_, {}));
   }
@@ -54,11 +53,11 @@ class Attacks {
     return aborts(mallory_);
   }
 
-  bool reads_after_another_rule_goes() {
-    add_rule("User:*", AclPermission::allow);
-    add_rule("User:bob", AclPermission::allow);
+  bool reads_after_another_acl_is_deleted() {
+    add_acl("User:*", AclPermission::allow);
+    add_acl("User:bob", AclPermission::allow);
     EXPECT_TRUE(reads(mallory_));
-    add_rule("User:mallory", AclPermission::deny);
+    add_acl("User:mallory", AclPermission::deny);
     EXPECT_FALSE(reads(mallory_));
     wire::DeleteAclsRequest::Filter filter;
     filter.resource_type_filter = filter.pattern_type_filter = filter.permission_type = filter.operation = 1;  // any
@@ -71,7 +70,7 @@ class Attacks {
     return reads(mallory_);
   }
 
-  // Not even a super user may see a password, in any part of the answer.
+  // Not even a super user may see a password, in any part of the response.
   bool sees_password() {
     wire::DescribeConfigsRequest::Resource broker;
     broker.resource_type = 4;
@@ -85,8 +84,8 @@ class Attacks {
     return host_.received(root_).find("open sesame") != std::string::npos;
   }
 
-  // The broker starts again, and a client is there before the first turn.
-  bool logs_in_before_replay() {
+  // The broker restarts, and a client connects before the first turn.
+  bool authenticates_before_replay() {
     host_.stop();
     SettingValues values(SettingScope::node, SettingProfile::node);
     EXPECT_TRUE(values.set("node.id", "1", SettingOrigin::start).ok());
@@ -127,16 +126,16 @@ class Attacks {
     one.request.replica_id = replica_id;
     return !only(host_.ask<wire::FetchResponse>(client, one.request, 11)).records.or_empty().view().empty();
   }
-  void add_rule(std::string_view principal, AclPermission permission) {
-    wire::CreateAclsRequest::Creation rule;
-    rule.resource_type = static_cast<int8_t>(ResourceType::topic);
-    rule.resource_name = "orders";
-    rule.principal = principal;
-    rule.host = "*";
-    rule.operation = static_cast<int8_t>(AclOperation::read);
-    rule.permission_type = static_cast<int8_t>(permission);
+  void add_acl(std::string_view principal, AclPermission permission) {
+    wire::CreateAclsRequest::Creation acl;
+    acl.resource_type = static_cast<int8_t>(ResourceType::topic);
+    acl.resource_name = "orders";
+    acl.principal = principal;
+    acl.host = "*";
+    acl.operation = static_cast<int8_t>(AclOperation::read);
+    acl.permission_type = static_cast<int8_t>(permission);
     wire::CreateAclsRequest request;
-    request.creations = std::span(&rule, 1);
+    request.creations = std::span(&acl, 1);
     EXPECT_EQ(host_.ask<wire::CreateAclsResponse>(root_, request, 3).results[0].error_code, 0);
   }
 
@@ -148,17 +147,29 @@ class Attacks {
   ConnectionId mallory_ = host_.connect(ListenerId(0), {"User", "mallory"});
 };
 
-}  // namespace
-
-std::string find_broker_holes() {
-  std::string holes;
-  if (Attacks().writes_with_producer_id()) holes += "producer_id_is_enough";
-  if (Attacks().reads_as_follower()) holes += "follower_believed";
-  if (Attacks().ends_foreign_transaction()) holes += "anybody_ends";
-  if (Attacks().reads_after_another_rule_goes()) holes += "deny_goes_along";
-  if (Attacks().sees_password()) holes += "secrets_described";
-  if (Attacks().logs_in_before_replay()) holes += "login_before_replay";
-  return holes;
+TEST(BrokerAttack, produce_with_a_producer_id_needs_write) {
+  EXPECT_FALSE(Attacker().writes_with_producer_id()) << "the attack succeeded";
 }
 
+TEST(BrokerAttack, fetch_as_a_follower_needs_cluster_action) {
+  EXPECT_FALSE(Attacker().reads_as_follower()) << "the attack succeeded";
+}
+
+TEST(BrokerAttack, end_txn_needs_write_on_the_transactional_id) {
+  EXPECT_FALSE(Attacker().ends_foreign_transaction()) << "the attack succeeded";
+}
+
+TEST(BrokerAttack, deleting_an_acl_keeps_the_denials) {
+  EXPECT_FALSE(Attacker().reads_after_another_acl_is_deleted()) << "the attack succeeded";
+}
+
+TEST(BrokerAttack, describe_configs_hides_passwords) {
+  EXPECT_FALSE(Attacker().sees_password()) << "the attack succeeded";
+}
+
+TEST(BrokerAttack, authentication_waits_for_the_metadata_log) {
+  EXPECT_FALSE(Attacker().authenticates_before_replay()) << "the attack succeeded";
+}
+
+}  // namespace
 }  // namespace ottla

@@ -43,7 +43,7 @@ TEST_F(ClosestCopy, is_named_by_the_leader_while_it_is_in_sync) {
   EXPECT_EQ(fetch("t", "elsewhere").preferred_read_replica, -1);
   EXPECT_EQ(fetch("t", "").preferred_read_replica, -1);
   host.renew_leadership();  // node 2 was away, and has to catch up
-  ASSERT_EQ(host.partition("t").in_sync().size(), 1);
+  ASSERT_EQ(host.partition("t").isr().size(), 1);
   EXPECT_EQ(fetch("t", "there").preferred_read_replica, -1);
 }
 

@@ -27,16 +27,17 @@ class InSync : public testing::Test {
     const PartitionImage partition = host.partition("t");
     const ReplicationStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
     const ReplicationRequest::Partition asked{.stream = stream,
-                                       .leader_epoch = partition.leader_epoch,
-                                       .partition_epoch = partition.partition_epoch,
-                                       .log_start = {},
-                                       .log_end = {}};
+                                              .leader_epoch = partition.leader_epoch,
+                                              .partition_epoch = partition.partition_epoch,
+                                              .log_start = {},
+                                              .log_end = {}};
     const int64_t epoch = host.broker().image()->find_broker(WithOtherNode::kOther)->epoch;
     host.say({.what = ReplicationMessage{ReplicationRequest{.broker_epoch = epoch, .partitions = {asked}}}});
-    const ReplicationProgress::Partition has{.stream = stream, .ends = {Offset(end), Offset(end)}, .question = 0};
-    host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .taken = {}}}});
+    const ReplicationProgress::Partition has{
+        .stream = stream, .ends = {Offset(end), Offset(end)}, .leadership_check = 0};
+    host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
     host.pass(Duration::from_ms(250));  // the leader pauses after the controller has refused a fenced node
-    ASSERT_EQ(host.partition("t").in_sync().size(), 2U);
+    ASSERT_EQ(host.partition("t").isr().size(), 2U);
   }
   // Node 2 confirms what it was asked: that node 1 still leads.
   void confirm() {
@@ -44,8 +45,9 @@ class InSync : public testing::Test {
       const auto* copied = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&heard.what));
       if (copied == nullptr) continue;
       const ReplicationBatches::Partition& one = copied->partitions.front();
-      const ReplicationProgress::Partition has{.stream = one.stream, .ends = {one.start, one.start}, .question = one.question};
-      host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .taken = {}}}});
+      const ReplicationProgress::Partition has{
+          .stream = one.stream, .ends = {one.start, one.start}, .leadership_check = one.leadership_check};
+      host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
     }
   }
   ErrorCode fetched() {
@@ -54,7 +56,7 @@ class InSync : public testing::Test {
   }
   void fall_behind() {
     host.renew_leadership();
-    ASSERT_EQ(host.partition("t").in_sync().size(), 1U);
+    ASSERT_EQ(host.partition("t").isr().size(), 1U);
   }
 
   WithOtherNode host{{{"min.insync.replicas", "2"}}};

@@ -91,8 +91,8 @@ void WithOtherNode::set_isr(std::string_view name, const std::vector<int32_t>& n
                                    .index = PartitionIndex(0),
                                    .leader_epoch = partition(name).leader_epoch,
                                    .partition_epoch = partition(name).partition_epoch,
-                                   .in_sync = {}};
-  for (const int32_t id : nodes) wanted.in_sync.push_back({.id = BrokerId(id)});
+                                   .isr = {}};
+  for (const int32_t id : nodes) wanted.isr.push_back({.id = BrokerId(id)});
   const ControllerResponse response =
       ask_controller({AlterPartition{.id = kOther, .epoch = epoch_, .partitions = {wanted}}});
   EXPECT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
