@@ -54,7 +54,7 @@ void SimDirectory::sync_tree() {
   }
 }
 
-void SimDirectory::crash_names(CrashMood mood, Prng& prng, CrashReport& report) {
+void SimDirectory::crash_names(CrashOdds odds, Prng& prng, CrashReport& report) {
   std::set<std::string_view> lost_names;
   std::vector<const SimNode*> lost_nodes;
   const auto depends_on_lost = [&](const Change& change) {
@@ -63,7 +63,7 @@ void SimDirectory::crash_names(CrashMood mood, Prng& prng, CrashReport& report) 
            std::any_of(lost_nodes.begin(), lost_nodes.end(), [&](const SimNode* lost) { return *lost == change.node; });
   };
   for (const Change& change : changes_) {
-    if (!depends_on_lost(change) && prng.chance(mood.keep_per_mille, 1000)) {
+    if (!depends_on_lost(change) && prng.chance(odds.keep_per_mille, 1000)) {
       ++report.names_kept;
       apply(durable_, change);
       continue;
@@ -77,15 +77,15 @@ void SimDirectory::crash_names(CrashMood mood, Prng& prng, CrashReport& report) 
   names_ = durable_;
 }
 
-void SimDirectory::crash(const CrashMoods& moods, Prng& prng, CrashReport& report) {
-  crash_names(moods.names, prng, report);
+void SimDirectory::crash(const CrashProfile& profile, Prng& prng, CrashReport& report) {
+  crash_names(profile.names, prng, report);
   for (const auto& [name, node] : names_) {
     if (node.is_directory()) {
-      node.directory->crash(moods, prng, report);
+      node.directory->crash(profile, prng, report);
       continue;
     }
     SimFile& file = *node.file;
-    file.pages.crash(moods, prng, report);
+    file.pages.crash(profile, prng, report);
     file.has_name = true;
     file.open_count = 0;
     file.reserved = 0;

@@ -85,7 +85,7 @@ class SimDirectory {
   // A power cut. Each change of names is kept or lost. If one is lost, later ones of the same name or file are lost
   // too; file systems keep no other order. Then the bytes of the remaining files, and the remaining directories, get
   // the same treatment.
-  void crash(const CrashMoods& moods, Prng& prng, CrashReport& report);
+  void crash(const CrashProfile& profile, Prng& prng, CrashReport& report);
 
   // Calls `visit(SimFile&)` for every named file, here and below, in the order of names.
   template <class Visit>
@@ -109,7 +109,7 @@ class SimDirectory {
   };
   static void give_name(const SimNode& node, bool has_name);
   static void apply(Names& names, const Change& change);
-  void crash_names(CrashMood mood, Prng& prng, CrashReport& report);
+  void crash_names(CrashOdds odds, Prng& prng, CrashReport& report);
 
   Names names_;
   Names durable_;

@@ -253,7 +253,7 @@ IoResult<> SimDisk::sync_all() {
 
 CrashReport SimDisk::crash() {
   CrashReport report;
-  root_->crash(CrashMoods::draw(prng_), prng_, report);
+  root_->crash(CrashProfile::draw(prng_), prng_, report);
   ++boot_;
   files_open_.clear();
   locked_ = false;

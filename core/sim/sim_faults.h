@@ -1,5 +1,5 @@
-// Faults of a simulated disk other than crashes: rules that make chosen operations fail, and how often small troubles
-// happen.
+// Faults of a simulated disk other than crashes: rules that make chosen operations fail, and how often harmless
+// irregularities happen.
 #pragma once
 
 #include <cstdint>

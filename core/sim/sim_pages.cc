@@ -7,7 +7,7 @@
 
 namespace ottla::sim {
 
-CrashMood CrashMood::draw(Prng& prng) {
+CrashOdds CrashOdds::draw(Prng& prng) {
   switch (prng.below(4)) {
     case 0: return {.keep_per_mille = 0, .tear_per_mille = 0};
     case 1: return {.keep_per_mille = 1000, .tear_per_mille = 0};
@@ -17,12 +17,12 @@ CrashMood CrashMood::draw(Prng& prng) {
   }
 }
 
-CrashMoods CrashMoods::draw(Prng& prng) {
-  CrashMoods moods;
-  moods.names = CrashMood::draw(prng);
-  moods.pages = CrashMood::draw(prng);
-  moods.sizes = CrashMood::draw(prng);
-  return moods;
+CrashProfile CrashProfile::draw(Prng& prng) {
+  CrashProfile profile;
+  profile.names = CrashOdds::draw(prng);
+  profile.pages = CrashOdds::draw(prng);
+  profile.sizes = CrashOdds::draw(prng);
+  return profile;
 }
 
 SimPages::PageBytes& SimPages::own(PagePtr& page) {
@@ -161,13 +161,13 @@ void SimPages::drop_cache() {
   }
 }
 
-int64_t SimPages::draw_size(CrashMood mood, Prng& prng, CrashReport& report) const {
+int64_t SimPages::draw_size(CrashOdds odds, Prng& prng, CrashReport& report) const {
   if (size_ == medium_size_ && smallest_size_ == size_) return size_;
-  if (prng.chance(mood.tear_per_mille, 1000)) {
+  if (prng.chance(odds.tear_per_mille, 1000)) {
     ++report.sizes_between;
     return prng.between(smallest_size_, size_);
   }
-  if (prng.chance(mood.keep_per_mille, 1000)) {
+  if (prng.chance(odds.keep_per_mille, 1000)) {
     ++report.sizes_kept;
     return size_;
   }
@@ -175,9 +175,9 @@ int64_t SimPages::draw_size(CrashMood mood, Prng& prng, CrashReport& report) con
   return medium_size_;
 }
 
-void SimPages::mix(Page& page, CrashMood mood, Prng& prng, CrashReport& report) {
-  if (!prng.chance(mood.tear_per_mille, 1000)) {
-    if (prng.chance(mood.keep_per_mille, 1000)) {
+void SimPages::mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report) {
+  if (!prng.chance(odds.tear_per_mille, 1000)) {
+    if (prng.chance(odds.keep_per_mille, 1000)) {
       ++report.pages_kept;
       page.medium = page.cached;
     } else {
@@ -208,14 +208,14 @@ void SimPages::mix(Page& page, CrashMood mood, Prng& prng, CrashReport& report) 
   }
 }
 
-void SimPages::crash(const CrashMoods& moods, Prng& prng, CrashReport& report) {
+void SimPages::crash(const CrashProfile& profile, Prng& prng, CrashReport& report) {
   for (Page& page : pages_) {
-    if (page.dirty) mix(page, moods.pages, prng, report);
+    if (page.dirty) mix(page, profile.pages, prng, report);
     page.cached = nullptr;
     page.in_cache = false;
     page.dirty = false;
   }
-  size_ = draw_size(moods.sizes, prng, report);
+  size_ = draw_size(profile.sizes, prng, report);
   medium_size_ = smallest_size_ = size_;
   pages_.resize(pages_for(size_));
   if (const size_t within = static_cast<size_t>(size_) % kPageSize; within != 0)

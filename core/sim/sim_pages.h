@@ -19,25 +19,25 @@
 namespace ottla::sim {
 
 inline constexpr size_t kPageSize = 4096;
-inline constexpr size_t kSectorSize = 512;  // most devices write a sector whole, but none promises it
+inline constexpr size_t kSectorSize = 512;  // most devices write a sector whole, but none guarantees it
 static_assert(kPageSize % kSectorSize == 0);
 
 // How a crash treats unsynced data. It is drawn for each crash: sometimes all is lost, sometimes nothing, mostly some.
 // (With a coin for each page the first two would hardly ever happen, and they catch the most common bugs.)
-struct CrashMood {
+struct CrashOdds {
   uint32_t keep_per_mille = 0;  // how often a dirty page, a new size or a change of name survives
   uint32_t tear_per_mille = 0;  // how often a dirty page is torn (at or within a sector), or a size is in between
 
-  static CrashMood draw(Prng& prng);
+  static CrashOdds draw(Prng& prng);
 };
 
 // Names, pages and sizes are treated independently: a crash may keep one kind and lose another.
-struct CrashMoods {
-  CrashMood names;
-  CrashMood pages;
-  CrashMood sizes;
+struct CrashProfile {
+  CrashOdds names;
+  CrashOdds pages;
+  CrashOdds sizes;
 
-  static CrashMoods draw(Prng& prng);
+  static CrashProfile draw(Prng& prng);
 };
 
 // Counts what a crash did, so that tests can see whether it did enough.
@@ -77,7 +77,7 @@ class SimPages {
   void drop_cache();
 
   // A power cut. Cache and medium are equal afterwards.
-  void crash(const CrashMoods& moods, Prng& prng, CrashReport& report);
+  void crash(const CrashProfile& profile, Prng& prng, CrashReport& report);
 
   // Damage on the medium. Return false if the medium has no such byte.
   bool flip_bit(int64_t position, unsigned bit);
@@ -97,8 +97,8 @@ class SimPages {
   static PageBytes& own(PagePtr& page);  // makes the page's memory its own, so that it can be changed
   static void zero_from(PagePtr& page, size_t from);
   static void load(Page& page);
-  void mix(Page& page, CrashMood mood, Prng& prng, CrashReport& report);
-  int64_t draw_size(CrashMood mood, Prng& prng, CrashReport& report) const;
+  void mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report);
+  int64_t draw_size(CrashOdds odds, Prng& prng, CrashReport& report) const;
 
   std::vector<Page> pages_;
   int64_t size_ = 0;

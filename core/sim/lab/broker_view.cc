@@ -6,20 +6,20 @@ namespace ottla::sim {
 
 namespace {
 
-// Brokers and clients have no door for onlookers, so that nobody else comes to depend on their parts. An explicit
-// instantiation may name private members, and leaves the way to them in this file alone.
+// Brokers and clients have no API for inspection, so that nobody else comes to depend on their parts. An explicit
+// instantiation may name private members, and keeps that access within this file.
 template <auto kMember>
-struct BrokerDoor {
+struct BrokerAccess {
   friend auto& parts_of(const Broker& broker) { return *(broker.*kMember); }
 };
-template struct BrokerDoor<&Broker::parts_>;
+template struct BrokerAccess<&Broker::parts_>;
 auto& parts_of(const Broker& broker);
 
 template <auto kMember>
-struct MemberDoor {
+struct MemberAccess {
   friend const auto& places_of(const GroupConsumer& member) { return member.*kMember; }
 };
-template struct MemberDoor<&GroupConsumer::partitions_>;
+template struct MemberAccess<&GroupConsumer::partitions_>;
 const auto& places_of(const GroupConsumer& member);
 
 }  // namespace

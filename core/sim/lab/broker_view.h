@@ -1,5 +1,4 @@
-// Lets a lab look into a broker and into a member of a group, to explain to a person what they do and why. Nothing is
-// changed by that.
+// Read-only access to the internals of a broker and of a group member, so that a lab can explain what they do and why.
 //
 // All pointers are valid until the broker's next turn. They are null if this broker has no such thing in use.
 #pragma once
@@ -28,7 +27,7 @@ class BrokerView {
   const Broker& broker_;
 };
 
-// Whether the partition is the member's at this moment.
+// Whether the member owns the partition at this moment.
 bool has_partition(const GroupConsumer& member, const TopicPartition& partition);
 
 }  // namespace ottla::sim

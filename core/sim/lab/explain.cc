@@ -18,27 +18,28 @@ std::string listed_nodes(const LabWorld& world, const std::vector<BrokerId>& nod
   return listed(names, last);
 }
 
-// Whoever may be elected has every acknowledged record: who is in sync, and who was when the last one was acknowledged.
+// Only members of the ISR and the ELR may be elected: they have every acknowledged record.
 std::string explain_no_leader(const LabWorld& world, const std::string& name, const PartitionImage& image) {
-  std::vector<BrokerId> able(image.isr().begin(), image.isr().end());
-  able.insert(able.end(), image.elr().begin(), image.elr().end());
-  std::ranges::sort(able);
-  const bool one_runs = std::ranges::any_of(able, [&](BrokerId node) { return world.state(node) == NodeState::runs; });
-  if (one_runs) return name + " has no leader at this moment: the controller is about to choose one.";
-  return name + " has no leader: only " + listed_nodes(world, able, "and") + (able.size() == 1 ? ", is" : ", are") +
-         " sure to have every acknowledged record.";
+  std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
+  electable.insert(electable.end(), image.elr().begin(), image.elr().end());
+  std::ranges::sort(electable);
+  const bool one_runs =
+      std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::runs; });
+  if (one_runs) return name + " has no leader at this moment: the controller is about to elect one.";
+  return name + " has no leader: only " + listed_nodes(world, electable, "and") +
+         (electable.size() == 1 ? ", is" : ", are") + " sure to have every acknowledged record.";
 }
 
 std::string explain_high_watermark(LabWorld& world, const TopicPartition& partition, const PartitionImage& image,
                                    const Replica& leader) {
   const Offset now = leader.high_watermark();
-  const std::string begin = "The high watermark stands at " + std::to_string(now.value());
-  if (now == leader.log_end()) return begin + ", the end of the log: every copy that is in sync has everything.";
+  const std::string begin = "The high watermark is at " + std::to_string(now.value());
+  if (now == leader.log_end()) return begin + ", the end of the log: every replica in the ISR has all records.";
   if (!leader.has_min_isr()) {
     std::vector<std::string> names;
     for (const BrokerId node : image.isr()) names.push_back(node_name(node));
     return begin + ": only " + listed(names) + (names.size() == 1 ? " is" : " are") +
-           " in sync, and that is too few (min.insync.replicas).";
+           " in the ISR, and that is too few (min.insync.replicas).";
   }
   const bool persisted = leader.log().settings().persisted;
   std::vector<std::string> reasons;
@@ -50,19 +51,19 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
     const bool is_there = world.machine(node).running();
     const Replica* its = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
     if (its == nullptr || !its->ready()) {
-      reasons.push_back(who + " is in sync and does not answer");
+      reasons.push_back(who + " is in the ISR and does not respond");
       continue;
     }
     const Offset end = persisted ? its->log().synced_end() : its->log_end();
     const std::string has = "has " + std::to_string(end.value()) + (its->log_end() > end ? " on its disk" : "");
     if (end <= now) {
-      reasons.push_back(who + " is in sync and " + has);
+      reasons.push_back(who + " is in the ISR and " + has);
     } else if (is_cut || !runs) {
-      reasons.push_back(who + " is in sync and cannot say that it " + has);
-    }  // otherwise its word is under way
+      reasons.push_back(who + " is in the ISR and cannot report that it " + has);
+    }  // otherwise its progress report is in flight
   }
   if (!reasons.empty()) return begin + ": " + listed(reasons) + ".";
-  return begin + " and is about to rise: all copies that are in sync have more, and their word is under way.";
+  return begin + " and is about to rise: all replicas in the ISR have more, and their progress reports are in flight.";
 }
 
 }  // namespace
@@ -73,20 +74,20 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
   const NodeState state = world.state(image.leader);
   if (state != NodeState::runs) {
     return capitalized(world.describe(image.leader)) + ", still counts as the leader of " + name +
-           ": the others have not missed it yet.";
+           ": the controller has not detected its failure yet.";
   }
   const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(partition);
   if (replica == nullptr || !replica->ready() || !replica->leads()) {
-    return capitalized(node_name(image.leader)) + " was chosen to lead " + name + ", and is about to begin.";
+    return capitalized(node_name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
   }
   return explain_high_watermark(world, partition, image, *replica);
 }
 
 std::string explain_writer(LabWorld& world, const LabWriter& writer) {
   const auto& records = writer.records();
-  const auto waits = std::ranges::find_if(records, [](const auto& record) { return !record.answered.has_value(); });
+  const auto waits = std::ranges::find_if(records, [](const auto& record) { return !record.completed.has_value(); });
   if (waits == records.end()) {
-    return writer.name() + " waits for nothing: it has an answer for each of its " + std::to_string(records.size()) +
+    return writer.name() + " waits for nothing: it has a response for each of its " + std::to_string(records.size()) +
            " records.";
   }
   const std::string value = writer.value(static_cast<size_t>(waits - records.begin()));
@@ -105,9 +106,9 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
     text += "The leader has it at offset " + std::to_string(found->offset.value());
     const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(waits->partition);
     if (acks > 0 || (replica != nullptr && replica->high_watermark() > found->offset)) {
-      return text + ", and the answer is under way.";
+      return text + ", and the response is in flight.";
     }
-    text += ", and it counts when the high watermark is above that. ";
+    text += ", and acknowledges it when the high watermark is above that. ";
   }
   return text + explain_partition(world, waits->partition, image);
 }
@@ -120,13 +121,13 @@ using State = LabMember::State;
 
 std::string for_ms(Duration time) { return Step::text_of(time) + " ms"; }
 
-// A member that says nothing keeps its partitions until its session is over.
+// A member that sends no heartbeats keeps its partitions until its session times out.
 std::string explain_absence(const LabWorld& world, const LabMember& member, const GroupHistory& group) {
   const std::vector<std::string> known = group.members();
-  const bool is_missed = std::ranges::find(known, member.name()) == known.end();
-  if (is_missed) return "the group has gone on without it";
+  const bool is_evicted = std::ranges::find(known, member.name()) == known.end();
+  if (is_evicted) return "the group has removed it";
   return "the group still counts it as a member, and waits for it until its session of " + for_ms(world.session()) +
-         " is over";
+         " times out";
 }
 
 }  // namespace
@@ -135,16 +136,15 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   const std::string name = member.name();
   const std::string since = for_ms(world.now() - member.since()) + " ago";
   switch (member.state()) {
-    case State::waits_to_begin: return name + " begins with the first run.";
-    case State::was_killed:
-      return name + " was killed " + since + ", and " + explain_absence(world, member, group) + ".";
+    case State::not_started: return name + " begins with the first run.";
+    case State::killed: return name + " was killed " + since + ", and " + explain_absence(world, member, group) + ".";
     case State::has_left: return name + " left the group " + since + ".";
-    case State::stands_still:
-      return name + " stands still since " + for_ms(member.since()) + ", and " + explain_absence(world, member, group) +
+    case State::paused:
+      return name + " is paused since " + for_ms(member.since()) + ", and " + explain_absence(world, member, group) +
              ".";
-    case State::runs: break;
+    case State::running: break;
   }
-  if (std::string work = member.at_work(); !work.empty()) return work;
+  if (std::string work = member.activity(); !work.empty()) return work;
   std::vector<TopicPartition> own;
   const std::vector<TopicPartition> all = group.partitions();
   std::ranges::copy_if(all, std::back_inserter(own),
@@ -155,9 +155,9 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
       return name + " has no partition: there are " + std::to_string(members) + " members for " +
              std::to_string(all.size()) + (all.size() == 1 ? " partition." : " partitions.");
     }
-    return name + " has no partition yet: the group is about to share them out.";
+    return name + " has no partition yet: the group is about to assign them.";
   }
-  std::string text = name + " has read all that readers may have of";
+  std::string text = name + " has read all available records of";
   for (size_t i = 0; i < own.size(); ++i) text += (i == 0 ? " " : i + 1 == own.size() ? " and " : ", ") + own[i].text();
   text += ".";
   for (const TopicPartition& one : own) {
@@ -171,7 +171,7 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
   std::string text;
   for (const TopicPartition& partition : group.partitions()) {
     const LabMember* owner = group.owner(partition);
-    const GroupHistory::Tenure assignment_id = group.assignment_id(partition);
+    const GroupHistory::Ownership assignment_id = group.assignment_id(partition);
     if (!text.empty()) text += "\n";
     if (owner != nullptr) {
       text += owner->name() + " reads " + partition.text() + " since " + for_ms(assignment_id.since) + ".";
@@ -179,8 +179,8 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
     }
     text += "Nobody reads " + partition.text() + " since " + for_ms(assignment_id.since);
     const LabMember* before = assignment_id.before;
-    if (before == nullptr || before->state() == State::runs) {
-      text += ": the group is about to share it out.";
+    if (before == nullptr || before->state() == State::running) {
+      text += ": the group is about to assign it.";
     } else {
       text += ": " + before->name() + " had it" +
               (before->state() == State::has_left ? " and left" : " and was killed") + "; " +

@@ -1,4 +1,4 @@
-// Answers "why?" in words: why the high watermark stands where it stands, why there is no leader, what a writer waits
+// Explains the state in words: why the high watermark is where it is, why there is no leader, what a writer waits
 // for. Each sentence follows from what the nodes know at this moment.
 #pragma once
 

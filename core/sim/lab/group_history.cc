@@ -20,16 +20,16 @@ std::vector<TopicPartition> GroupHistory::partitions() const {
   return found;
 }
 
-// A member that stood still may not know yet that another one has its partitions.
+// A member that is paused may not know yet that another one has its partitions.
 const LabMember* GroupHistory::owner(const TopicPartition& partition) const {
-  const LabMember* sleeper = nullptr;
+  const LabMember* paused_owner = nullptr;
   for (const auto& member : members_) {
     if (member->membership().group != group_ || member->consumer() == nullptr) continue;
     if (!has_partition(*member->consumer(), partition)) continue;
-    if (member->state() == LabMember::State::runs) return member.get();
-    sleeper = member.get();
+    if (member->state() == LabMember::State::running) return member.get();
+    paused_owner = member.get();
   }
-  return sleeper;
+  return paused_owner;
 }
 
 const GroupCoordinator* GroupHistory::coordinator() const {
@@ -51,8 +51,8 @@ std::vector<std::string> GroupHistory::members() const {
   return found;
 }
 
-GroupHistory::Tenure GroupHistory::assignment_id(const TopicPartition& partition) const {
-  Tenure assignment_id;
+GroupHistory::Ownership GroupHistory::assignment_id(const TopicPartition& partition) const {
+  Ownership assignment_id;
   const LabMember* member = nullptr;
   for (const Row& row : rows_) {
     if (row.partition != partition || row.state.member == member) continue;
@@ -69,7 +69,7 @@ std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) c
   return found == nullptr ? std::nullopt : std::optional(found->offset);
 }
 
-void GroupHistory::look() {
+void GroupHistory::sample() {
   if (!world_.has_begun()) return;
   for (const TopicPartition& partition : partitions()) {
     const auto before = last_.find(partition);
@@ -96,11 +96,11 @@ Table GroupHistory::table() const {
   using Kind = Table::Kind;
   Table table({{"ms", Kind::decimal},
                {"topic", Kind::text},
-               {"partition", Kind::whole},
+               {"partition", Kind::integer},
                {"member", Kind::text},
-               {"committed", Kind::whole},
-               {"end", Kind::whole},
-               {"lag", Kind::whole}});
+               {"committed", Kind::integer},
+               {"end", Kind::integer},
+               {"lag", Kind::integer}});
   for (const Row& row : rows_) add(table, row);
   for (const auto& [partition, state] : last_) add(table, {world_.now(), partition, state});
   return table;

@@ -20,23 +20,23 @@ class GroupHistory {
       : world_(world), members_(members), group_(std::move(group)) {}
 
   [[nodiscard]] const std::string& group() const { return group_; }
-  // Looks at everything. A row is kept if it differs from the last one.
-  void look();
+  // Samples the current state. A row is kept if it differs from the last one.
+  void sample();
   // A row for each change, and one from now for each partition.
   [[nodiscard]] Table table() const;
   // The member that has the partition; null: nobody reads it.
   [[nodiscard]] const LabMember* owner(const TopicPartition& partition) const;
-  // How far the group has read by the word of its coordinator; nothing if it has committed nothing there.
+  // The group's committed offset, as its coordinator has it; nothing if it has committed nothing there.
   [[nodiscard]] std::optional<Offset> committed(const TopicPartition& partition) const;
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
-  // The names of those whom the coordinator counts as members. One that has started again may be there twice.
+  // The names of the members that the coordinator knows. One that has started again may be there twice.
   [[nodiscard]] std::vector<std::string> members() const;
-  // Since when the partition is read by the one who reads it, or by nobody, and who had it before; null: nobody.
-  struct Tenure {
+  // Since when the partition has its current owner, or none, and who owned it before; null: nobody.
+  struct Ownership {
     Duration since{};
     const LabMember* before = nullptr;
   };
-  [[nodiscard]] Tenure assignment_id(const TopicPartition& partition) const;
+  [[nodiscard]] Ownership assignment_id(const TopicPartition& partition) const;
 
  private:
   struct State {

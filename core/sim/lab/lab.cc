@@ -17,22 +17,22 @@ namespace {
 
 constexpr size_t kNodesMax = 9;
 
-template <class Answer>
-LabResult<Answer> dispatch(Lab& lab, const auto& verbs, std::string_view line) {
+template <class Reply>
+LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) {
   Step step(line);
   std::vector<std::string> names;
-  for (const auto& verb : verbs) {
-    if (verb.name == step.verb()) return (lab.*(verb.function))(step);
-    names.emplace_back(verb.name);
+  for (const auto& entry : entries) {
+    if (entry.name == step.command()) return (lab.*(entry.function))(step);
+    names.emplace_back(entry.name);
   }
   return Failure(
-      LabError{ErrorCode::invalid_argument, "there is no \"" + step.verb() + "\" here; there is " + listed(names)});
+      LabError{ErrorCode::invalid_argument, "there is no \"" + step.command() + "\" here; there is " + listed(names)});
 }
 
 }  // namespace
 
-std::span<const Lab::Verb<Lab::Act>> Lab::acts() {
-  static constexpr Verb<Act> kActs[] = {
+std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
+  static constexpr Entry<Command> kCommands[] = {
       {"topic", &Lab::create_topic},
       {"writer", &Lab::add_writer},
       {"reader", &Lab::add_reader},
@@ -52,19 +52,19 @@ std::span<const Lab::Verb<Lab::Act>> Lab::acts() {
       {"state", &Lab::state},
       {"requests", &Lab::requests},
       {"now", &Lab::time},
-      {"refusal", &Lab::refusal},
-      {"life", &Lab::run_workload},
+      {"error", &Lab::last_error},
+      {"workload", &Lab::run_workload},
   };
-  return kActs;
+  return kCommands;
 }
 
-std::span<const Lab::Verb<Lab::Tell>> Lab::tells() {
-  static constexpr Verb<Tell> kTells[] = {
+std::span<const Lab::Entry<Lab::TableQuery>> Lab::table_queries() {
+  static constexpr Entry<TableQuery> kTableQueries[] = {
       {"history", &Lab::history}, {"deliveries", &Lab::deliveries}, {"log", &Lab::log},
-      {"lost", &Lab::lost},       {"twice", &Lab::twice},           {"steps", &Lab::steps},
+      {"lost", &Lab::lost},       {"duplicates", &Lab::duplicates}, {"steps", &Lab::steps},
       {"clients", &Lab::clients}, {"handled", &Lab::handled},       {"events", &Lab::events},
   };
-  return kTells;
+  return kTableQueries;
 }
 
 LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
@@ -82,20 +82,20 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
   OTTLA_TRY_DONE(lab->world_.start());
   for (size_t i = 0; i < options.node_count; ++i) {
     lab->world_.world().machine(i).on_turn = [&self = *lab, id = BrokerId(static_cast<int32_t>(i) + 1)] {
-      for (TopicHistory& history : self.histories_) history.look(id);
-      for (GroupHistory& group : self.groups_) group.look();
-      for (TransactionHistory& transaction : self.transactions_) transaction.look();
+      for (TopicHistory& history : self.histories_) history.sample(id);
+      for (GroupHistory& group : self.groups_) group.sample();
+      for (TransactionHistory& transaction : self.transactions_) transaction.sample();
     };
   }
   return lab;
 }
 
-LabResult<std::string> Lab::act(std::string_view line) { return dispatch<std::string>(*this, acts(), line); }
-LabResult<Table> Lab::table(std::string_view line) { return dispatch<Table>(*this, tells(), line); }
+LabResult<std::string> Lab::execute(std::string_view line) { return dispatch<std::string>(*this, commands(), line); }
+LabResult<Table> Lab::table(std::string_view line) { return dispatch<Table>(*this, table_queries(), line); }
 
 LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
   if (to < Duration() || to > now()) {
-    return Failure(LabError{ErrorCode::invalid_argument, "only time that has passed comes back: from 0 to " +
+    return Failure(LabError{ErrorCode::invalid_argument, "a simulation can only rewind to the past: from 0 to " +
                                                              Step::text_of(now()) + " ms; to go on, run"});
   }
   return replay(options_, to);
@@ -111,7 +111,7 @@ LabResult<std::unique_ptr<Lab>> Lab::replay(const LabOptions& options, Duration 
       then->run_to(step.at);
       then->world_.stop_at(to);
     }
-    (void)then->act(step.line);  // one that failed fails again
+    (void)then->execute(step.line);  // one that failed fails again
   }
   if (world_.has_begun()) then->run_to(to);
   then->world_.stop_at(std::nullopt);
@@ -137,7 +137,7 @@ BrokerId Lab::node(Step& step) {
 
 TopicPartition Lab::partition(Step& step) {
   const std::string topic = step.word("a topic");
-  const auto index = static_cast<int32_t>(step.whole("partition", 0, 0, INT32_MAX));
+  const auto index = static_cast<int32_t>(step.integer("partition", 0, 0, INT32_MAX));
   TopicPartition found{topic, PartitionIndex(index)};
   (void)world_.find(step, found);
   return found;
@@ -190,8 +190,8 @@ LabResult<> Lab::take(Step& step) {
 }
 
 void Lab::note_nodes() {
-  for (TopicHistory& history : histories_) history.look_at_all();
-  for (GroupHistory& group : groups_) group.look();
+  for (TopicHistory& history : histories_) history.sample_all();
+  for (GroupHistory& group : groups_) group.sample();
 }
 
 void Lab::run_to(Duration time) {
@@ -215,16 +215,16 @@ LabResult<std::string> Lab::run(Step& step) {
 
 LabResult<std::string> Lab::create_topic(Step& step) {
   NewTopic topic{.name = step.word("a name")};
-  topic.partition_count = static_cast<int32_t>(step.whole("partitions", 1, 1, 100));
-  topic.replication_factor = static_cast<int16_t>(step.whole("replication_factor", -1, 1, INT16_MAX));
+  topic.partition_count = static_cast<int32_t>(step.integer("partitions", 1, 1, 100));
+  topic.replication_factor = static_cast<int16_t>(step.integer("replication_factor", -1, 1, INT16_MAX));
   topic.settings = step.settings();
   OTTLA_TRY_DONE(take(step));
   const auto outcome =
-      std::make_shared<std::optional<TopicOutcome>>();  // the answer may come after a rewind has stopped
+      std::make_shared<std::optional<TopicOutcome>>();  // the response may come after a rewind has stopped
   const std::string name = topic.name;
   const int32_t partition_count = topic.partition_count;
   admin().client().admin().create_topic(std::move(topic), Duration::from_s(60),
-                                        [outcome](const TopicOutcome& told) { *outcome = told; });
+                                        [outcome](const TopicOutcome& result) { *outcome = result; });
   admin().changed();
   const bool is_there = world_.wait([&] {
     if (!outcome->has_value()) return false;
@@ -238,9 +238,9 @@ LabResult<std::string> Lab::create_topic(Step& step) {
     return Failure(LabError{(*outcome)->error, (*outcome)->message});
   }
   for (int32_t i = 0; i < partition_count; ++i) {
-    histories_.emplace_back(world_, TopicPartition{name, PartitionIndex(i)}).look_at_all();
+    histories_.emplace_back(world_, TopicPartition{name, PartitionIndex(i)}).sample_all();
   }
-  if (!is_there) return Failure(LabError{ErrorCode::timed_out, "not all copies of the topic are in sync"});
+  if (!is_there) return Failure(LabError{ErrorCode::timed_out, "not all replicas of the topic are in sync"});
   return std::string();
 }
 
@@ -250,12 +250,12 @@ LabResult<std::string> Lab::add_writer(Step& step) {
   LabWriter::Options options{.topic = first.topic};
   options.every = step.ms("every_ms", Duration::from_ms(1));
   if (options.every == Duration()) step.refuse("every_ms must be above 0");
-  options.records = step.whole("records", 1, 1, 10'000);
+  options.records = step.integer("records", 1, 1, 10'000);
   const std::string acks = step.choice("acks", {"all", "1", "0"});
   options.producer.acks = acks == "all" ? int16_t{-1} : acks == "1" ? int16_t{1} : int16_t{0};
-  options.producer.idempotent = step.yes("idempotent", acks == "all");
+  options.producer.idempotent = step.boolean("idempotent", acks == "all");
   options.producer.linger = step.ms("linger_ms", Duration());
-  options.producer.retries = step.yes("retries", true);
+  options.producer.retries = step.boolean("retries", true);
   if (options.producer.idempotent && acks != "all") step.refuse("idempotent=true needs acks=all");
   OTTLA_TRY_DONE(take(step));
   options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.topic)->partitions.size());
@@ -286,14 +286,14 @@ SimClient& Lab::admin() {
 
 void Lab::make_coordinators() {
   for (const auto& [type, topic] : {std::pair(int8_t{0}, kOffsetsTopic), std::pair(int8_t{1}, kTransactionsTopic)}) {
-    const auto is_there = std::make_shared<bool>(false);  // the answer may come after a rewind has stopped
-    const auto asks = std::make_shared<bool>(false);
+    const auto is_there = std::make_shared<bool>(false);  // the response may come after a rewind has stopped
+    const auto in_flight = std::make_shared<bool>(false);
     (void)world_.wait([&, type = type, topic = topic] {
       const TopicImage* image = world_.image()->find_topic(topic);
       const bool is_made =
           image != nullptr && image->partitions[0].isr().size() == image->partitions[0].replicas().size();
       if (*is_there && is_made) return true;
-      if (std::exchange(*asks, true)) return false;
+      if (std::exchange(*in_flight, true)) return false;
       admin().client().admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
           Duration::from_s(10),
           [type](wire::FindCoordinatorRequest& request, wire::Arena& arena, wire::Version) {
@@ -302,9 +302,9 @@ void Lab::make_coordinators() {
             request.coordinator_keys = keys;
             request.key_type = type;
           },
-          [is_there, asks](ErrorCode error, const wire::FindCoordinatorResponse& response) {
+          [is_there, in_flight](ErrorCode error, const wire::FindCoordinatorResponse& response) {
             *is_there = error == ErrorCode::none && response.coordinators[0].error_code == 0;
-            *asks = *is_there;
+            *in_flight = *is_there;
           });
       admin().changed();
       return false;
@@ -317,7 +317,7 @@ std::string Lab::add_member(std::unique_ptr<LabMember> made) {
   const std::string& group = member.membership().group;
   auto history = std::ranges::find(groups_, group, &GroupHistory::group);
   if (history == groups_.end()) history = groups_.emplace(groups_.end(), world_, members_, group);
-  member.on_turn = [history] { history->look(); };
+  member.on_turn = [history] { history->sample(); };
   if (world_.has_begun()) member.begin();
   note_nodes();
   return member.name();
@@ -336,8 +336,8 @@ LabResult<std::string> Lab::add_worker(Step& step) {
   LabMember::Membership its = membership(step);
   LabWorker::Options options{.target = step.word("a topic to write to")};
   (void)world_.find(step, {options.target, PartitionIndex(0)});
-  options.exactly_once = step.yes("exactly_once", true);
-  options.batch = static_cast<size_t>(step.whole("batch", 5, 1, 1'000));
+  options.exactly_once = step.boolean("exactly_once", true);
+  options.batch = static_cast<size_t>(step.integer("batch", 5, 1, 1'000));
   options.every = step.ms("every_ms", Duration::from_ms(5));
   OTTLA_TRY_DONE(take(step));
   if (members_.empty()) make_coordinators();
@@ -347,31 +347,31 @@ LabResult<std::string> Lab::add_worker(Step& step) {
   return add_member(std::make_unique<LabWorker>(world_, std::move(name), std::move(its), std::move(options)));
 }
 
-// A worker that stands still can be replaced, and its former process wakes up later.
+// A paused worker can be replaced. Its former process resumes later, as a zombie.
 LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::NodeState state) {
   using NodeState = LabWorld::NodeState;
-  const bool runs = member.state() == LabMember::State::runs;
-  const bool sleeps = member.state() == LabMember::State::stands_still;
-  const bool replaces = step.verb() == "restart" && (!sleeps || member.can_be_replaced());
-  const bool wakes = step.verb() == "resume" && (sleeps || member.has_sleeper());
-  const bool fits = state == NodeState::runs           ? (replaces && !runs) || wakes
-                    : state == NodeState::stands_still ? runs
-                                                       : runs || sleeps;
-  const std::string before = state == NodeState::was_killed ? step.text("before", "") : "";
-  if (member.state() == LabMember::State::waits_to_begin) {
+  const bool runs = member.state() == LabMember::State::running;
+  const bool is_paused = member.state() == LabMember::State::paused;
+  const bool replaces = step.command() == "restart" && (!is_paused || member.can_be_replaced());
+  const bool wakes = step.command() == "resume" && (is_paused || member.has_zombie());
+  const bool fits = state == NodeState::runs     ? (replaces && !runs) || wakes
+                    : state == NodeState::paused ? runs
+                                                 : runs || is_paused;
+  const std::string before = state == NodeState::killed ? step.text("before", "") : "";
+  if (member.state() == LabMember::State::not_started) {
     step.refuse(member.name() + " begins with the first run");
   } else if (!before.empty() && !member.has_step(before)) {
     step.refuse("before expects a step of a worker: read, write or commit");
   } else if (!fits) {
-    step.refuse(member.name() + (runs     ? " runs"
-                                 : sleeps ? " stands still"
-                                          : " does not run"),
+    step.refuse(member.name() + (runs        ? " runs"
+                                 : is_paused ? " is paused"
+                                             : " does not run"),
                 ErrorCode::invalid_state);
   }
   OTTLA_TRY_DONE(take(step));
   if (state == NodeState::runs) {
     wakes ? member.resume() : member.begin();
-  } else if (state == NodeState::stands_still) {
+  } else if (state == NodeState::paused) {
     member.pause();
   } else {
     before.empty() ? member.kill() : member.kill_before(before);
@@ -407,7 +407,7 @@ LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
 LabResult<std::string> Lab::stop(Step& step) {
   if (LabMember* its = member(step.next_word())) {
     (void)step.word("a client");
-    if (its->state() != LabMember::State::runs) step.refuse(its->name() + " does not run", ErrorCode::invalid_state);
+    if (its->state() != LabMember::State::running) step.refuse(its->name() + " does not run", ErrorCode::invalid_state);
     OTTLA_TRY_DONE(take(step));
     its->leave();
     note_nodes();
@@ -433,7 +433,7 @@ namespace {
 using Kind = Table::Kind;
 
 // A writer with acks=0 counts a record as delivered when it has sent it. The record reaches the leader a little later.
-constexpr Duration kOnItsWay = Duration::from_ms(10);
+constexpr Duration kInFlightTime = Duration::from_ms(10);
 
 }  // namespace
 
@@ -458,7 +458,7 @@ LabResult<std::string> Lab::explain(Step& step) {
     OTTLA_TRY_DONE(step.end());
     return explain_member(world_, *its, *std::ranges::find(groups_, its->membership().group, &GroupHistory::group));
   }
-  const TopicPartition which{about, PartitionIndex(static_cast<int32_t>(step.whole("partition", 0, 0, INT32_MAX)))};
+  const TopicPartition which{about, PartitionIndex(static_cast<int32_t>(step.integer("partition", 0, 0, INT32_MAX)))};
   const PartitionImage* image = world_.find(step, which);
   OTTLA_TRY_DONE(step.end());
   return explain_partition(world_, which, *image);
@@ -476,10 +476,10 @@ LabResult<std::string> Lab::state(Step& step) {
   const BrokerId which = node(step);
   OTTLA_TRY_DONE(step.end());
   switch (world_.state(which)) {
-    case LabWorld::NodeState::runs: return std::string("runs");
-    case LabWorld::NodeState::stands_still: return std::string("stands still");
-    case LabWorld::NodeState::was_killed: return std::string("was killed");
-    case LabWorld::NodeState::lost_power: return std::string("lost power");
+    case LabWorld::NodeState::runs: return std::string("running");
+    case LabWorld::NodeState::paused: return std::string("paused");
+    case LabWorld::NodeState::killed: return std::string("killed");
+    case LabWorld::NodeState::lost_power: return std::string("powered off");
   }
   OTTLA_UNREACHABLE("a state without a text");
 }
@@ -503,12 +503,12 @@ LabResult<Table> Lab::clients(Step& step) {
   return table;
 }
 
-LabResult<std::string> Lab::refusal(Step& step) {
+LabResult<std::string> Lab::last_error(Step& step) {
   const std::string name = step.word("a worker");
   const LabMember* which = member(name);
   if (which == nullptr) step.refuse("there is no client " + name);
   OTTLA_TRY_DONE(step.end());
-  return which->refusal() == ErrorCode::none ? std::string() : std::string(error_name(which->refusal()));
+  return which->last_error() == ErrorCode::none ? std::string() : std::string(error_name(which->last_error()));
 }
 
 LabResult<Table> Lab::handled(Step& step) {
@@ -541,14 +541,14 @@ LabResult<Table> Lab::deliveries(Step& step) {
   return which->deliveries();
 }
 
-BrokerId Lab::keeper(const TopicPartition& partition) {
+BrokerId Lab::serving_node(const TopicPartition& partition) {
   const PartitionImage& image = *world_.image()->find_topic(partition.topic)->find(partition.partition);
   if (image.leader != kNoBroker) return image.leader;
-  std::vector<BrokerId> able(image.isr().begin(), image.isr().end());
-  able.insert(able.end(), image.elr().begin(), image.elr().end());
+  std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
+  electable.insert(electable.end(), image.elr().begin(), image.elr().end());
   BrokerId best = image.replicas().front();
   size_t most = 0;
-  for (const BrokerId one : able) {
+  for (const BrokerId one : electable) {
     const size_t count = read_stored_log(world_.machine(one), partition).size();
     if (count > most) best = one;
     most = std::max(most, count);
@@ -558,9 +558,9 @@ BrokerId Lab::keeper(const TopicPartition& partition) {
 
 LabResult<Table> Lab::log(Step& step) {
   const TopicPartition which = partition(step);
-  const auto id = static_cast<int32_t>(step.whole("node", 0, 1, static_cast<int64_t>(world_.node_count())));
+  const auto id = static_cast<int32_t>(step.integer("node", 0, 1, static_cast<int64_t>(world_.node_count())));
   OTTLA_TRY_DONE(step.end());
-  return table_of(read_stored_log(world_.machine(id == 0 ? keeper(which) : BrokerId(id)), which));
+  return table_of(read_stored_log(world_.machine(id == 0 ? serving_node(which) : BrokerId(id)), which));
 }
 
 std::vector<TopicPartition> Lab::partitions(Step& step) {
@@ -578,41 +578,41 @@ LabResult<Table> Lab::lost(Step& step) {
   OTTLA_TRY_DONE(step.end());
   Table table({{"record", Kind::text},
                {"topic", Kind::text},
-               {"partition", Kind::whole},
-               {"offset", Kind::whole},
+               {"partition", Kind::integer},
+               {"offset", Kind::integer},
                {"acknowledged_ms", Kind::decimal}});
   for (const TopicPartition& partition : where) {
     std::set<std::string> there;
-    for (StoredRecord& one : read_stored_log(world_.machine(keeper(partition)), partition)) {
+    for (StoredRecord& one : read_stored_log(world_.machine(serving_node(partition)), partition)) {
       there.insert(std::move(one.value));
     }
     for (const LabWriter& writer : writers_) {
       for (size_t i = 0; i < writer.records().size(); ++i) {
         const LabWriter::Record& record = writer.records()[i];
-        if (record.partition != partition || !record.answered || record.error != ErrorCode::none) continue;
-        const bool is_on_its_way = writer.options().producer.acks == 0 && record.sent + kOnItsWay > world_.now();
+        if (record.partition != partition || !record.completed || record.error != ErrorCode::none) continue;
+        const bool is_in_flight = writer.options().producer.acks == 0 && record.sent + kInFlightTime > world_.now();
         const std::string value = writer.value(i);
-        if (is_on_its_way || there.contains(value)) continue;
+        if (is_in_flight || there.contains(value)) continue;
         table.add(value, partition.topic, partition.partition,
                   record.offset >= Offset(0) ? std::optional(record.offset.value()) : std::nullopt,
-                  ms_of(*record.answered));
+                  ms_of(*record.completed));
       }
     }
   }
   return table;
 }
 
-LabResult<Table> Lab::twice(Step& step) {
+LabResult<Table> Lab::duplicates(Step& step) {
   const std::vector<TopicPartition> where = partitions(step);
   OTTLA_TRY_DONE(step.end());
   Table table({{"record", Kind::text},
                {"topic", Kind::text},
-               {"partition", Kind::whole},
-               {"offset", Kind::whole},
-               {"first_offset", Kind::whole}});
+               {"partition", Kind::integer},
+               {"offset", Kind::integer},
+               {"first_offset", Kind::integer}});
   for (const TopicPartition& partition : where) {
     std::map<std::string, Offset> first;
-    for (const StoredRecord& one : read_stored_log(world_.machine(keeper(partition)), partition)) {
+    for (const StoredRecord& one : read_stored_log(world_.machine(serving_node(partition)), partition)) {
       if (one.kind != StoredRecord::Kind::record || one.status == StoredRecord::Status::aborted) continue;
       const auto [before, is_new] = first.emplace(one.value, one.offset);
       if (!is_new) table.add(one.value, partition.topic, partition.partition, one.offset, before->second);
@@ -631,28 +631,28 @@ LabResult<Table> Lab::steps(Step& step) {
 // --- Workloads of the simulator's tests, and the trace
 
 LabResult<std::string> Lab::run_workload(Step& step) {
-  WorkloadRun workload{.name = step.word("the name of a life"), .replication_factor = 1};
+  WorkloadRun workload{.name = step.word("the name of a workload"), .replication_factor = 1};
   const size_t count = world_.node_count();
-  workload.replication_factor =
-      static_cast<int>(step.whole("copies", default_replication_factor(count), 1, static_cast<int64_t>(count)));
+  workload.replication_factor = static_cast<int>(
+      step.integer("replication_factor", default_replication_factor(count), 1, static_cast<int64_t>(count)));
   const RunFunction run_workload = find_workload(workload.name);
   if (run_workload == nullptr) {
     std::vector<std::string> names;
     for (const Workload& one : all_workloads()) names.emplace_back(one.name);
-    step.refuse("there is no life " + workload.name + "; there is " + listed(names));
+    step.refuse("there is no workload " + workload.name + "; there is " + listed(names));
   }
   OTTLA_TRY_DONE(step.end());
   const RunOutcome outcome = run_workload(
       options_.seed,
       {.machine_count = count, .replication_factor = workload.replication_factor, .trace = options_.trace});
   workload_run_ = std::move(workload);
-  if (outcome.violation.empty()) return "Every promise was kept: " + outcome.text() + ".";
-  return "A promise was broken: " + outcome.violation + "\n" + outcome.diagnostics;
+  if (outcome.violation.empty()) return "Every invariant held: " + outcome.text() + ".";
+  return "An invariant was violated: " + outcome.violation + "\n" + outcome.diagnostics;
 }
 
-// Everything is lived once more, because a lab keeps no such lines by itself.
+// Replays everything with the trace on, because a lab does not store its trace.
 LabResult<Table> Lab::events(Step& step) {
-  const bool all = step.yes("all", false);
+  const bool all = step.boolean("all", false);
   OTTLA_TRY_DONE(step.end());
   Table table({{"ms", Table::Kind::decimal}, {"who", Table::Kind::text}, {"what", Table::Kind::text}});
   LabOptions options = options_;
@@ -672,9 +672,9 @@ LabResult<Table> Lab::events(Step& step) {
   const auto then = replay(options, now(), [&](const Lab& opened) { again = &opened; });
   OTTLA_ASSERT(then.ok());
   for (const Taken& taken : taken_) {  // replay() stops before the steps of this very moment
-    if (!taken.before_begin && taken.at == now()) (void)(*then)->act(taken.line);
+    if (!taken.before_begin && taken.at == now()) (void)(*then)->execute(taken.line);
   }
-  is_over = true;  // the other lab tells how it ends
+  is_over = true;  // the other lab traces its own destruction
   return table;
 }
 

@@ -1,17 +1,17 @@
-// A simulation that a person steps through: real brokers in a World, clients that work while time runs, and questions
-// about all of it. Steps and questions are lines of text, so every language and the shell ask in the same way.
+// A simulation that a person steps through: real brokers in a World, clients that work while time runs, and queries
+// about all of it. Steps and queries are lines of text, so every language and the shell use the same commands.
 //
 //   auto lab = Lab::open({.seed = 7, .node_count = 3});
 //   lab->act("topic orders replication_factor=3");
 //   lab->act("writer orders acks=all every_ms=1");       // "writer-1"
 //   lab->act("run 60");
 //   lab->act("kill 1");
-//   lab->act("explain orders");                          // "The high watermark stands at 57: ..."
+//   lab->act("explain orders");                          // "The high watermark is at 57: ..."
 //   lab->table("history orders");
 //   lab->rewind(Duration::from_ms(60));                  // another lab: the same steps up to there
 //
-// Questions change nothing. So a lab is a function of its options and steps, to the last byte. lab.cc has a table of
-// all verbs.
+// Queries change nothing. So a lab is a function of its options and steps, to the last byte. lab.cc has a table of
+// all commands.
 #pragma once
 
 #include <functional>
@@ -36,43 +36,44 @@ class Lab {
  public:
   static LabResult<std::unique_ptr<Lab>> open(const LabOptions& options);
 
-  // Does what the line says, or answers it in a few words. A step that makes a client answers with its name.
-  LabResult<std::string> act(std::string_view line);
+  // Executes a step, or a query whose result is a text. A step that creates a client returns its name.
+  LabResult<std::string> execute(std::string_view line);
   LabResult<Table> table(std::string_view line);
-  // Lives through the same steps again, and stops at this time. A step that came at exactly this time is not taken.
+  // Replays the same steps, and stops at this time. A step that came at exactly this time is not taken.
   LabResult<std::unique_ptr<Lab>> rewind(Duration to) const;
   [[nodiscard]] Duration now() const { return world_.now(); }
 
  private:
   explicit Lab(const LabOptions& options) : options_(options), world_(options) {}
 
-  using Act = LabResult<std::string> (Lab::*)(Step& step);
-  using Tell = LabResult<Table> (Lab::*)(Step& step);
+  using Command = LabResult<std::string> (Lab::*)(Step& step);
+  using TableQuery = LabResult<Table> (Lab::*)(Step& step);
   template <class Function>
-  struct Verb {
+  struct Entry {
     std::string_view name;
     Function function;
   };
-  static std::span<const Verb<Act>> acts();
-  static std::span<const Verb<Tell>> tells();
+  static std::span<const Entry<Command>> commands();
+  static std::span<const Entry<TableQuery>> table_queries();
 
-  // --- lab_steps.cc
+  // --- Steps
   LabResult<std::string> create_topic(Step& step);
   LabResult<std::string> run(Step& step);
   LabResult<std::string> add_writer(Step& step);
   LabResult<std::string> add_reader(Step& step);
   LabResult<std::string> add_worker(Step& step);
   std::string add_member(std::unique_ptr<LabMember> made);
-  // The first question for a coordinator creates its topic, which takes a while. So this asks beforehand.
+  // The first FindCoordinator request creates the coordinator's topic, which takes a while. So this sends one
+  // beforehand.
   void make_coordinators();
   SimClient& admin();
   std::string next_name(const std::string& group);
   LabMember::Membership membership(Step& step);
   LabResult<std::string> change(Step& step, LabWorld::NodeState state);
   LabResult<std::string> change(Step& step, LabMember& member, LabWorld::NodeState state);
-  LabResult<std::string> kill(Step& step) { return change(step, LabWorld::NodeState::was_killed); }
+  LabResult<std::string> kill(Step& step) { return change(step, LabWorld::NodeState::killed); }
   LabResult<std::string> cut_power(Step& step) { return change(step, LabWorld::NodeState::lost_power); }
-  LabResult<std::string> pause(Step& step) { return change(step, LabWorld::NodeState::stands_still); }
+  LabResult<std::string> pause(Step& step) { return change(step, LabWorld::NodeState::paused); }
   LabResult<std::string> restart(Step& step);
   LabResult<std::string> resume(Step& step);
   LabResult<std::string> cut(Step& step, bool is_cut);
@@ -85,23 +86,23 @@ class Lab {
   LabResult<> take(Step& step);
   void note_nodes();
 
-  // --- lab_questions.cc
+  // --- Queries
   LabResult<std::string> explain(Step& step);
   LabResult<std::string> leader(Step& step);
   LabResult<std::string> state(Step& step);
   LabResult<std::string> requests(Step& step);
   LabResult<std::string> time(Step& step);
-  LabResult<std::string> refusal(Step& step);
+  LabResult<std::string> last_error(Step& step);
   LabResult<Table> history(Step& step);
   LabResult<Table> deliveries(Step& step);
   LabResult<Table> log(Step& step);
   LabResult<Table> lost(Step& step);
-  LabResult<Table> twice(Step& step);
+  LabResult<Table> duplicates(Step& step);
   LabResult<Table> steps(Step& step);
   LabResult<Table> clients(Step& step);
   LabResult<Table> handled(Step& step);
 
-  // --- lab_life.cc
+  // --- Workloads and the trace
   LabResult<std::string> run_workload(Step& step);
   LabResult<Table> events(Step& step);
   [[nodiscard]] LabResult<std::unique_ptr<Lab>> replay(const LabOptions& options, Duration to,
@@ -109,7 +110,7 @@ class Lab {
   // The topic that the step names, or all of them.
   std::vector<TopicPartition> partitions(Step& step);
   // The node whose log readers get: the leader, or else the best of those that may lead.
-  BrokerId keeper(const TopicPartition& partition);
+  BrokerId serving_node(const TopicPartition& partition);
 
   // Each reads the next word, and refuses the step if it names nothing that is there.
   BrokerId node(Step& step);
@@ -131,7 +132,7 @@ class Lab {
   };
 
   const LabOptions options_;
-  std::optional<WorkloadRun> workload_run_;  // a life of the simulator's tests, which took place in another world
+  std::optional<WorkloadRun> workload_run_;  // a run of the simulator's tests, which took place in another world
   LabWorld world_;
   std::vector<Taken> taken_;
   SimClient* admin_ = nullptr;

@@ -30,7 +30,7 @@ std::vector<LabMember::Handled> LabMember::records_of(const Fetched& fetched, De
 
 Table LabMember::handled() const {
   using Kind = Table::Kind;
-  Table table({{"ms", Kind::decimal}, {"record", Kind::text}, {"partition", Kind::whole}, {"offset", Kind::whole}});
+  Table table({{"ms", Kind::decimal}, {"record", Kind::text}, {"partition", Kind::integer}, {"offset", Kind::integer}});
   for (const Handled& one : handled_) table.add(ms_of(one.at), one.value, one.partition.partition, one.offset);
   return table;
 }

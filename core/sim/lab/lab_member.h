@@ -15,11 +15,11 @@ class LabMember {
   struct Membership {
     std::string topic;
     std::string group;
-    bool classic = false;  // the protocol in which the members share out the partitions themselves
+    bool classic = false;  // the protocol in which the members assign the partitions themselves
     Duration commit{};     // between two commits
     Duration poll{};       // the longest that it may take between two records
   };
-  enum class State : uint8_t { waits_to_begin, runs, stands_still, was_killed, has_left };
+  enum class State : uint8_t { not_started, running, paused, killed, has_left };
   struct Handled {
     Duration at{};
     TopicPartition partition;
@@ -36,21 +36,21 @@ class LabMember {
   [[nodiscard]] const Membership& membership() const { return membership_; }
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] Duration since() const { return since_; }  // that it is in this state
-  // How a process of it was refused that had been replaced; `none` if none was.
-  [[nodiscard]] virtual ErrorCode refusal() const { return ErrorCode::none; }
-  // begin() may follow while it stands still, and resume() then wakes the process that it had before.
+  // The error that ended one of its processes, such as a fenced zombie; `none` if there was none.
+  [[nodiscard]] virtual ErrorCode last_error() const { return ErrorCode::none; }
+  // begin() may follow while it is paused, and resume() then wakes the process that it had before.
   [[nodiscard]] virtual bool can_be_replaced() const { return false; }
-  [[nodiscard]] virtual bool has_sleeper() const { return false; }
+  [[nodiscard]] virtual bool has_zombie() const { return false; }
   // Null if it does not run.
   [[nodiscard]] virtual const GroupConsumer* consumer() const = 0;
   // What it is doing, as a sentence; empty if it waits for records.
-  [[nodiscard]] virtual std::string at_work() const = 0;
+  [[nodiscard]] virtual std::string activity() const = 0;
   // Each record that it has dealt with, as often as it did.
   [[nodiscard]] Table handled() const;
   std::function<void()> on_turn;  // after each of its turns
 
   virtual void begin() = 0;  // a process starts, and joins the group
-  virtual void kill() = 0;   // it ends without a word
+  virtual void kill() = 0;   // it ends without leaving the group
   // It ends when it comes to this step of its work next.
   [[nodiscard]] virtual bool has_step(std::string_view) const { return false; }
   virtual void kill_before(std::string_view) {}
@@ -78,7 +78,7 @@ class LabMember {
  private:
   const std::string name_;
   const Membership membership_;
-  State state_ = State::waits_to_begin;
+  State state_ = State::not_started;
   Duration since_{};
   size_t processes_ = 0;
 };

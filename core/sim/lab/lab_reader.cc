@@ -9,21 +9,21 @@ LabReader::LabReader(LabWorld& world, std::string its_name, Membership membershi
       each_(each),
       client_(world.world().add_client(name())) {
   client_.on_turn = [this] {
-    if (consumer_ != nullptr) look();
+    if (consumer_ != nullptr) poll();
     if (on_turn) on_turn();
   };
 }
 
 void LabReader::begin() {
   consumer_ = &client_.client().add_consumer(next_options());
-  become(State::runs);
+  become(State::running);
   client_.changed();
 }
 
 void LabReader::drop_work() {
   world_.world().clock().cancel(finishes_);
-  in_hand_.clear();
-  is_at_work_ = has_finished_ = false;
+  pending_.clear();
+  is_processing_ = has_finished_ = false;
 }
 
 void LabReader::kill() {
@@ -31,7 +31,7 @@ void LabReader::kill() {
   client_.client().remove(*std::exchange(consumer_, nullptr));
   client_.resume();
   client_.drop_connections();
-  become(State::was_killed);
+  become(State::killed);
 }
 
 void LabReader::leave() {
@@ -43,31 +43,31 @@ void LabReader::leave() {
 
 void LabReader::pause() {
   client_.pause(kUntilResumed);
-  become(State::stands_still);
+  become(State::paused);
 }
 
 void LabReader::resume() {
   client_.resume();
-  become(State::runs);
+  become(State::running);
 }
 
-void LabReader::look() {
+void LabReader::poll() {
   if (state() == State::has_left) {
     if (consumer_->has_left()) client_.client().remove(*std::exchange(consumer_, nullptr));
     return;
   }
   if (std::exchange(has_finished_, false)) finish();
   GroupConsumer::Taken taken;
-  while (in_hand_.empty() && consumer_->take(taken)) {
+  while (pending_.empty() && consumer_->poll(taken)) {
     std::vector<int64_t> offsets;
     for (Handled& record : records_of(taken.fetched, scratch_)) {
       offsets.push_back(record.offset.value());
-      in_hand_.push_back(std::move(record));
+      pending_.push_back(std::move(record));
     }
-    if (!consumer_->deliver(offsets)) in_hand_.clear();
-    while (!in_hand_.empty() && each_ == Duration()) finish();
+    if (!consumer_->deliver(offsets)) pending_.clear();
+    while (!pending_.empty() && each_ == Duration()) finish();
   }
-  if (in_hand_.empty() || std::exchange(is_at_work_, true)) return;
+  if (pending_.empty() || std::exchange(is_processing_, true)) return;
   finishes_ = world_.world().clock().after(each_, [this] {
     has_finished_ = true;
     client_.changed();
@@ -75,18 +75,18 @@ void LabReader::look() {
 }
 
 void LabReader::finish() {
-  Handled done = std::move(in_hand_.front());
-  in_hand_.pop_front();
-  is_at_work_ = false;
+  Handled done = std::move(pending_.front());
+  pending_.pop_front();
+  is_processing_ = false;
   done.at = world_.now();
   consumer_->ack(done.partition, done.offset);
   handled_.push_back(std::move(done));
 }
 
-std::string LabReader::at_work() const {
-  if (in_hand_.empty()) return {};
-  const Handled& work = in_hand_.front();
-  return name() + " is at work on \"" + work.value + "\" from " + work.partition.text() + ", and takes " +
+std::string LabReader::activity() const {
+  if (pending_.empty()) return {};
+  const Handled& work = pending_.front();
+  return name() + " is processing \"" + work.value + "\" from " + work.partition.text() + ", and takes " +
          Step::text_of(each_) + " ms for each record.";
 }
 

@@ -15,7 +15,7 @@ class LabReader final : public LabMember {
 
   [[nodiscard]] const char* kind() const override { return "reader"; }
   [[nodiscard]] const GroupConsumer* consumer() const override { return consumer_; }
-  [[nodiscard]] std::string at_work() const override;
+  [[nodiscard]] std::string activity() const override;
   void begin() override;
   void kill() override;
   void leave() override;
@@ -23,17 +23,17 @@ class LabReader final : public LabMember {
   void resume() override;
 
  private:
-  void look();
+  void poll();
   void finish();
   void drop_work();
 
   const Duration each_;
   SimClient& client_;
   GroupConsumer* consumer_ = nullptr;
-  std::deque<Handled> in_hand_;
+  std::deque<Handled> pending_;
   EventId finishes_{};
-  bool is_at_work_ = false;    // on the first record in hand
-  bool has_finished_ = false;  // that record; it says so in its next turn
+  bool is_processing_ = false;  // the first pending record
+  bool has_finished_ = false;   // that record; it reports that in its next turn
 };
 
 }  // namespace ottla::sim

@@ -7,7 +7,7 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(30);
+constexpr Duration kCommitTimeout = Duration::from_s(30);
 constexpr std::string_view kSteps[] = {"read", "write", "commit"};  // by Work
 
 }  // namespace
@@ -34,10 +34,10 @@ void LabWorker::begin() {
   if (options_.exactly_once) options.transactions = {.id = name()};
   process.producer = &process.writer->client().add_producer(options);
   process.client->on_turn = process.writer->on_turn = [this, &process] {
-    if (!process.is_over) look(process);
+    if (!process.is_over) poll(process);
     if (on_turn) on_turn();
   };
-  become(State::runs);
+  become(State::running);
   wake(process);
 }
 
@@ -53,7 +53,7 @@ void LabWorker::end(Process& process) {
 
 void LabWorker::kill() {
   end(*now());
-  become(State::was_killed);
+  become(State::killed);
 }
 
 bool LabWorker::has_step(std::string_view step) const { return std::ranges::find(kSteps, step) != std::end(kSteps); }
@@ -62,7 +62,7 @@ void LabWorker::kill_before(std::string_view step) {
   ends_before_ = static_cast<Work>(std::ranges::find(kSteps, step) - std::begin(kSteps));
 }
 
-bool LabWorker::has_sleeper() const {
+bool LabWorker::has_zombie() const {
   return std::ranges::any_of(processes_,
                              [this](const Process& one) { return !one.is_over && &one != &processes_.back(); });
 }
@@ -76,7 +76,7 @@ void LabWorker::leave() {
 void LabWorker::pause() {
   now()->client->pause(kUntilResumed);
   now()->writer->pause(kUntilResumed);
-  become(State::stands_still);
+  become(State::paused);
 }
 
 // Wakes its former processes, too.
@@ -86,23 +86,23 @@ void LabWorker::resume() {
     process.client->resume();
     process.writer->resume();
   }
-  become(State::runs);
+  become(State::running);
 }
 
-void LabWorker::look(Process& process) {
+void LabWorker::poll(Process& process) {
   process.producer->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) {
-    --process.unstored;
+    --process.unacknowledged;
     if (delivery.error != ErrorCode::none) return committed(process, delivery.error);
   }
   if (state() == State::has_left && &process == now() && process.consumer->has_left()) return end(process);
   if (process.outcome) return committed(process, *std::exchange(process.outcome, std::nullopt));
-  if (!process.is_busy && process.unstored == 0) take_step(process);
+  if (!process.is_busy && process.unacknowledged == 0) take_step(process);
 }
 
 void LabWorker::take_step(Process& process) {
   if (ends_before_ == process.next && &process == now() &&
-      (process.next != Work::read || process.consumer->has_some())) {
+      (process.next != Work::read || process.consumer->is_readable())) {
     ends_before_.reset();
     return kill();
   }
@@ -113,7 +113,7 @@ void LabWorker::take_step(Process& process) {
   }
 }
 
-void LabWorker::rest(Process& process, Work next) {
+void LabWorker::schedule(Process& process, Work next) {
   process.next = next;
   process.is_busy = true;
   world_.world().clock().after(options_.every, [&process] {
@@ -127,7 +127,7 @@ void LabWorker::read(Process& process) {
   if (!waiting.empty() && !has_partition(*process.consumer, waiting.front().partition)) waiting.clear();
   GroupConsumer::Taken taken;
   while (waiting.empty()) {
-    if (!process.consumer->take(taken)) return;
+    if (!process.consumer->poll(taken)) return;
     std::vector<int64_t> offsets;
     for (Handled& one : records_of(taken.fetched, scratch_)) {
       offsets.push_back(one.offset.value());
@@ -135,20 +135,20 @@ void LabWorker::read(Process& process) {
     }
     if (!process.consumer->deliver(offsets)) waiting.clear();
   }
-  while (!waiting.empty() && process.in_hand.size() < options_.batch) {
-    process.in_hand.push_back(std::move(waiting.front()));
+  while (!waiting.empty() && process.pending.size() < options_.batch) {
+    process.pending.push_back(std::move(waiting.front()));
     waiting.pop_front();
   }
-  rest(process, Work::write);
+  schedule(process, Work::write);
 }
 
 void LabWorker::write(Process& process) {
   if (options_.exactly_once) {
     if (process.producer->refusal() != ErrorCode::none) return committed(process, process.producer->refusal());
-    if (!process.producer->is_ready()) return;  // it looks again when the coordinator has answered
+    if (!process.producer->is_ready()) return;  // it looks again when the coordinator has responded
     (void)process.producer->begin_transaction();
   }
-  for (Handled& one : process.in_hand) {
+  for (Handled& one : process.pending) {
     one.at = world_.now();
     handled_.push_back(one);
     const std::string text = "invoice for " + one.value;
@@ -157,10 +157,10 @@ void LabWorker::write(Process& process) {
         process.producer->append({options_.target, PartitionIndex(index)},
                                  {.timestamp = SimWallClock().at(Instant() + one.at), .value = BytesView::of(text)}, 0);
     OTTLA_ASSERT(error == ErrorCode::none);
-    ++process.unstored;
+    ++process.unacknowledged;
   }
   wake(process);
-  rest(process, Work::commit);
+  schedule(process, Work::commit);
 }
 
 void LabWorker::commit(Process& process) {
@@ -170,39 +170,42 @@ void LabWorker::commit(Process& process) {
     process.outcome = error;  // the client is in the middle of something, so its next turn deals with that
     if (!process.is_over) wake(process);
   };
-  const TopicPartition& partition = process.in_hand.front().partition;
-  const Offset next = process.in_hand.back().offset + 1;
+  const TopicPartition& partition = process.pending.front().partition;
+  const Offset next = process.pending.back().offset + 1;
   if (options_.exactly_once) {
-    TransactionOffsets progress{.group = membership().group, .who = process.consumer->who(), .offsets = {{partition, next}}};
-    return process.producer->end_transaction(true, std::move(progress), world_.world().clock().now() + kPatience, done);
+    TransactionOffsets progress{.group = membership().group,
+                                .group_metadata = process.consumer->group_metadata(),
+                                .offsets = {{partition, next}}};
+    return process.producer->end_transaction(true, std::move(progress), world_.world().clock().now() + kCommitTimeout,
+                                             done);
   }
-  process.consumer->done(partition, next);
-  process.consumer->commit(kPatience, done);
+  process.consumer->store_offset(partition, next);
+  process.consumer->commit(kCommitTimeout, done);
 }
 
-// A worker that is refused ends, as programs do. Its successor goes on where the group has committed.
+// A worker that gets an error ends, as programs do. Its successor goes on where the group has committed.
 void LabWorker::committed(Process& process, ErrorCode error) {
   process.is_busy = false;
   if (error != ErrorCode::none) {
-    refusal_ = error;
+    last_error_ = error;
     const bool is_now = &process == now();
     end(process);
-    if (is_now) become(State::was_killed);
+    if (is_now) become(State::killed);
     return;
   }
   if (options_.exactly_once) {
-    process.consumer->mark_committed(process.in_hand.front().partition, process.in_hand.back().offset + 1);
+    process.consumer->mark_committed(process.pending.front().partition, process.pending.back().offset + 1);
   }
-  process.in_hand.clear();
-  rest(process, Work::read);
+  process.pending.clear();
+  schedule(process, Work::read);
 }
 
-std::string LabWorker::at_work() const {
+std::string LabWorker::activity() const {
   const Process& process = processes_.back();
-  if (process.in_hand.empty()) return {};
+  if (process.pending.empty()) return {};
   const std::string what =
-      "\"" + process.in_hand.front().value + "\"" +
-      (process.in_hand.size() > 1 ? " and " + std::to_string(process.in_hand.size() - 1) + " more" : std::string());
+      "\"" + process.pending.front().value + "\"" +
+      (process.pending.size() > 1 ? " and " + std::to_string(process.pending.size() - 1) + " more" : std::string());
   const char* const doing = process.next == Work::write ? " has read " : " has written what it makes of ";
   return name() + doing + what + (process.next == Work::write ? "." : ", and is about to commit that.");
 }

@@ -1,8 +1,8 @@
 // A member of a group that makes something of each record: it reads an order, writes "invoice for order 17", and
-// commits how far it is. Either all of that happens in a transaction, or one after the other.
+// commits its offset. Either all of that happens in a transaction, or one after the other.
 //
-// A worker that stands still and is started again has two processes. The former one does not know that it was replaced
-// until it wakes up and is refused.
+// A worker that is paused and is started again has two processes. The former one does not know that it was replaced
+// until it resumes and is fenced.
 #pragma once
 
 #include <deque>
@@ -32,40 +32,40 @@ class LabWorker final : public LabMember {
   [[nodiscard]] const char* kind() const override { return "worker"; }
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const GroupConsumer* consumer() const override;
-  [[nodiscard]] std::string at_work() const override;
-  [[nodiscard]] ErrorCode refusal() const override { return refusal_; }
+  [[nodiscard]] std::string activity() const override;
+  [[nodiscard]] ErrorCode last_error() const override { return last_error_; }
   void begin() override;
   void kill() override;
   [[nodiscard]] bool has_step(std::string_view step) const override;
   void kill_before(std::string_view step) override;
   [[nodiscard]] bool can_be_replaced() const override { return true; }
-  [[nodiscard]] bool has_sleeper() const override;
+  [[nodiscard]] bool has_zombie() const override;
   void leave() override;
   void pause() override;
   void resume() override;
 
  private:
   struct Process {
-    // With one client, what it writes would wait on the same connections for the answers to its fetches.
+    // With one client, what it writes would wait on the same connections for the responses to its fetches.
     SimClient* client = nullptr;
     SimClient* writer = nullptr;
     GroupConsumer* consumer = nullptr;
     Producer* producer = nullptr;
     Work next = Work::read;
     std::deque<Handled> waiting{};  // of one partition: read, and not dealt with yet
-    std::vector<Handled> in_hand{};
-    size_t unstored = 0;                 // records that it has written and heard nothing of
+    std::vector<Handled> pending{};
+    size_t unacknowledged = 0;           // records that it has written, and that have no delivery report yet
     std::optional<ErrorCode> outcome{};  // of the last commit
     bool is_busy = false;                // with a commit, or with a pause between two steps
     bool is_over = false;
   };
-  void look(Process& process);
+  void poll(Process& process);
   void take_step(Process& process);
   void read(Process& process);
   void write(Process& process);
   void commit(Process& process);
   void committed(Process& process, ErrorCode error);
-  void rest(Process& process, Work next);
+  void schedule(Process& process, Work next);
   void end(Process& process);
   static void wake(const Process& process) {
     process.client->changed();
@@ -76,7 +76,7 @@ class LabWorker final : public LabMember {
   const Options options_;
   std::list<Process> processes_;  // the newest is the last one
   std::optional<Work> ends_before_;
-  ErrorCode refusal_ = ErrorCode::none;
+  ErrorCode last_error_ = ErrorCode::none;
   std::vector<Delivery> deliveries_;  // reused
 };
 

@@ -8,8 +8,8 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(120);
-constexpr const char* kSession = "group.consumer.session.timeout.ms";
+constexpr Duration kWaitMax = Duration::from_s(120);
+constexpr const char* kSessionTimeout = "group.consumer.session.timeout.ms";
 
 // Each topic of the coordinators has one partition, so that one node coordinates everything that a person looks at.
 WorldOptions options_of(const LabOptions& lab) {
@@ -24,7 +24,7 @@ WorldOptions options_of(const LabOptions& lab) {
       {"offsets.topic.num.partitions", "1"},           {"transaction.state.log.num.partitions", "1"},
       {"group.initial.rebalance.delay.ms", "0"},       {"group.min.session.timeout.ms", "0"},
       {"group.consumer.min.session.timeout.ms", "1"},  {"group.consumer.min.heartbeat.interval.ms", "1"},
-      {"group.consumer.heartbeat.interval.ms", "100"}, {kSession, "1000"}};
+      {"group.consumer.heartbeat.interval.ms", "100"}, {kSessionTimeout, "1000"}};
   for (const auto& [name, value] : lab.settings) options.machine.settings[name] = value;
   return options;
 }
@@ -32,7 +32,7 @@ WorldOptions options_of(const LabOptions& lab) {
 }  // namespace
 
 LabWorld::LabWorld(const LabOptions& options) : world_(options.seed, options_of(options)), nodes_(options.node_count) {
-  session_ = Step::parse_ms(world_.options().machine.settings.at(kSession)).value_or(Duration());
+  session_ = Step::parse_ms(world_.options().machine.settings.at(kSessionTimeout)).value_or(Duration());
   world_.links().set_slow_one_in(0);
   for (size_t i = 0; i < node_count(); ++i) {
     world_.machine(i).jobs().set_delays(
@@ -43,7 +43,7 @@ LabWorld::LabWorld(const LabOptions& options) : world_(options.seed, options_of(
 
 LabResult<> LabWorld::start() {
   for (size_t i = 0; i < node_count(); ++i) {
-    if (!world_.machine(i).start()) return Failure(LabError{ErrorCode::bad_setting, world_.machine(i).trouble()});
+    if (!world_.machine(i).start()) return Failure(LabError{ErrorCode::bad_setting, world_.machine(i).start_error()});
   }
   if (wait([this] { return is_one_cluster(); })) return {};
   return Failure(LabError{ErrorCode::timed_out, "with these settings the nodes do not become a cluster"});
@@ -68,9 +68,9 @@ void LabWorld::begin() {
 }
 
 bool LabWorld::wait(const std::function<bool()>& done) {
-  const Instant limit = std::min(world_.clock().now() + kPatience, stop_at_.value_or(Instant::never()));
+  const Instant limit = std::min(world_.clock().now() + kWaitMax, stop_at_.value_or(Instant::never()));
   const bool is_done = world_.run_until(done, limit - world_.clock().now());
-  // A lab stands still only at times that a person can name.
+  // A lab stops only at times that a person can name.
   if (const Duration rest = rounded_up(now()) - now(); rest > Duration()) world_.run(rest);
   return is_done || stop_at_ == limit;
 }
@@ -81,22 +81,22 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
   const auto refuse = [&](const char* why) {
     return Failure(LabError{ErrorCode::invalid_state, "node " + std::to_string(node.value()) + " " + why});
   };
-  const bool is_dead = one.state == NodeState::was_killed || one.state == NodeState::lost_power;
+  const bool is_dead = one.state == NodeState::killed || one.state == NodeState::lost_power;
   switch (next) {
     case NodeState::runs:
       if (one.state == NodeState::runs) return refuse("runs already");
-      if (one.state == NodeState::stands_still) {
+      if (one.state == NodeState::paused) {
         its.resume();
       } else if (!its.start()) {
-        return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + its.trouble()});
+        return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + its.start_error()});
       }
       break;
-    case NodeState::stands_still:
+    case NodeState::paused:
       if (is_dead) return refuse("does not run, so it cannot be paused; restart it first");
-      if (one.state == next) return refuse("stands still already");
+      if (one.state == next) return refuse("is paused already");
       its.pause(kUntilResumed);
       break;
-    case NodeState::was_killed:
+    case NodeState::killed:
       if (is_dead) return refuse("does not run already");
       its.kill();
       break;
@@ -126,8 +126,8 @@ std::string LabWorld::describe(BrokerId node) const {
   std::string name = "node " + std::to_string(node.value());
   switch (state(node)) {
     case NodeState::runs: return name;
-    case NodeState::stands_still: return name + ", which stands still";
-    case NodeState::was_killed: return name + ", which was killed";
+    case NodeState::paused: return name + ", which is paused";
+    case NodeState::killed: return name + ", which was killed";
     case NodeState::lost_power: return name + ", which has no power";
   }
   OTTLA_UNREACHABLE("a state without a text");

@@ -24,7 +24,7 @@ struct LabOptions {
 
 class LabWorld {
  public:
-  enum class NodeState : uint8_t { runs, stands_still, was_killed, lost_power };
+  enum class NodeState : uint8_t { running, paused, killed, lost_power };
 
   explicit LabWorld(const LabOptions& options);
 
@@ -55,14 +55,14 @@ class LabWorld {
   // "node 2, which was killed": what is wrong with a node, as a part of a sentence. Only its name if nothing is.
   [[nodiscard]] std::string describe(BrokerId node) const;
 
-  // After which a group does without a member that says nothing.
+  // The session timeout of group members.
   [[nodiscard]] Duration session() const { return session_; }
 
   // The newest metadata that a running node has; null if none ever had some.
   const ImagePtr& image();
   // The broker that leads the partition, if it runs and knows that; otherwise null.
   const Broker* leader_of(const TopicPartition& partition);
-  // Null, after a refusal of the step that names what there is.
+  // Null if there is no such partition; the step then fails with an error that lists what exists.
   const PartitionImage* find(Step& step, const TopicPartition& partition);
 
  private:

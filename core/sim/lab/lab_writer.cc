@@ -12,7 +12,7 @@ LabWriter::LabWriter(LabWorld& world, size_t number, Options options)
       producer_(client_.client().add_producer(options_.producer)),
       prng_(world.world().prng().fork()) {
   client_.client().metadata().want(options_.topic);
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
   client_.changed();
 }
 
@@ -52,17 +52,17 @@ void LabWriter::write() {
     const ErrorCode error =
         producer_.append(records_.back().partition, {.timestamp = time, .value = BytesView::of(text)}, index);
     if (error == ErrorCode::none) continue;
-    records_.back().answered = world_.now();
+    records_.back().completed = world_.now();
     records_.back().error = error;
   }
   client_.changed();
 }
 
-void LabWriter::look() {
+void LabWriter::poll() {
   producer_.take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) {
     Record& record = records_[delivery.token];
-    record.answered = world_.now();
+    record.completed = world_.now();
     record.error = delivery.error;
     record.offset = delivery.offset;
   }
@@ -71,16 +71,16 @@ void LabWriter::look() {
 Table LabWriter::deliveries() const {
   using Kind = Table::Kind;
   Table table({{"record", Kind::text},
-               {"partition", Kind::whole},
+               {"partition", Kind::integer},
                {"sent_ms", Kind::decimal},
                {"acknowledged_ms", Kind::decimal},
-               {"offset", Kind::whole},
+               {"offset", Kind::integer},
                {"error", Kind::text}});
   for (size_t i = 0; i < records_.size(); ++i) {
     const Record& record = records_[i];
-    const bool is_stored = record.answered.has_value() && record.error == ErrorCode::none;
+    const bool is_stored = record.completed.has_value() && record.error == ErrorCode::none;
     table.add(value(i), record.partition.partition, ms_of(record.sent),
-              is_stored ? std::optional(ms_of(*record.answered)) : std::nullopt,
+              is_stored ? std::optional(ms_of(*record.completed)) : std::nullopt,
               record.offset >= Offset(0) ? std::optional(record.offset.value()) : std::nullopt,
               record.error == ErrorCode::none ? std::nullopt : std::optional(std::string(error_name(record.error))));
   }

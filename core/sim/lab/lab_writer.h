@@ -1,4 +1,4 @@
-// A client that writes "order 1", "order 2" and so on once in each interval, and remembers what it was told of each.
+// A client that writes "order 1", "order 2" and so on once in each interval, and keeps the delivery report of each.
 #pragma once
 
 #include <string>
@@ -22,7 +22,7 @@ class LabWriter {
   struct Record {
     TopicPartition partition;
     Duration sent{};
-    std::optional<Duration> answered{};
+    std::optional<Duration> completed{};
     ErrorCode error = ErrorCode::none;
     Offset offset{-1};  // -1: not known
   };
@@ -37,7 +37,7 @@ class LabWriter {
   [[nodiscard]] bool is_stopped() const { return stopped_; }
   SimClient& client() { return client_; }
   [[nodiscard]] uint64_t request_count() const {
-    return client_.asked(wire::message_of<wire::ProduceRequest>().key).count;
+    return client_.requests(wire::message_of<wire::ProduceRequest>().key).count;
   }
   [[nodiscard]] const std::vector<Record>& records() const { return records_; }
   [[nodiscard]] std::string value(size_t index) const;
@@ -46,7 +46,7 @@ class LabWriter {
  private:
   void plan();
   void write();
-  void look();
+  void poll();
 
   LabWorld& world_;
   const size_t number_;

@@ -26,8 +26,8 @@ Step::Step(std::string_view line) : line_(line) {
     line.remove_prefix(std::min(end + 1, line.size()));
     if (part.empty()) continue;
     const size_t equals = part.find('=');
-    if (verb_.empty()) {
-      verb_ = part;
+    if (command_.empty()) {
+      command_ = part;
     } else if (equals == std::string_view::npos) {
       words_.emplace_back(part);
     } else if (!named_.emplace(part.substr(0, equals), part.substr(equals + 1)).second) {
@@ -37,7 +37,7 @@ Step::Step(std::string_view line) : line_(line) {
 }
 
 void Step::refuse(std::string why, ErrorCode code) {
-  if (!trouble_.has_value()) trouble_ = LabError{code, verb_ + ": " + std::move(why)};
+  if (!error_.has_value()) error_ = LabError{code, command_ + ": " + std::move(why)};
 }
 
 std::string Step::word(const char* what) {
@@ -60,7 +60,7 @@ std::optional<std::string> Step::take(const char* name) {
   return value;
 }
 
-int64_t Step::whole(const char* name, int64_t otherwise, int64_t least, int64_t most) {
+int64_t Step::integer(const char* name, int64_t otherwise, int64_t least, int64_t most) {
   const auto given = take(name);
   if (!given) return otherwise;
   int64_t value = 0;
@@ -101,7 +101,7 @@ Duration Step::ms(const char* name, Duration otherwise) {
   return otherwise;
 }
 
-bool Step::yes(const char* name, bool otherwise) {
+bool Step::boolean(const char* name, bool otherwise) {
   const auto given = take(name);
   if (!given || *given == "true" || *given == "false") return given ? *given == "true" : otherwise;
   refuse(std::string(name) + " expects true or false, not " + *given);
@@ -128,12 +128,12 @@ std::map<std::string, std::string> Step::settings() {
 }
 
 LabResult<> Step::end() {
-  if (!trouble_ && next_word_ < words_.size()) refuse("does not expect " + words_[next_word_]);
-  if (!trouble_ && !named_.empty()) {
+  if (!error_ && next_word_ < words_.size()) refuse("does not expect " + words_[next_word_]);
+  if (!error_ && !named_.empty()) {
     refuse("there is no " + named_.begin()->first + " here" +
            (known_.empty() ? std::string() : "; it knows " + listed(known_)));
   }
-  if (trouble_) return Failure(*trouble_);
+  if (error_) return Failure(*error_);
   return {};
 }
 

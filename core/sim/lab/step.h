@@ -1,4 +1,4 @@
-// One line of what a person asks of a simulation: a verb, words, and named values.
+// One line of input to a simulation: a command, positional words, and named values.
 //
 //   writer orders acks=all every_ms=1
 //
@@ -34,16 +34,16 @@ class Step {
   explicit Step(std::string_view line);
 
   [[nodiscard]] const std::string& line() const { return line_; }
-  [[nodiscard]] const std::string& verb() const { return verb_; }
+  [[nodiscard]] const std::string& command() const { return command_; }
   // The next word that has no name. `what` tells a person what is missing.
   std::string word(const char* what);
   std::optional<std::string> word_if_any();
   // The same word that the next call returns; empty if there is none.
   [[nodiscard]] std::string next_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
   // Named values, or `otherwise` if they are not given.
-  int64_t whole(const char* name, int64_t otherwise, int64_t least, int64_t most = INT64_MAX);
+  int64_t integer(const char* name, int64_t otherwise, int64_t least, int64_t most = INT64_MAX);
   Duration ms(const char* name, Duration otherwise);
-  bool yes(const char* name, bool otherwise);
+  bool boolean(const char* name, bool otherwise);
   // One of these texts.
   std::string choice(const char* name, const std::vector<std::string>& choices);
   std::string text(const char* name, std::string otherwise);
@@ -51,7 +51,7 @@ class Step {
   std::map<std::string, std::string> settings();
 
   void refuse(std::string why, ErrorCode code = ErrorCode::invalid_argument);
-  [[nodiscard]] bool is_refused() const { return trouble_.has_value(); }
+  [[nodiscard]] bool is_refused() const { return error_.has_value(); }
   // Everything must have been asked for by now.
   LabResult<> end();
 
@@ -64,12 +64,12 @@ class Step {
   std::optional<std::string> take(const char* name);
 
   const std::string line_;
-  std::string verb_;
+  std::string command_;
   std::vector<std::string> words_;
   size_t next_word_ = 0;
   std::map<std::string, std::string> named_;
   std::vector<std::string> known_;  // names that were asked for
-  std::optional<LabError> trouble_;
+  std::optional<LabError> error_;
 };
 
 std::string capitalized(std::string text);

@@ -64,11 +64,11 @@ std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartit
 
 Table table_of(const std::vector<StoredRecord>& records) {
   using Kind = Table::Kind;
-  Table table({{"offset", Kind::whole},
+  Table table({{"offset", Kind::integer},
                {"kind", Kind::text},
                {"record", Kind::text},
-               {"producer", Kind::whole},
-               {"producer_epoch", Kind::whole},
+               {"producer", Kind::integer},
+               {"producer_epoch", Kind::integer},
                {"state", Kind::text}});
   for (const StoredRecord& one : records) {
     const bool has_producer = one.producer != kNoProducer;

@@ -3,8 +3,8 @@
 namespace ottla::sim {
 
 void Table::put(Column& column, int64_t value, bool is_set) {
-  OTTLA_ASSERT(column.kind == Kind::whole);
-  column.wholes.push_back(value);
+  OTTLA_ASSERT(column.kind == Kind::integer);
+  column.integers.push_back(value);
   column.is_set.push_back(is_set ? 1 : 0);
 }
 
@@ -15,8 +15,8 @@ void Table::put(Column& column, double value, bool is_set) {
 }
 
 void Table::put(Column& column, bool value, bool is_set) {
-  OTTLA_ASSERT(column.kind == Kind::yes_no);
-  column.yes_nos.push_back(value ? 1 : 0);
+  OTTLA_ASSERT(column.kind == Kind::boolean);
+  column.booleans.push_back(value ? 1 : 0);
   column.is_set.push_back(is_set ? 1 : 0);
 }
 

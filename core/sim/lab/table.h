@@ -1,6 +1,6 @@
-// A table of answers: named columns, each with values of one kind, some of which may be missing.
+// The result of a query: named columns, each with values of one kind, some of which may be missing.
 //
-//   Table table({{"ms", Table::Kind::decimal}, {"node", Table::Kind::whole}, {"role", Table::Kind::text}});
+//   Table table({{"ms", Table::Kind::decimal}, {"node", Table::Kind::integer}, {"role", Table::Kind::text}});
 //   table.add(ms_of(now), node, role);
 #pragma once
 
@@ -18,15 +18,15 @@ namespace ottla::sim {
 
 class Table {
  public:
-  enum class Kind : uint8_t { whole, decimal, text, yes_no };
+  enum class Kind : uint8_t { integer, decimal, text, boolean };
   struct Column {
     const char* name;  // a literal
     Kind kind;
     std::vector<uint8_t> is_set{};  // for each row
     // Only one of these is in use. A row without a value has some value there.
-    std::vector<int64_t> wholes{};
+    std::vector<int64_t> integers{};
     std::vector<double> decimals{};
-    std::vector<uint8_t> yes_nos{};
+    std::vector<uint8_t> booleans{};
     std::string text{};  // of all rows, each up to its bound
     std::vector<int64_t> bounds{0};
   };

@@ -20,28 +20,28 @@ const PartitionImage* TopicHistory::find() const {
   return topic == nullptr ? nullptr : topic->find(partition_.partition);
 }
 
-void TopicHistory::tell(const PartitionImage& image) const {
+void TopicHistory::trace_change(const PartitionImage& image) const {
   std::vector<std::string> in_sync;
   for (const BrokerId node : image.isr()) in_sync.push_back(std::to_string(node.value()));
   const std::string leader =
       image.leader == kNoBroker ? "has no leader" : "is led by node " + std::to_string(image.leader.value());
-  world_.world().trace().tell(partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) +
-                                                     "; in sync: " + listed(in_sync));
+  world_.world().trace().record(partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) +
+                                                       "; ISR: " + listed(in_sync));
 }
 
-void TopicHistory::look(BrokerId node) {
+void TopicHistory::sample(BrokerId node) {
   if (!world_.has_begun()) return;
-  if (world_.image() != image_) return look_at_all();
+  if (world_.image() != image_) return sample_all();
   note(node);
 }
 
-void TopicHistory::look_at_all() {
+void TopicHistory::sample_all() {
   if (!world_.has_begun()) return;
   const PartitionImage* before = find();
   const int32_t known = before == nullptr ? -1 : before->partition_epoch;
   const ImagePtr kept = std::exchange(image_, world_.image());
   const PartitionImage* now = find();
-  if (world_.world().trace().on() && now != nullptr && now->partition_epoch != known) tell(*now);
+  if (world_.world().trace().on() && now != nullptr && now->partition_epoch != known) trace_change(*now);
   for (size_t i = 1; i <= world_.node_count(); ++i) note(BrokerId(static_cast<int32_t>(i)));
 }
 
@@ -81,15 +81,15 @@ void TopicHistory::add(Table& table, const Row& row) {
 Table TopicHistory::table() const {
   using Kind = Table::Kind;
   Table table({{"ms", Kind::decimal},
-               {"node", Kind::whole},
-               {"alive", Kind::yes_no},
+               {"node", Kind::integer},
+               {"alive", Kind::boolean},
                {"role", Kind::text},
-               {"epoch", Kind::whole},
-               {"log_start", Kind::whole},
-               {"log_end", Kind::whole},
-               {"synced_end", Kind::whole},
-               {"high_watermark", Kind::whole},
-               {"in_sync", Kind::yes_no}});
+               {"epoch", Kind::integer},
+               {"log_start", Kind::integer},
+               {"log_end", Kind::integer},
+               {"synced_end", Kind::integer},
+               {"high_watermark", Kind::integer},
+               {"in_sync", Kind::boolean}});
   for (const Row& row : rows_) add(table, row);
   for (const auto& [node, state] : last_) add(table, {world_.now(), node, state});
   return table;

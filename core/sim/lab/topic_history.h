@@ -1,4 +1,4 @@
-// What each node had of a partition, and what it took itself for, from the beginning until now.
+// What each node had of a partition, and which role it had in its own view, from the beginning until now.
 #pragma once
 
 #include <map>
@@ -14,9 +14,9 @@ class TopicHistory {
   TopicHistory(LabWorld& world, TopicPartition partition) : world_(world), partition_(std::move(partition)) {}
 
   [[nodiscard]] const TopicPartition& partition() const { return partition_; }
-  // Looks at the node, and at the others too if the metadata have changed. A row is kept if it differs from the last.
-  void look(BrokerId node);
-  void look_at_all();
+  // Samples the node, and the others too if the metadata have changed. A row is kept if it differs from the last.
+  void sample(BrokerId node);
+  void sample_all();
   // A row for each change, and one from now for each node.
   [[nodiscard]] Table table() const;
 
@@ -42,7 +42,7 @@ class TopicHistory {
   static void add(Table& table, const Row& row);
   void note(BrokerId node);
   [[nodiscard]] const PartitionImage* find() const;  // null: it is not there any more
-  void tell(const PartitionImage& image) const;
+  void trace_change(const PartitionImage& image) const;
 
   LabWorld& world_;
   const TopicPartition partition_;

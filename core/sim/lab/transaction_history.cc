@@ -25,7 +25,7 @@ TransactionPtr TransactionHistory::find() const {
   return found == nullptr ? nullptr : *found;
 }
 
-void TransactionHistory::look() {
+void TransactionHistory::sample() {
   const TopicImage* topic = world_.has_begun() ? world_.image()->find_topic(target_) : nullptr;
   const TransactionPtr transaction = topic == nullptr ? nullptr : find();
   if (transaction == nullptr) return;
@@ -61,29 +61,29 @@ Table TransactionHistory::table() const {
   Table table({{"ms", Kind::decimal},
                {"state", Kind::text},
                {"topic", Kind::text},
-               {"partition", Kind::whole},
-               {"first_offset", Kind::whole},
-               {"log_end", Kind::whole},
-               {"high_watermark", Kind::whole},
-               {"stable_end", Kind::whole}});
+               {"partition", Kind::integer},
+               {"first_offset", Kind::integer},
+               {"log_end", Kind::integer},
+               {"high_watermark", Kind::integer},
+               {"stable_end", Kind::integer}});
   for (const Row& row : rows_) add(table, row);
   for (const auto& [partition, state] : last_) add(table, {world_.now(), partition, state});
   return table;
 }
 
 std::string TransactionHistory::explain() {
-  look();
+  sample();
   const TransactionPtr transaction = find();
   if (transaction == nullptr) return id_ + " has had no transaction yet.";
-  std::string said = "The transaction of " + id_ + " is " + text(transaction->status) + ".";
-  if (transaction->status == TransactionStatus::empty) said = id_ + " has begun no transaction yet.";
+  std::string explanation = "The transaction of " + id_ + " is " + text(transaction->status) + ".";
+  if (transaction->status == TransactionStatus::empty) explanation = id_ + " has begun no transaction yet.";
   for (const auto& [partition, state] : last_) {
     if (state.first < Offset(0)) continue;
-    said += " In " + TopicPartition{target_, partition}.text() + " it begins at " +
-            std::to_string(state.first.value()) + ", so readers of committed records stop at " +
-            std::to_string(state.stable_end.value()) + " (the last stable offset).";
+    explanation += " In " + TopicPartition{target_, partition}.text() + " it begins at " +
+                   std::to_string(state.first.value()) + ", so read_committed consumers stop at " +
+                   std::to_string(state.stable_end.value()) + " (the last stable offset).";
   }
-  return said;
+  return explanation;
 }
 
 }  // namespace ottla::sim

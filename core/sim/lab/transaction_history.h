@@ -1,5 +1,5 @@
-// The transactions of one producer, from the beginning until now: what their coordinator says, and what that means in
-// each partition.
+// The transactions of one producer, from the beginning until now: their state at the coordinator, and what that means
+// in each partition.
 #pragma once
 
 #include <map>
@@ -18,8 +18,8 @@ class TransactionHistory {
       : world_(world), id_(std::move(id)), target_(std::move(target)) {}
 
   [[nodiscard]] const std::string& id() const { return id_; }
-  // Looks at everything. A row is kept if it differs from the last one.
-  void look();
+  // Samples the current state. A row is kept if it differs from the last one.
+  void sample();
   // A row for each change, and one from now for each partition.
   [[nodiscard]] Table table() const;
   [[nodiscard]] std::string explain();

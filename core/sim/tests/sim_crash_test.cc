@@ -1,4 +1,4 @@
-// Tests what a crash of the simulated disk leaves: everything that was promised, and of the rest every result that a
+// Tests what a crash of the simulated disk leaves: everything that was synced, and of the rest every result that a
 // real disk may leave.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
@@ -39,13 +39,13 @@ std::string names(SimDisk& disk, std::string_view path = "") {
 }
 std::string page_of(char c) { return std::string(kPageSize, c); }
 
-// Runs `story` and a crash for many seeds, and counts the outcomes.
-template <class Story>
-std::map<std::string, int> outcomes(Story&& story) {
+// Runs `scenario` and a crash for many seeds, and counts the outcomes.
+template <class Scenario>
+std::map<std::string, int> outcomes(Scenario&& scenario) {
   std::map<std::string, int> seen;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SimDisk disk(seed, {.write_back_per_mille = 0});
-    ++seen[story(disk)];
+    ++seen[scenario(disk)];
   }
   return seen;
 }

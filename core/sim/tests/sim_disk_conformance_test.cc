@@ -4,13 +4,13 @@
 namespace ottla::sim {
 namespace {
 
-// Once without troubles, and once with those that no caller may notice.
-struct CalmDisk {
+// Once without irregularities, and once with those that no caller may notice.
+struct QuietDisk {
   Disk& disk() { return disk_; }
   SimDisk disk_{1, {.would_block_per_mille = 0, .write_back_per_mille = 0}};
 };
 
-struct RestlessDisk {
+struct NoisyDisk {
   Disk& disk() { return disk_; }
   SimDisk disk_{2, {.would_block_per_mille = 300, .write_back_per_mille = 500, .history_max = 8}};
 };
@@ -19,5 +19,5 @@ struct RestlessDisk {
 }  // namespace ottla::sim
 
 namespace ottla {
-OTTLA_TEST_DISK_CONFORMANCE(SimDisk, sim::CalmDisk, sim::RestlessDisk);
+OTTLA_TEST_DISK_CONFORMANCE(SimDisk, sim::QuietDisk, sim::NoisyDisk);
 }  // namespace ottla

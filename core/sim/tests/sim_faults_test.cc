@@ -185,7 +185,7 @@ TEST(FailedSyncAll, does_not_touch_files_that_were_synced_before) {
   EXPECT_IO_OK(file->sync());
 }
 
-TEST(FullDisk, takes_what_fits_and_has_room_again_after_a_deletion) {
+TEST(FullDisk, takes_what_fits_and_has_space_again_after_a_deletion) {
   SimDisk disk(1, {.capacity = 10});
   FilePtr other = create(disk, "b", "1234");
   const FilePtr file = create(disk, "a", "abc");
@@ -269,7 +269,7 @@ TEST(Damage, is_repaired_when_the_page_is_written_again) {
   EXPECT_EQ(content(disk, "a"), "abcd");
 }
 
-TEST(Cache, answers_would_block_for_dropped_pages_until_they_are_read) {
+TEST(Cache, returns_would_block_for_dropped_pages_until_they_are_read) {
   SimDisk disk(1);
   const FilePtr file = create(disk, "a", "abc");
   std::array<uint8_t, 3> out{};

@@ -13,23 +13,23 @@
 namespace ottla::sim {
 namespace {
 
-// Several lives of a log on one disk, each ended by a crash, with what a user of the log knows.
+// Several incarnations of a log on one disk, each ended by a crash, with what a user of the log knows.
 class Trial {
  public:
   Trial(uint64_t seed, ToyBug bug) : prng_(seed), disk_(prng_.next()), bug_(bug) {}
 
-  // Returns the first broken promise, or nothing.
+  // Returns the first violated invariant, or nothing.
   std::string run() {
-    for (int life = 0; life < 5; ++life) {
-      if (std::string broken = live(); !broken.empty()) return broken + "\n" + disk_.history();
+    for (int incarnation = 0; incarnation < 5; ++incarnation) {
+      if (std::string violation = run_incarnation(); !violation.empty()) return violation + "\n" + disk_.history();
       disk_.crash();
     }
-    return live();
+    return run_incarnation();
   }
   [[nodiscard]] uint64_t trace_hash() const { return disk_.trace_hash(); }
 
  private:
-  std::string live() {
+  std::string run_incarnation() {
     disk_.faults().clear();
     hits_seen_ = disk_.faults().hit_count();
     ToyLog log(disk_, bug_);
@@ -38,7 +38,7 @@ class Trial {
     if (prng_.chance(1, 4)) disk_.faults().add({.operation = IoOperation::sync, .nth = 1 + prng_.below(8)});
     const auto recovered = log.recover();
     if (!recovered.ok()) return is_injected() ? "" : "recovery fails: " + describe(recovered.error(), "log");
-    if (std::string broken = check(*recovered); !broken.empty()) return broken;
+    if (std::string violation = check(*recovered); !violation.empty()) return violation;
     for (int i = 0; i < 30; ++i) {
       if (!act(log)) return is_injected() ? "" : "an operation fails";
     }
@@ -97,8 +97,8 @@ class Trial {
 
 TEST(ToyLog, loses_nothing_in_5000_seeds_when_it_is_correct) {
   for (uint64_t seed = 1; seed <= 5'000; ++seed) {
-    const std::string broken = Trial(seed, ToyBug::none).run();
-    ASSERT_EQ(broken, "") << "seed " << seed;
+    const std::string violation = Trial(seed, ToyBug::none).run();
+    ASSERT_EQ(violation, "") << "seed " << seed;
   }
 }
 
@@ -115,25 +115,25 @@ TEST(ToyLog, does_the_same_to_the_last_byte_for_the_same_seed) {
   }
 }
 
-// The bug must be noticed within this many seeds. Each has six lives of at most thirty operations.
-struct Planted {
+// The bug must be noticed within this many seeds. Each has six incarnations of at most thirty operations.
+struct ToyMutant {
   const char* name;
   ToyBug bug;
   uint64_t seeds_max;
 };
 
-class PlantedBug : public testing::TestWithParam<Planted> {};
+class ToyLogMutant : public testing::TestWithParam<ToyMutant> {};
 
-TEST_P(PlantedBug, is_caught) {
+TEST_P(ToyLogMutant, is_caught) {
   uint64_t caught = 0;
   uint64_t first = 0;
   std::string how;
   for (uint64_t seed = 1; seed <= GetParam().seeds_max; ++seed) {
-    const std::string broken = Trial(seed, GetParam().bug).run();
-    if (broken.empty()) continue;
+    const std::string violation = Trial(seed, GetParam().bug).run();
+    if (violation.empty()) continue;
     if (caught++ == 0) {
       first = seed;
-      how = broken.substr(0, broken.find('\n'));
+      how = violation.substr(0, violation.find('\n'));
     }
   }
   EXPECT_GT(caught, 0u) << GetParam().name;
@@ -143,16 +143,16 @@ TEST_P(PlantedBug, is_caught) {
 }
 
 INSTANTIATE_TEST_SUITE_P(
-    ToyLog, PlantedBug,
-    testing::Values(Planted{"acknowledge_before_sync", ToyBug::acknowledge_before_sync, 20},
-                    Planted{"create_without_directory_sync", ToyBug::create_without_directory_sync, 20},
-                    Planted{"rename_without_directory_sync", ToyBug::rename_without_directory_sync, 20},
-                    Planted{"rename_without_file_sync", ToyBug::rename_without_file_sync, 20},
-                    Planted{"no_checksum_on_the_tail", ToyBug::no_checksum_on_the_tail, 200},
-                    Planted{"torn_tail_kept", ToyBug::torn_tail_kept, 50},
-                    Planted{"truncate_without_sync", ToyBug::truncate_without_sync, 4'000},
-                    Planted{"believe_the_cache_after_failure", ToyBug::believe_the_cache_after_failure, 50}),
-    [](const testing::TestParamInfo<Planted>& planted) { return std::string(planted.param.name); });
+    ToyLog, ToyLogMutant,
+    testing::Values(ToyMutant{"acknowledge_before_sync", ToyBug::acknowledge_before_sync, 20},
+                    ToyMutant{"create_without_directory_sync", ToyBug::create_without_directory_sync, 20},
+                    ToyMutant{"rename_without_directory_sync", ToyBug::rename_without_directory_sync, 20},
+                    ToyMutant{"rename_without_file_sync", ToyBug::rename_without_file_sync, 20},
+                    ToyMutant{"no_checksum_on_the_tail", ToyBug::no_checksum_on_the_tail, 200},
+                    ToyMutant{"torn_tail_kept", ToyBug::torn_tail_kept, 50},
+                    ToyMutant{"truncate_without_sync", ToyBug::truncate_without_sync, 4'000},
+                    ToyMutant{"trust_the_cache_after_failure", ToyBug::trust_the_cache_after_failure, 50}),
+    [](const testing::TestParamInfo<ToyMutant>& mutant) { return std::string(mutant.param.name); });
 
 }  // namespace
 }  // namespace ottla::sim

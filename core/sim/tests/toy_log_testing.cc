@@ -33,7 +33,7 @@ std::optional<ToyRecord> parse(BytesView bytes, bool checked) {
 
 IoResult<> ToyLog::sync_tail() {
   const auto synced = tail_->sync();
-  if (!synced.ok() && bug_ == ToyBug::believe_the_cache_after_failure) return tail_->sync();
+  if (!synced.ok() && bug_ == ToyBug::trust_the_cache_after_failure) return tail_->sync();
   return synced;
 }
 
@@ -125,8 +125,8 @@ IoResult<> ToyLog::recover_file(const WalFile& file, Recovered& found) {
     return {};
   }
   OTTLA_TRY_DONE(tail_->truncate(end_));
-  // Otherwise a crash after the next append could undo the cut. Whole old records that lay behind the torn one would
-  // then follow the new record, as if they belonged there.
+  // Otherwise a crash after the next append could undo the truncation. Whole old records that lay behind the torn one
+  // would then follow the new record, as if they belonged there.
   if (bug_ == ToyBug::truncate_without_sync) return {};
   return tail_->sync();
 }

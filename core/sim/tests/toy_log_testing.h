@@ -18,13 +18,13 @@ namespace ottla::sim {
 enum class ToyBug : uint8_t {
   none,
   acknowledge_before_sync,
-  create_without_directory_sync,    // the name of a new file is not durable
-  rename_without_directory_sync,    // the new manifest's name is not durable when the oldest file is unlinked
-  rename_without_file_sync,         // the new manifest's bytes are not durable when it gets its name
-  no_checksum_on_the_tail,          // recovery trusts the size of the last record
-  torn_tail_kept,                   // recovery appends behind a torn record
-  truncate_without_sync,            // a tail that was cut off may come back behind newer records
-  believe_the_cache_after_failure,  // after a failed sync the log syncs again, and trusts that
+  create_without_directory_sync,  // the name of a new file is not durable
+  rename_without_directory_sync,  // the new manifest's name is not durable when the oldest file is unlinked
+  rename_without_file_sync,       // the new manifest's bytes are not durable when it gets its name
+  no_checksum_on_the_tail,        // recovery trusts the size of the last record
+  torn_tail_kept,                 // recovery appends behind a torn record
+  truncate_without_sync,          // a truncated tail may come back behind newer records
+  trust_the_cache_after_failure,  // after a failed sync the log syncs again, and trusts that
 };
 
 class ToyLog {

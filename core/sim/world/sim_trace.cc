@@ -9,7 +9,7 @@
 namespace ottla::sim {
 namespace {
 
-constexpr size_t kLongest = 200;  // longer messages are cut
+constexpr size_t kLongest = 200;  // longer messages are truncated
 constexpr size_t kTimeWidth = 12;
 constexpr size_t kNameWidth = 26;
 
@@ -22,7 +22,7 @@ std::string json_of(const wire::Message& message, const void* structure, wire::V
 
 }  // namespace
 
-// A client knows the nodes of its first list by negative numbers.
+// A client knows its bootstrap servers by negative numbers.
 std::string SimTrace::name(BrokerId node) {
   return node > kNoBroker ? "node " + std::to_string(node.value()) : std::string("some node");
 }
@@ -40,28 +40,28 @@ std::string text_of(const TraceLine& line) {
   return text.append(" ").append(line.what);
 }
 
-void SimTrace::tell(std::string_view who, std::string_view what) const {
+void SimTrace::record(std::string_view who, std::string_view what) const {
   if (on()) print_({clock_.now(), who, what.substr(0, kLongest)});
 }
 
-void SimTrace::asked(const std::string& client, BrokerId node, const wire::Message& message, const void* request,
-                     wire::Version version) const {
-  tell(client + " > " + name(node), wire::find_api(message.key)->name + (" " + json_of(message, request, version)));
+void SimTrace::record_request(const std::string& client, BrokerId node, const wire::Message& message,
+                              const void* request, wire::Version version) const {
+  record(client + " > " + name(node), wire::find_api(message.key)->name + (" " + json_of(message, request, version)));
 }
 
-void SimTrace::answered(const std::string& client, BrokerId node, const ClientResponse& answer) const {
-  const wire::ApiRow* api = wire::find_api(answer.api_key);
+void SimTrace::record_response(const std::string& client, BrokerId node, const ClientResponse& response) const {
+  const wire::ApiRow* api = wire::find_api(response.api_key);
   std::string what = api->name + std::string(" ");
   wire::Arena arena;
   const wire::Message& message = api->response();
   void* structure = arena.take(message.schema->size);
   message.schema->set_defaults(structure);
-  if (answer.error != ErrorCode::none) {
-    what += error_name(answer.error);
-  } else if (wire::decode(message, answer.body, answer.version, arena, structure).ok()) {
-    what += json_of(message, structure, answer.version);
+  if (response.error != ErrorCode::none) {
+    what += error_name(response.error);
+  } else if (wire::decode(message, response.body, response.version, arena, structure).ok()) {
+    what += json_of(message, structure, response.version);
   }
-  tell(client + " < " + name(node), what);
+  record(client + " < " + name(node), what);
 }
 
 }  // namespace ottla::sim

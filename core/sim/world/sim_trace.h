@@ -1,10 +1,10 @@
-// Tells a person what happens in a world, in one line an event: the time, who, and what.
+// The trace of a world, with one line for each event: the time, who, and what.
 //
 //     2.318406 node 2              is killed
 //     2.318702 node 1 > node 3     would you vote for me in epoch 4? my log ends at 71, in epoch 3
 //     2.319120 member-3 > node 3   OffsetCommit {"groupId":"g0",...
 //
-// Nothing is told, and nothing made up for it, unless somebody prints the lines.
+// No line is formatted unless there is a function that prints it.
 #pragma once
 
 #include <functional>
@@ -24,9 +24,9 @@ struct TraceLine {
   std::string_view who;
   std::string_view what;
 };
-// Whether it tells what somebody said to somebody else. Most lines do.
+// Whether the line is a message between two parties. Most lines are.
 bool is_message(const TraceLine& line);
-// As it stands above.
+// In the format shown above.
 std::string text_of(const TraceLine& line);
 using PrintLine = std::function<void(const TraceLine& line)>;
 
@@ -34,14 +34,14 @@ class SimTrace {
  public:
   SimTrace(const SimClock& clock, PrintLine print) : clock_(clock), print_(std::move(print)) {}
 
-  // Callers ask before they make a text.
+  // Callers check this before they format a line.
   [[nodiscard]] bool on() const { return print_ != nullptr; }
-  void tell(std::string_view who, std::string_view what) const;
-  void tell(BrokerId node, std::string_view what) const { tell(name(node), what); }
-  void tell(BrokerId from, BrokerId to, std::string_view what) const { tell(name(from) + " > " + name(to), what); }
-  void asked(const std::string& client, BrokerId node, const wire::Message& message, const void* request,
-             wire::Version version) const;
-  void answered(const std::string& client, BrokerId node, const ClientResponse& answer) const;
+  void record(std::string_view who, std::string_view what) const;
+  void record(BrokerId node, std::string_view what) const { record(name(node), what); }
+  void record(BrokerId from, BrokerId to, std::string_view what) const { record(name(from) + " > " + name(to), what); }
+  void record_request(const std::string& client, BrokerId node, const wire::Message& message, const void* request,
+                      wire::Version version) const;
+  void record_response(const std::string& client, BrokerId node, const ClientResponse& response) const;
 
   static std::string name(BrokerId node);
 

@@ -10,20 +10,20 @@ namespace ottla::sim {
 namespace {
 
 Client::Options options_of(const std::string& name, std::vector<ClientEndpoint> bootstrap, const SimTrace& trace,
-                           std::map<int16_t, SimClient::Asked>& asked) {
+                           std::map<int16_t, SimClient::RequestStats>& requests) {
   Client::Options options;
   options.network.bootstrap = std::move(bootstrap);
   options.network.connection.client_id = name;
   options.network.connection.request_timeout = Duration::from_s(15);
-  options.network.on_request = [&trace, &asked, name](BrokerId node, const wire::Message& message, const void* request,
-                                                      wire::Version version) {
-    ++asked[message.key].count;
-    asked[message.key].last = node;
-    if (trace.on()) trace.asked(name, node, message, request, version);
+  options.network.on_request = [&trace, &requests, name](BrokerId node, const wire::Message& message,
+                                                         const void* request, wire::Version version) {
+    ++requests[message.key].count;
+    requests[message.key].last = node;
+    if (trace.on()) trace.record_request(name, node, message, request, version);
   };
   if (!trace.on()) return options;
-  options.network.on_response = [&trace, name](BrokerId node, const ClientResponse& answer) {
-    trace.answered(name, node, answer);
+  options.network.on_response = [&trace, name](BrokerId node, const ClientResponse& response) {
+    trace.record_response(name, node, response);
   };
   return options;
 }
@@ -113,7 +113,10 @@ SimLinkPtr World::connect(const ClientEndpoint& to) {
 }
 
 SimClient::SimClient(World& world, uint64_t seed, const std::string& name, std::vector<ClientEndpoint> bootstrap)
-    : world_(world), name_(name), prng_(seed), client_(options_of(name, std::move(bootstrap), world.trace(), asked_)) {
+    : world_(world),
+      name_(name),
+      prng_(seed),
+      client_(options_of(name, std::move(bootstrap), world.trace(), requests_)) {
   client_.tick(world_.clock().now());  // its deadlines count from now
 }
 
@@ -125,20 +128,20 @@ SimClient::~SimClient() {
 
 void SimClient::changed() {
   if (turn_event_) return;
-  const Instant at = std::max(asleep_until_, world_.clock().now() + Duration::from_us(prng_.between(1, 50)));
+  const Instant at = std::max(paused_until_, world_.clock().now() + Duration::from_us(prng_.between(1, 50)));
   turn_event_ = world_.clock().at(at, [this] { turn(); });
 }
 
 void SimClient::pause(Duration duration) {
-  if (world_.trace().on()) world_.trace().tell(name_, "sleeps " + pause_text(duration));
-  asleep_until_ = world_.clock().now() + duration;
+  if (world_.trace().on()) world_.trace().record(name_, "is paused " + pause_text(duration));
+  paused_until_ = world_.clock().now() + duration;
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();
   changed();
 }
 
 void SimClient::resume() {
-  asleep_until_ = Instant();
+  paused_until_ = Instant();
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();
   changed();
@@ -153,14 +156,14 @@ void SimClient::drop_connections_to(const SimMachine& machine) {
   drop_connections([&](const Connection& connection) { return connection.to == address; });
 }
 
-// The network loses the connections. Neither side gets anything that was under way.
+// The network loses the connections. Neither side gets anything that was in flight.
 void SimClient::drop_connections(const std::function<bool(const Connection&)>& which) {
   connections_.remove_if([&](Connection& connection) {
     if (!which(connection)) return false;
-    if (world_.trace().on()) world_.trace().tell(name_, "loses its connection to " + connection.to.host);
+    if (world_.trace().on()) world_.trace().record(name_, "loses its connection to " + connection.to.host);
     connection.link->lost = true;
     connection.link->down.on_arrival = nullptr;
-    connection.link->up.on_room = nullptr;
+    connection.link->up.on_writable = nullptr;
     if (connection.link->up.on_arrival) connection.link->up.on_arrival();
     refused_.push_back(connection.id);
     return true;
@@ -177,7 +180,7 @@ void SimClient::connect(ClientConnectionId id, const ClientEndpoint& to) {
   connections_.push_back({id, link, to});
   ++connected_count_;
   link->down.on_arrival = [this] { changed(); };
-  link->up.on_room = [this] { changed(); };
+  link->up.on_writable = [this] { changed(); };
   connected_.push_back(id);
   changed();
 }
@@ -201,13 +204,13 @@ void SimClient::turn() {
     }
     const ClientConnectionId id = at->id;
     at->link->down.on_arrival = nullptr;
-    at->link->up.on_room = nullptr;
+    at->link->up.on_writable = nullptr;
     at->link->up.end();
     at = connections_.erase(at);
     client_.network().disconnected(id);
   }
-  // The bytes that came in may have finished something. The agent must hear of it now, because there may be no other
-  // turn.
+  // The bytes that came in may have finished something. The client's owner must be notified now, because there may be
+  // no other turn.
   client_.tick(world_.clock().now());
   if (on_turn) on_turn();
   client_.tick(world_.clock().now());
@@ -222,7 +225,7 @@ void SimClient::turn() {
     connections_.remove_if([&](Connection& connection) {
       if (connection.id != id) return false;
       connection.link->down.on_arrival = nullptr;
-      connection.link->up.on_room = nullptr;
+      connection.link->up.on_writable = nullptr;
       connection.link->up.end();
       return true;
     });

@@ -33,19 +33,19 @@ class SimClient {
   Client& client() { return client_; }
   void changed();
   std::function<void()> on_turn;
-  // The client sleeps: it reads nothing and sends nothing.
+  // Pauses the client: it reads nothing and sends nothing.
   void pause(Duration duration);
   void resume();            // before the time is up
   void drop_connections();  // all
   void drop_connections_to(const SimMachine& machine);
   [[nodiscard]] uint64_t connection_count() const { return connected_count_; }  // that it has ever had
-  struct Asked {
+  struct RequestStats {
     uint64_t count = 0;
-    BrokerId last = kNoBroker;  // who was asked last
+    BrokerId last = kNoBroker;  // the node that got the last one
   };
-  [[nodiscard]] Asked asked(int16_t api_key) const {
-    const auto found = asked_.find(api_key);
-    return found == asked_.end() ? Asked() : found->second;
+  [[nodiscard]] RequestStats requests(int16_t api_key) const {
+    const auto found = requests_.find(api_key);
+    return found == requests_.end() ? RequestStats() : found->second;
   }
 
  private:
@@ -63,7 +63,7 @@ class SimClient {
   World& world_;
   std::string name_;
   Prng prng_;
-  std::map<int16_t, Asked> asked_;  // by api key
+  std::map<int16_t, RequestStats> requests_;  // by api key
   Client client_;
   ClientEffects effects_;
   std::list<Connection> connections_;
@@ -72,15 +72,15 @@ class SimClient {
   uint64_t connected_count_ = 0;
   std::optional<EventId> turn_event_;
   EventId timer_{};
-  Instant asleep_until_;
+  Instant paused_until_;
 };
 
 struct WorldOptions {
   SimMachine::Options machine{};
   SimPipe::Options network{};  // between clients and machines
-  // Several found a cluster together, and all vote in its metadata quorum.
+  // Several machines bootstrap a cluster together, and all vote in its metadata quorum.
   size_t machine_count = 1;
-  PrintLine trace = nullptr;  // tells a person what happens
+  PrintLine trace = nullptr;  // gets one line for each event
 };
 
 class World {
@@ -100,7 +100,7 @@ class World {
   void set_network(const SimPipe::Options& network) { options_.network = network; }  // of connections to come
 
   SimClient& add_client(const std::string& name = "sim") { return add_client(name, addresses()); }
-  // It begins with these nodes, and learns of the others there.
+  // With these bootstrap servers.
   SimClient& add_client(const std::string& name, std::vector<ClientEndpoint> bootstrap);
   const std::list<SimClient>& clients() const { return clients_; }
   std::list<SimClient>& clients() { return clients_; }

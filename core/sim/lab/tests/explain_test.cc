@@ -1,4 +1,4 @@
-// Checks what a lab says against what its nodes have, in random states.
+// Checks a lab's explanations against what its nodes have, in random states.
 #include <regex>
 
 #include "core/sim/lab/tests/lab_testing.h"
@@ -25,12 +25,12 @@ class Explain : public LabTest {
     const auto& roles = column(history, "role");
     for (size_t i = 0; i < history.size(); ++i) {
       const auto from = static_cast<size_t>(roles.bounds[i]);
-      found[column(history, "node").wholes[i]] = {
-          .alive = column(history, "alive").yes_nos[i] != 0,
+      found[column(history, "node").integers[i]] = {
+          .alive = column(history, "alive").booleans[i] != 0,
           .role = roles.text.substr(from, static_cast<size_t>(roles.bounds[i + 1]) - from),
-          .end = column(history, is_persisted_ ? "synced_end" : "log_end").wholes[i],
-          .high_watermark = column(history, "high_watermark").wholes[i],
-          .in_sync = column(history, "in_sync").yes_nos[i] != 0};
+          .end = column(history, is_persisted_ ? "synced_end" : "log_end").integers[i],
+          .high_watermark = column(history, "high_watermark").integers[i],
+          .in_sync = column(history, "in_sync").booleans[i] != 0};
     }
     return found;
   }
@@ -46,19 +46,19 @@ class Explain : public LabTest {
   void disturb(Prng& prng) {
     const std::string node = std::to_string(prng.between(1, 3));
     const std::string other = std::to_string(prng.between(1, 3));
-    const char* const verbs[] = {"kill ", "power-cut ", "restart ", "restart ", "resume ", "pause "};
+    const char* const entries[] = {"kill ", "power-cut ", "restart ", "restart ", "resume ", "pause "};
     const std::string line =
-        prng.chance(1, 4) ? (prng.chance(1, 2) ? "cut " : "heal ") + node + " " + other : verbs[prng.below(6)] + node;
-    (void)lab_->act(line);  // some are refused
+        prng.chance(1, 4) ? (prng.chance(1, 2) ? "cut " : "heal ") + node + " " + other : entries[prng.below(6)] + node;
+    (void)lab_->execute(line);  // some are refused
   }
 
   bool is_persisted_ = false;
 
-  // Returns the kind of answer.
-  std::string check(const std::string& said) {
+  // Returns the kind of explanation.
+  std::string check(const std::string& explanation) {
     const auto all = nodes();
     std::smatch found;
-    if (std::regex_search(said, found, std::regex("^The high watermark stands at ([0-9]+)(.*)$"))) {
+    if (std::regex_search(explanation, found, std::regex("^The high watermark is at ([0-9]+)(.*)$"))) {
       const int64_t stands = std::stoll(found[1]);
       const std::string why = found[2];
       const auto leader =
@@ -77,7 +77,7 @@ class Explain : public LabTest {
       // Whoever is blamed has just that. Everybody else who is in sync has more.
       std::map<int64_t, int64_t> blamed;
       const std::regex blame(
-          "node ([0-9])(, which [^,]*,)? is in sync and (does not answer|(cannot say that it )?has ([0-9]+))");
+          "node ([0-9])(, which [^,]*,)? is in the ISR and (does not respond|(cannot report that it )?has ([0-9]+))");
       for (std::sregex_iterator at(why.begin(), why.end(), blame), end; at != end; ++at) {
         blamed[std::stoll((*at)[1])] = (*at)[5].matched ? std::stoll((*at)[5]) : -1;
       }
@@ -93,23 +93,23 @@ class Explain : public LabTest {
       }
       return blamed.empty() ? "about to rise" : "one lacks something";
     }
-    const std::set<int64_t> named = named_nodes(said);
-    if (said.find("has no leader") != std::string::npos) {
-      EXPECT_FALSE(lab_->act("leader orders").ok());
+    const std::set<int64_t> named = named_nodes(explanation);
+    if (explanation.find("has no leader") != std::string::npos) {
+      EXPECT_FALSE(lab_->execute("leader orders").ok());
       return "no leader";
     }
-    EXPECT_EQ(act("leader orders"), std::to_string(*named.begin()));
-    if (said.find("have not missed it yet") != std::string::npos) {
-      EXPECT_NE(act("state " + std::to_string(*named.begin())), "runs");
-      return "not missed";
+    EXPECT_EQ(execute("leader orders"), std::to_string(*named.begin()));
+    if (explanation.find("has not detected its failure yet") != std::string::npos) {
+      EXPECT_NE(execute("state " + std::to_string(*named.begin())), "running");
+      return "not detected";
     }
-    EXPECT_TRUE(said.ends_with("is about to begin."));
+    EXPECT_TRUE(explanation.ends_with("is about to begin."));
     EXPECT_NE(all.at(*named.begin()).role, "leader");
     return "about to begin";
   }
 };
 
-TEST_F(Explain, says_what_is_so_in_a_thousand_random_states) {
+TEST_F(Explain, matches_the_nodes_in_a_thousand_random_states) {
   std::map<std::string, int> kinds;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     Prng prng(seed);
@@ -118,14 +118,14 @@ TEST_F(Explain, says_what_is_so_in_a_thousand_random_states) {
           .node_count = 3,
           .settings = {{"min.insync.replicas", seed % 3 == 0 ? "2" : "1"},
                        {"ottla.default.durability", is_persisted_ ? "persisted" : "replicated"}}});
-    act("topic orders replication_factor=3");
-    act("writer orders every_ms=2");
+    execute("topic orders replication_factor=3");
+    execute("writer orders every_ms=2");
     for (int state = 0; state < kStates && !HasFailure(); ++state) {
       if (prng.chance(1, 2)) disturb(prng);
-      act("run " + Step::text_of(Duration::from_us(prng.between(0, prng.chance(1, 8) ? 1'000'000 : 5'000))));
-      const std::string said = act("explain orders");
-      SCOPED_TRACE("seed " + std::to_string(seed) + " at " + act("now") + " ms: " + said);
-      ++kinds[check(said)];
+      execute("run " + Step::text_of(Duration::from_us(prng.between(0, prng.chance(1, 8) ? 1'000'000 : 5'000))));
+      const std::string explanation = execute("explain orders");
+      SCOPED_TRACE("seed " + std::to_string(seed) + " at " + execute("now") + " ms: " + explanation);
+      ++kinds[check(explanation)];
     }
   }
   EXPECT_EQ(kinds.size(), 7U);

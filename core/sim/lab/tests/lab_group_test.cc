@@ -9,11 +9,11 @@ class LabGroup : public LabTest {
   // A topic with two partitions, a few orders in it, and a topic for invoices.
   void begin(uint64_t seed) {
     open({.seed = seed, .node_count = 3});
-    act("topic orders partitions=2");
-    act("topic invoices");
-    act("writer orders every_ms=5");
-    act("run 200");
-    act("stop writer-1");
+    execute("topic orders partitions=2");
+    execute("topic invoices");
+    execute("writer orders every_ms=5");
+    execute("run 200");
+    execute("stop writer-1");
   }
   size_t invoices() {
     size_t count = 0;
@@ -27,22 +27,22 @@ class LabGroup : public LabTest {
   }
 };
 
-TEST_F(LabGroup, shares_out_partitions_and_waits_for_the_session_of_a_dead_member) {
+TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_member) {
   begin(1);
-  act("reader orders group=billing");
-  act("run 1000");
-  act("reader orders group=billing");
-  act("run 1500");
-  const std::string both = act("explain group=billing");
+  execute("reader orders group=billing");
+  execute("run 1000");
+  execute("reader orders group=billing");
+  execute("run 1500");
+  const std::string both = execute("explain group=billing");
   EXPECT_NE(both.find("billing-1 reads"), std::string::npos) << both;
   EXPECT_NE(both.find("billing-2 reads"), std::string::npos) << both;
-  EXPECT_EQ(column(table("history group=billing"), "lag").wholes.back(), 0);
-  act("kill billing-1");
-  act("run 100");
-  const std::string one = act("explain group=billing");
-  EXPECT_NE(one.find("its session of 1000 ms is over"), std::string::npos) << one;
-  act("run 3000");
-  const std::string rest = act("explain group=billing");
+  EXPECT_EQ(column(table("history group=billing"), "lag").integers.back(), 0);
+  execute("kill billing-1");
+  execute("run 100");
+  const std::string one = execute("explain group=billing");
+  EXPECT_NE(one.find("its session of 1000 ms times out"), std::string::npos) << one;
+  execute("run 3000");
+  const std::string rest = execute("explain group=billing");
   EXPECT_EQ(rest.find("billing-1"), std::string::npos) << rest;
 }
 
@@ -50,42 +50,44 @@ TEST_F(LabGroup, makes_each_invoice_once_whenever_its_worker_dies) {
   for (const char* step : {"read", "write", "commit"}) {
     SCOPED_TRACE(step);
     begin(2);
-    act("worker orders invoices group=billing every_ms=20");
-    act("run 150");
-    act(std::string("kill billing-1 before=") + step);
-    act("run 1000");
-    act("restart billing-1");
-    act("run 6000");
-    EXPECT_EQ(invoices(), 40U) << act("explain transaction=billing-1") << "\n" << act("explain billing-1");
-    EXPECT_EQ(table("twice invoices").size(), 0U);
+    execute("worker orders invoices group=billing every_ms=20");
+    execute("run 150");
+    execute(std::string("kill billing-1 before=") + step);
+    execute("run 1000");
+    execute("restart billing-1");
+    execute("run 6000");
+    EXPECT_EQ(invoices(), 40U) << execute("explain transaction=billing-1") << "\n" << execute("explain billing-1");
+    EXPECT_EQ(table("duplicates invoices").size(), 0U);
   }
 }
 
 TEST_F(LabGroup, makes_some_invoices_twice_without_transactions) {
   begin(3);
-  act("worker orders invoices group=billing exactly_once=false every_ms=20");
-  act("run 150");
-  act("kill billing-1 before=commit");
-  act("run 1000");
-  act("restart billing-1");
-  act("run 6000");
-  EXPECT_GT(table("twice invoices").size(), 0U);
+  execute("worker orders invoices group=billing exactly_once=false every_ms=20");
+  execute("run 150");
+  execute("kill billing-1 before=commit");
+  execute("run 1000");
+  execute("restart billing-1");
+  execute("run 6000");
+  EXPECT_GT(table("duplicates invoices").size(), 0U);
 }
 
-TEST_F(LabGroup, refuses_a_worker_that_was_replaced_while_it_stood_still) {
+TEST_F(LabGroup, fences_a_worker_that_was_replaced_while_it_was_paused) {
   begin(4);
-  act("worker orders invoices group=billing every_ms=20");
-  const auto is_writing = [this] { return act("explain billing-1").find("is about to commit") != std::string::npos; };
-  for (int i = 0; i < 500 && !is_writing(); ++i) act("run 2");
-  act("pause billing-1");
-  act("restart billing-1");
-  act("run 3000");
-  EXPECT_EQ(act("refusal billing-1"), "");
-  act("resume billing-1");
-  act("run 3000");
-  EXPECT_NE(act("refusal billing-1"), "");
+  execute("worker orders invoices group=billing every_ms=20");
+  const auto is_writing = [this] {
+    return execute("explain billing-1").find("is about to commit") != std::string::npos;
+  };
+  for (int i = 0; i < 500 && !is_writing(); ++i) execute("run 2");
+  execute("pause billing-1");
+  execute("restart billing-1");
+  execute("run 3000");
+  EXPECT_EQ(execute("error billing-1"), "");
+  execute("resume billing-1");
+  execute("run 3000");
+  EXPECT_NE(execute("error billing-1"), "");
   EXPECT_EQ(invoices(), 40U);
-  EXPECT_EQ(table("twice invoices").size(), 0U);
+  EXPECT_EQ(table("duplicates invoices").size(), 0U);
 }
 
 }  // namespace

@@ -6,108 +6,109 @@ namespace {
 TEST_F(LabTest, keeps_every_acknowledged_record_when_a_leader_dies) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(seed);
-    act("run 60");
-    const std::string old = act("leader orders");
-    act("kill " + old);
-    act("run 200");
-    EXPECT_NE(act("leader orders"), old) << "seed " << seed;
+    execute("run 60");
+    const std::string old = execute("leader orders");
+    execute("kill " + old);
+    execute("run 200");
+    EXPECT_NE(execute("leader orders"), old) << "seed " << seed;
     EXPECT_EQ(table("lost").size(), 0U) << "seed " << seed;
-    EXPECT_EQ(table("twice").size(), 0U) << "seed " << seed;
+    EXPECT_EQ(table("duplicates").size(), 0U) << "seed " << seed;
     const Table deliveries = table("deliveries writer-1");
     EXPECT_GT(deliveries.size(), 200U);
     EXPECT_GT(counted(deliveries, "offset"), 100U) << "seed " << seed;
-    act("restart " + old);
-    act("stop writer-1");
-    act("run 300");
-    EXPECT_NE(act("explain writer-1").find("waits for nothing"), std::string::npos) << act("explain writer-1");
+    execute("restart " + old);
+    execute("stop writer-1");
+    execute("run 300");
+    EXPECT_NE(execute("explain writer-1").find("waits for nothing"), std::string::npos) << execute("explain writer-1");
   }
 }
 
-// A leader whose link has failed goes on writing for those who wait for it alone. The others elect another one.
-TEST_F(LabTest, shows_what_a_writer_loses_that_waits_for_the_leader_alone) {
+// A leader whose link has failed goes on writing for producers with acks=1. The others elect another one.
+TEST_F(LabTest, shows_what_a_writer_loses_with_acks_1) {
   size_t lost = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     begin(seed, "acks=1");
-    act("run 60");
-    const std::string leader = act("leader orders");
+    execute("run 60");
+    const std::string leader = execute("leader orders");
     for (const char* other : {"1", "2", "3"}) {
-      if (leader != other) act("cut " + leader + " " + other);
+      if (leader != other) execute("cut " + leader + " " + other);
     }
-    act("run 50");
-    act("kill " + leader);
-    act("run 2500");
+    execute("run 50");
+    execute("kill " + leader);
+    execute("run 2500");
     lost += table("lost orders").size();
   }
   EXPECT_GT(lost, 5 * 30U);
 }
 
-TEST_F(LabTest, is_a_function_of_its_seed_and_steps_whatever_was_asked) {
-  const auto run_workload = [this](bool asks) {
+TEST_F(LabTest, is_a_function_of_its_seed_and_steps_regardless_of_queries) {
+  const auto simulate = [this](bool with_queries) {
     begin(11);
-    std::string answers;
+
     for (const char* step : {"run 30", "kill 2", "run 40.5", "restart 2", "cut 1 3", "run 100", "heal 1 3", "run 20"}) {
-      act(step);
-      if (!asks) continue;
-      for (const char* question : {"lost", "twice", "log orders", "history orders"}) (void)table(question);
-      for (const char* question : {"explain orders", "explain writer-1", "now"}) (void)act(question);
+      execute(step);
+      if (!with_queries) continue;
+      for (const char* query : {"lost", "duplicates", "log orders", "history orders"}) (void)table(query);
+      for (const char* query : {"explain orders", "explain writer-1", "now"}) (void)execute(query);
     }
     return text(table("history orders")) + text(table("deliveries writer-1")) + text(table("log orders"));
   };
-  const std::string once = run_workload(false);
-  EXPECT_EQ(once, run_workload(false));
-  EXPECT_EQ(once, run_workload(true));
+  const std::string once = simulate(false);
+  EXPECT_EQ(once, simulate(false));
+  EXPECT_EQ(once, simulate(true));
 }
 
 TEST_F(LabTest, goes_back_to_any_moment) {
   begin(3);
-  act("run 60");
+  execute("run 60");
   const std::string at_60 = text(table("history orders"));
-  act("kill 1");
-  act("run 100");
-  act("topic late partitions=2");
-  act("restart 1");
-  act("run 50");
-  const std::string at_the_end = text(table("history orders")) + act("now");
+  execute("kill 1");
+  execute("run 100");
+  execute("topic late partitions=2");
+  execute("restart 1");
+  execute("run 50");
+  const std::string at_the_end = text(table("history orders")) + execute("now");
   const auto at = [&](const char* ms) {
     auto then = lab_->rewind(*Step::parse_ms(ms));
     EXPECT_TRUE(then.ok());
     return std::move(then).value();
   };
   EXPECT_EQ(text(*at("60")->table("history orders")), at_60);
-  const auto again = at(act("now").c_str());
-  EXPECT_EQ(text(*again->table("history orders")) + *again->act("now"), at_the_end);
+  const auto again = at(execute("now").c_str());
+  EXPECT_EQ(text(*again->table("history orders")) + *again->execute("now"), at_the_end);
   // In the middle of a step that takes time.
   const auto middle = at("160.5");
-  EXPECT_EQ(*middle->act("now"), "160.5");
-  EXPECT_TRUE(middle->act("run 100").ok());
-  EXPECT_EQ(*at("0")->act("now"), "0");
+  EXPECT_EQ(*middle->execute("now"), "160.5");
+  EXPECT_TRUE(middle->execute("run 100").ok());
+  EXPECT_EQ(*at("0")->execute("now"), "0");
 }
 
-TEST_F(LabTest, says_what_would_be_right) {
+TEST_F(LabTest, explains_an_invalid_command) {
   begin(1);
-  act("run 5");
-  const auto refusal = [this](std::string_view line) {
-    const auto done = lab_->act(line);
-    const auto told = lab_->table(line);
-    EXPECT_FALSE(done.ok() || told.ok()) << line;
+  execute("run 5");
+  const auto error_of = [this](std::string_view line) {
+    const auto done = lab_->execute(line);
+    const auto result = lab_->table(line);
+    EXPECT_FALSE(done.ok() || result.ok()) << line;
     return done.error().text;
   };
-  EXPECT_EQ(refusal("kill 4"), "kill: there is no node 4; the nodes are 1 to 3");
-  EXPECT_EQ(refusal("kill"), "kill: expects the number of a node");
-  EXPECT_EQ(refusal("restart 1"), "node 1 runs already");
-  EXPECT_EQ(refusal("cut 1 1"), "cut: expects two nodes, not node 1 twice");
-  EXPECT_EQ(refusal("run -5"), "run: expects milliseconds from 0 on, with up to three digits behind the point, not -5");
-  EXPECT_EQ(refusal("explain tea"), "explain: there is no topic tea; there is orders");
-  EXPECT_EQ(refusal("explain orders partition=1"), "explain: topic orders has no partition 1; the last one is 0");
-  EXPECT_EQ(refusal("writer orders acks=2"), "writer: acks expects all, 1 or 0, not 2");
-  EXPECT_EQ(refusal("writer orders ack=1").substr(0, 42), "writer: there is no ack here; it knows eve");
-  EXPECT_EQ(refusal("writer orders acks=1 idempotent=true"), "writer: idempotent=true needs acks=all");
-  EXPECT_EQ(refusal("stop writer-2"), "stop: there is no writer writer-2; there is writer-1");
-  EXPECT_EQ(refusal("jump 5").substr(0, 33), "there is no \"jump\" here; there is");
-  EXPECT_EQ(refusal("topic orders"), "Topic 'orders' already exists.");
+  EXPECT_EQ(error_of("kill 4"), "kill: there is no node 4; the nodes are 1 to 3");
+  EXPECT_EQ(error_of("kill"), "kill: expects the number of a node");
+  EXPECT_EQ(error_of("restart 1"), "node 1 runs already");
+  EXPECT_EQ(error_of("cut 1 1"), "cut: expects two nodes, not node 1 twice");
+  EXPECT_EQ(error_of("run -5"),
+            "run: expects milliseconds from 0 on, with up to three digits behind the point, not -5");
+  EXPECT_EQ(error_of("explain tea"), "explain: there is no topic tea; there is orders");
+  EXPECT_EQ(error_of("explain orders partition=1"), "explain: topic orders has no partition 1; the last one is 0");
+  EXPECT_EQ(error_of("writer orders acks=2"), "writer: acks expects all, 1 or 0, not 2");
+  EXPECT_EQ(error_of("writer orders ack=1").substr(0, 42), "writer: there is no ack here; it knows eve");
+  EXPECT_EQ(error_of("writer orders acks=1 idempotent=true"), "writer: idempotent=true needs acks=all");
+  EXPECT_EQ(error_of("stop writer-2"), "stop: there is no writer writer-2; there is writer-1");
+  EXPECT_EQ(error_of("jump 5").substr(0, 33), "there is no \"jump\" here; there is");
+  EXPECT_EQ(error_of("topic orders"), "Topic 'orders' already exists.");
   const auto later = lab_->rewind(Duration::from_s(9));
   ASSERT_FALSE(later.ok());
-  EXPECT_EQ(later.error().text.substr(0, 46), "only time that has passed comes back: from 0 t");
+  EXPECT_EQ(later.error().text.substr(0, 51), "a simulation can only rewind to the past: from 0 to");
   EXPECT_FALSE(Lab::open({.node_count = 0}).ok());
   EXPECT_FALSE(Lab::open({.settings = {{"log.retention.hour", "1"}}}).ok());
 }

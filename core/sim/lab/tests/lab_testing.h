@@ -13,26 +13,26 @@ namespace ottla::sim {
 
 class LabTest : public testing::Test {
  protected:
-  // Three nodes, the topic "orders" with three copies, and a writer with these options.
+  // Three nodes, the topic "orders" with three replicas, and a writer with these options.
   void begin(uint64_t seed, const std::string& writing = "acks=all") {
     open({.seed = seed, .node_count = 3});
-    act("topic orders replication_factor=3");
-    act("writer orders every_ms=1 " + writing);
+    execute("topic orders replication_factor=3");
+    execute("writer orders every_ms=1 " + writing);
   }
   void open(const LabOptions& options) {
     auto opened = Lab::open(options);
     ASSERT_TRUE(opened.ok()) << opened.error().text;
     lab_ = std::move(opened).value();
   }
-  std::string act(std::string_view line) {
-    const auto done = lab_->act(line);
+  std::string execute(std::string_view line) {
+    const auto done = lab_->execute(line);
     EXPECT_TRUE(done.ok()) << line << ": " << (done.ok() ? "" : done.error().text);
     return done.ok() ? *done : std::string();
   }
   Table table(std::string_view line) {
-    auto told = lab_->table(line);
-    EXPECT_TRUE(told.ok()) << line << ": " << (told.ok() ? "" : told.error().text);
-    return told.ok() ? std::move(told).value() : Table({});
+    auto result = lab_->table(line);
+    EXPECT_TRUE(result.ok()) << line << ": " << (result.ok() ? "" : result.error().text);
+    return result.ok() ? std::move(result).value() : Table({});
   }
 
   static const Table::Column& column(const Table& table, std::string_view name) {
@@ -49,9 +49,9 @@ class LabTest : public testing::Test {
     std::string all;
     for (const Table::Column& one : table.columns()) {
       all += std::string(one.name) + ":" + one.text;
-      for (const int64_t value : one.wholes) all += " " + std::to_string(value);
+      for (const int64_t value : one.integers) all += " " + std::to_string(value);
       for (const double value : one.decimals) all += " " + std::to_string(value);
-      for (const uint8_t value : one.yes_nos) all += value != 0 ? "y" : "n";
+      for (const uint8_t value : one.booleans) all += value != 0 ? "y" : "n";
       for (const uint8_t value : one.is_set) all += value != 0 ? "." : "-";
     }
     return all;

@@ -1,10 +1,10 @@
-// Checks what the nodes of a cluster promise about their metadata:
+// Checks the invariants of a cluster's metadata:
 //
-//   - One node leads in an epoch.
-//   - Images that end at the same offset are equal, on whichever node and after whatever accident.
+//   - An epoch has at most one leader.
+//   - Images that end at the same offset are equal, on any node and after any fault.
 //   - A topic that was created is there in the end, and one that was deleted is not.
-//   - The node that answers a creation knows the topic from then on.
-//   - Who hears that a request was not carried out can repeat it, and does not hear then that it was.
+//   - The node that acknowledges a creation knows the topic from then on.
+//   - A request that was rejected with NOT_CONTROLLER had no effect, so its retry does not fail as a duplicate.
 #pragma once
 
 #include <map>
@@ -20,12 +20,12 @@ class ClusterInvariants {
  public:
   explicit ClusterInvariants(Invariants& invariants) : invariants_(invariants) {}
 
-  void sees(BrokerId node, const QuorumView& quorum);
-  void has(BrokerId node, const MetadataImage& image);
+  void observe_quorum(BrokerId node, const QuorumView& quorum);
+  void observe_image(BrokerId node, const MetadataImage& image);
 
-  void created(const std::string& topic) { there_.insert(topic); }
-  void asks_to_delete(const std::string& topic) { there_.erase(topic); }
-  void deleted(const std::string& topic) { gone_.insert(topic); }
+  void created(const std::string& topic) { existing_.insert(topic); }
+  void delete_requested(const std::string& topic) { existing_.erase(topic); }
+  void deleted(const std::string& topic) { deleted_.insert(topic); }
   void check_at_the_end(const MetadataImage& image);
 
   void report_violation(std::string what) { invariants_.report_violation(std::move(what)); }
@@ -34,9 +34,9 @@ class ClusterInvariants {
  private:
   Invariants& invariants_;
   std::map<LeaderEpoch, BrokerId> leaders_;
-  std::map<Offset, std::pair<uint64_t, BrokerId>> images_;  // the hash of each, and who had it first
-  std::set<std::string> there_;
-  std::set<std::string> gone_;
+  std::map<Offset, std::pair<uint64_t, BrokerId>> images_;  // the hash of each, and the node that had it first
+  std::set<std::string> existing_;
+  std::set<std::string> deleted_;
 };
 
 }  // namespace ottla::sim

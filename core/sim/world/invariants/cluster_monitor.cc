@@ -5,12 +5,12 @@
 namespace ottla::sim {
 namespace {
 
-// What the nodes' log lines tell of.
+// Fragments of log lines, and the counter that each increments.
 constexpr std::pair<std::string_view, const char*> kCounted[] = {{"cuts off records", "truncations"},
                                                                  {"gets a snapshot", "snapshots sent"},
                                                                  {"changes the voters", "changes of voters"}};
 
-// Such as "orders-2 has leader 1 in epoch 4, copies 1 2 3, in sync 1 2, adding 3".
+// Such as "orders-2 has leader 1 in epoch 4, replicas 1 2 3, ISR 1 2, adding 3".
 std::string text(const std::string& topic, size_t index, const PartitionImage& partition) {
   const std::string leader =
       partition.leader == kNoBroker ? "no leader" : "leader " + std::to_string(partition.leader.value());
@@ -20,9 +20,9 @@ std::string text(const std::string& topic, size_t index, const PartitionImage& p
     if (!brokers.empty()) text += std::string(", ") + what;
     for (const BrokerId broker : brokers) text += " " + std::to_string(broker.value());
   };
-  add("copies", partition.replicas());
-  add("in sync", partition.isr());
-  add("eligible", partition.elr());
+  add("replicas", partition.replicas());
+  add("ISR", partition.isr());
+  add("ELR", partition.elr());
   add("adding", partition.adding());
   add("removing", partition.removing());
   return text + (partition.on_disk ? ", all on disk" : "");
@@ -30,44 +30,44 @@ std::string text(const std::string& topic, size_t index, const PartitionImage& p
 
 }  // namespace
 
-bool ClusterMonitor::look(size_t node) {
+bool ClusterMonitor::observe(size_t node) {
   SimMachine& machine = world_.machine(node);
   const BrokerId id = machine.options().node;
   const Broker& broker = machine.broker();
   const QuorumView quorum = broker.quorum();
-  invariants_.sees(id, quorum);
+  invariants_.observe_quorum(id, quorum);
   Seen& seen = seen_[node];
   if (broker.image() != seen.image) {
     seen.image = broker.image();
-    invariants_.has(id, *seen.image);
+    invariants_.observe_image(id, *seen.image);
     if (newest_ == nullptr || seen.image->end() > newest_->end()) {
       count_changes(*seen.image);
       newest_ = seen.image;
-      find_those_back();
+      forget_recovered_nodes();
     }
   }
   const auto& lines = machine.log().lines();
   const uint64_t count = machine.log().line_count();
   for (size_t back = std::min<size_t>(count - seen.lines, lines.size()); back > 0; --back) {
     const std::string& line = lines[lines.size() - back];
-    for (const auto& [says, what] : kCounted) {
-      if (line.find(says) != std::string::npos) ++told_[what];
+    for (const auto& [fragment, what] : kCounted) {
+      if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
-    if (line.find("set a stray partition aside") != std::string::npos) judge_stray(id, line);
+    if (line.find("set a stray partition aside") != std::string::npos) check_stray(id, line);
   }
   seen.lines = count;
   return std::exchange(seen.epoch, quorum.epoch) != quorum.epoch;
 }
 
-// A node that has a copy has heard of its topic. If it starts with older metadata, the copy looks like that of a
-// deleted topic. No topic gets the name of an earlier one here.
-void ClusterMonitor::judge_stray(BrokerId node, std::string_view line) {
+// A node that has a replica has seen its topic in the metadata. If it starts with older metadata, the replica looks
+// like that of a deleted topic. No topic gets the name of an earlier one here.
+void ClusterMonitor::check_stray(BrokerId node, std::string_view line) {
   constexpr std::string_view kName = "partition=";
   if (newest_ == nullptr || line.find("no such partition") == std::string_view::npos) return;
   const std::string_view name = line.substr(line.find(kName) + kName.size());
   const size_t end = name.substr(0, name.find(' ')).rfind('-');
   if (newest_->find_topic(name.substr(0, end)) == nullptr) return;
-  invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its copy of " +
+  invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its replica of " +
                                std::string(name.substr(0, name.find(' '))) + ", which is still there");
 }
 
@@ -121,12 +121,12 @@ void ClusterMonitor::count_changes(const MetadataImage& image) {
       const PartitionImage& old = before->partitions[i];
       const PartitionImage& now = topic.partitions[i];
       if (world_.trace().on() && old.partition_epoch != now.partition_epoch) {
-        world_.trace().tell("the metadata", text(topic.name, i, now));
+        world_.trace().record("the metadata", text(topic.name, i, now));
       }
       if (old.replicas().size() == 1) continue;
       isr_changes_ += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
       leader_changes_ += old.leader == now.leader ? 0 : 1;
-      if (old.leader != now.leader || old.isr().size() < now.isr().size()) tested_leader_ = now.leader;
+      if (old.leader != now.leader || old.isr().size() < now.isr().size()) new_leader_ = now.leader;
     }
     return true;
   });
@@ -134,7 +134,7 @@ void ClusterMonitor::count_changes(const MetadataImage& image) {
 
 void ClusterMonitor::lost_power(size_t node) {
   // The power may have gone in the middle of a turn. Nobody saw the metadata that the node had then, so its last lines
-  // cannot be judged.
+  // cannot be checked.
   seen_[node].lines = world_.machine(node).log().line_count();
   const BrokerId id = world_.machine(node).options().node;
   const BrokerImage* broker = newest_ == nullptr ? nullptr : newest_->find_broker(id);
@@ -148,12 +148,12 @@ void ClusterMonitor::lost_power(size_t node) {
   });
 }
 
-void ClusterMonitor::find_those_back() {
+void ClusterMonitor::forget_recovered_nodes() {
   for (auto& [name, nodes] : lost_) {
     const PartitionImage* partition = find(name);
     if (partition == nullptr) continue;
     std::erase_if(nodes, [&](const auto& lost) {
-      // A copy leaves the assignment only when enough others have everything.
+      // A replica leaves the assignment only when enough others have everything.
       if (!partition->has_replica(lost.first)) return true;
       const BrokerImage* broker = newest_->find_broker(lost.first);
       const bool is_in_sync = std::ranges::find(partition->isr(), lost.first) != partition->isr().end();
@@ -162,19 +162,19 @@ void ClusterMonitor::find_those_back() {
   }
 }
 
-bool ClusterMonitor::bears_losses(const TopicPartition& partition) const {
+bool ClusterMonitor::tolerates_losses(const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
-  // While copies are being added, fewer of them are enough.
+  // While replicas are being added, fewer of them are enough.
   if (found == nullptr || found->replicas().size() - found->adding().size() < kMinIsr) return false;
   const auto lost = lost_.find(partition);
   return lost == lost_.end() || lost->second.size() < kMinIsr;
 }
 
 std::map<std::string, uint64_t> ClusterMonitor::counts() const {
-  std::map<std::string, uint64_t> all = told_;
+  std::map<std::string, uint64_t> all = log_counts_;
   all["elections"] = invariants_.election_count();
   all["messages between nodes"] = world_.links().delivered_count();
-  all["changes of in-sync sets"] = isr_changes_;
+  all["ISR changes"] = isr_changes_;
   all["changes of leaders"] = leader_changes_;
   return all;
 }

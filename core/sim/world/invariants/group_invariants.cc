@@ -4,34 +4,34 @@
 
 namespace ottla::sim {
 
-void GroupInvariants::given(const std::string& group, const TopicPartition& partition, const std::string& holder,
-                          Instant now) {
+void GroupInvariants::assigned(const std::string& group, const TopicPartition& partition, const std::string& owner,
+                               Instant now) {
   const Key key(group, partition);
-  Place& place = partitions_[key];
-  // The new holder may have lost its own membership since the coordinator sent this; then it says nothing about the
-  // other.
+  Progress& progress = partitions_[key];
+  // The new owner may have lost its own membership since the coordinator sent the assignment; then an overlap proves
+  // nothing.
   const auto is_member = [&](const std::string& one) { return members_[{group, one}] > now; };
-  for (const std::string& other : place.holders) {
-    if (other != holder && is_member(other) && is_member(holder))
-      invariants_.report_violation(text(key) + " has two owners: " + holder + " was given what " + other + " has");
+  for (const std::string& other : progress.owners) {
+    if (other != owner && is_member(other) && is_member(owner))
+      invariants_.report_violation(text(key) + " has two owners: " + owner + " was given what " + other + " has");
   }
-  if (std::find(place.holders.begin(), place.holders.end(), holder) == place.holders.end())
-    place.holders.push_back(holder);
+  if (std::find(progress.owners.begin(), progress.owners.end(), owner) == progress.owners.end())
+    progress.owners.push_back(owner);
 }
 
-void GroupInvariants::given_up(const std::string& group, const TopicPartition& partition, const std::string& holder) {
-  std::erase(partitions_[{group, partition}].holders, holder);
+void GroupInvariants::revoked(const std::string& group, const TopicPartition& partition, const std::string& owner) {
+  std::erase(partitions_[{group, partition}].owners, owner);
 }
 
-void GroupInvariants::is_out(const std::string& group, const std::string& holder) {
-  members_.erase({group, holder});
-  for (auto& [key, place] : partitions_) {
-    if (key.first == group) std::erase(place.holders, holder);
+void GroupInvariants::left_group(const std::string& group, const std::string& owner) {
+  members_.erase({group, owner});
+  for (auto& [key, progress] : partitions_) {
+    if (key.first == group) std::erase(progress.owners, owner);
   }
 }
 
-void GroupInvariants::is_member_until(const std::string& group, const std::string& holder, Instant until) {
-  Instant& known = members_[{group, holder}];
+void GroupInvariants::is_member_until(const std::string& group, const std::string& owner, Instant until) {
+  Instant& known = members_[{group, owner}];
   known = std::max(known, until);
 }
 
@@ -40,48 +40,49 @@ Offset GroupInvariants::acknowledged(const std::string& group, const TopicPartit
 }
 
 void GroupInvariants::commit_acknowledged(const std::string& group, const TopicPartition& partition, Offset offset,
-                                        Offset least) {
+                                          Offset least) {
   const Key key(group, partition);
   if (offset < least)
-    invariants_.report_violation(text(key) + ": a zombie's commit was accepted: of " + std::to_string(offset.value()) + " behind " +
-                    std::to_string(least.value()));
-  Place& place = partitions_[key];
-  place.acknowledged = std::max(place.acknowledged, offset);
+    invariants_.report_violation(text(key) + ": a zombie's commit was accepted: of " + std::to_string(offset.value()) +
+                                 " behind " + std::to_string(least.value()));
+  Progress& progress = partitions_[key];
+  progress.acknowledged = std::max(progress.acknowledged, offset);
 }
 
 void GroupInvariants::found(const std::string& group, const TopicPartition& partition, Offset offset, Offset least) {
   const Key key(group, partition);
   if (offset < least)
-    invariants_.report_violation(text(key) + ": the committed offset regressed to " + std::to_string(offset.value()) + " from " +
-                    std::to_string(least.value()));
+    invariants_.report_violation(text(key) + ": the committed offset regressed to " + std::to_string(offset.value()) +
+                                 " from " + std::to_string(least.value()));
   if (offset > partitions_[key].read)
-    invariants_.report_violation(text(key) + ": records are skipped, from " + std::to_string(partitions_[key].read.value()) + " to " +
-                    std::to_string(offset.value()));
+    invariants_.report_violation(text(key) + ": records are skipped, from " +
+                                 std::to_string(partitions_[key].read.value()) + " to " +
+                                 std::to_string(offset.value()));
 }
 
 void GroupInvariants::read(const std::string& group, const TopicPartition& partition, Offset end) {
-  Place& place = partitions_[{group, partition}];
-  place.read = std::max(place.read, end);
+  Progress& progress = partitions_[{group, partition}];
+  progress.read = std::max(progress.read, end);
 }
 
-void GroupInvariants::is_in_generation(const Credentials& credentials) {
-  int32_t& latest = generations_[credentials.group];
-  latest = std::max(latest, credentials.epoch);
-  in_generations_.push_back(credentials);
+void GroupInvariants::is_in_generation(const MemberIdentity& identity) {
+  int32_t& latest = generations_[identity.group];
+  latest = std::max(latest, identity.epoch);
+  in_generations_.push_back(identity);
 }
 
-bool GroupInvariants::has_over(const Credentials& credentials) const {
-  const auto latest = generations_.find(credentials.group);
-  return std::ranges::find(over_, credentials) != over_.end() ||
-         (latest != generations_.end() && credentials.epoch < latest->second);
+bool GroupInvariants::is_stale(const MemberIdentity& identity) const {
+  const auto latest = generations_.find(identity.group);
+  return std::ranges::find(stale_, identity) != stale_.end() ||
+         (latest != generations_.end() && identity.epoch < latest->second);
 }
 
-std::optional<Credentials> GroupInvariants::any_that_is_over(Prng& prng) const {
-  const size_t count = over_.size() + in_generations_.size();
+std::optional<MemberIdentity> GroupInvariants::pick_stale(Prng& prng) const {
+  const size_t count = stale_.size() + in_generations_.size();
   if (count == 0) return std::nullopt;
   const size_t at = prng.below(count);
-  if (at < over_.size()) return over_[at];
-  const Credentials& found = in_generations_[at - over_.size()];
+  if (at < stale_.size()) return stale_[at];
+  const MemberIdentity& found = in_generations_[at - stale_.size()];
   if (found.epoch >= generations_.at(found.group)) return std::nullopt;
   return found;
 }

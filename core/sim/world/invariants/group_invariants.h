@@ -1,7 +1,6 @@
-// Checks what members of groups are told: which partitions they read, and which offsets are committed.
+// Checks the invariants of groups: who owns each partition, and which offsets are committed.
 //
-//   * a member gets a partition only after its last owner gave it up, heard that it is no longer a member, or was
-//     silent for a session;
+//   * a member gets a partition only after its last owner revoked it, learned that it is no longer a member, or let its session time out;
 //   * a committed offset is never behind an acknowledged one, nor ahead of what the members have read;
 //   * a commit with a member's earlier epoch, or a group's earlier generation, is refused.
 //
@@ -19,28 +18,28 @@
 
 namespace ottla::sim {
 
-// What a member names when it commits.
-struct Credentials {
+// The fields by which a member identifies itself in a commit.
+struct MemberIdentity {
   std::string group;
   std::string member;
   int32_t epoch = -1;  // the member's epoch, or the group's generation
   std::optional<std::string> instance = {};
 
-  bool operator==(const Credentials&) const = default;
+  bool operator==(const MemberIdentity&) const = default;
 };
 
 class GroupInvariants {
  public:
   explicit GroupInvariants(Invariants& invariants) : invariants_(invariants) {}
 
-  // --- Owners of partitions. A holder is named by a static member's instance, which outlives its processes, or by a
+  // --- Owners of partitions. An owner is named by a static member's instance, which survives restarts, or by a
   // member's id.
-  void given(const std::string& group, const TopicPartition& partition, const std::string& holder, Instant now);
-  void given_up(const std::string& group, const TopicPartition& partition, const std::string& holder);
-  // The holder has no partitions any more, and knows it.
-  void is_out(const std::string& group, const std::string& holder);
-  // The holder is a member at least until then, even if it falls silent.
-  void is_member_until(const std::string& group, const std::string& holder, Instant until);
+  void assigned(const std::string& group, const TopicPartition& partition, const std::string& owner, Instant now);
+  void revoked(const std::string& group, const TopicPartition& partition, const std::string& owner);
+  // The owner has no partitions any more, and knows it.
+  void left_group(const std::string& group, const std::string& owner);
+  // The owner is a member at least until then, even if it sends no more heartbeats.
+  void is_member_until(const std::string& group, const std::string& owner, Instant until);
 
   // --- Committed offsets
   // A lookup or a commit that is sent now must find at least this offset.
@@ -49,26 +48,27 @@ class GroupInvariants {
   void found(const std::string& group, const TopicPartition& partition, Offset offset, Offset least);
   void read(const std::string& group, const TopicPartition& partition, Offset end);
 
-  // --- Credentials that are over
-  // The member was told a later epoch, or that it is no longer a member.
-  void is_over(Credentials credentials) { over_.push_back(std::move(credentials)); }
+  // --- Stale identities
+  // The member received a later epoch, or learned that it is no longer a member.
+  void mark_stale(MemberIdentity identity) { stale_.push_back(std::move(identity)); }
   // The member has joined anew and got an epoch that it had before: when a group without members changes its protocol,
   // its epochs begin again, as in Kafka.
-  void is_in_epoch(const Credentials& credentials) { std::erase(over_, credentials); }
-  // The member joins such a group again. The coordinator may give it any of its earlier epochs before it hears of that.
-  void may_begin_anew(const std::string& group, const std::string& member) {
-    std::erase_if(over_, [&](const Credentials& one) { return one.group == group && one.member == member; });
-    std::erase_if(in_generations_, [&](const Credentials& one) { return one.group == group; });
+  void is_in_epoch(const MemberIdentity& identity) { std::erase(stale_, identity); }
+  // The member joins such a group again. The coordinator may give it any of its earlier epochs before the member gets
+  // the response.
+  void may_reuse_epochs(const std::string& group, const std::string& member) {
+    std::erase_if(stale_, [&](const MemberIdentity& one) { return one.group == group && one.member == member; });
+    std::erase_if(in_generations_, [&](const MemberIdentity& one) { return one.group == group; });
     generations_.erase(group);
   }
-  [[nodiscard]] bool has_over(const Credentials& credentials) const;
-  // A member of the classic protocol got its assignment in this generation. Earlier generations of the group are over.
-  void is_in_generation(const Credentials& credentials);
-  [[nodiscard]] std::optional<Credentials> any_that_is_over(Prng& prng) const;
+  [[nodiscard]] bool is_stale(const MemberIdentity& identity) const;
+  // A member of the classic protocol got its assignment in this generation. Earlier generations of the group are stale.
+  void is_in_generation(const MemberIdentity& identity);
+  [[nodiscard]] std::optional<MemberIdentity> pick_stale(Prng& prng) const;
 
  private:
-  struct Place {
-    std::vector<std::string> holders;
+  struct Progress {
+    std::vector<std::string> owners;
     Offset acknowledged{0};
     Offset read{0};
   };
@@ -76,11 +76,11 @@ class GroupInvariants {
   [[nodiscard]] static std::string text(const Key& key) { return key.second.text() + " of " + key.first; }
 
   Invariants& invariants_;
-  std::map<Key, Place> partitions_;
-  std::map<std::pair<std::string, std::string>, Instant> members_;  // by group and holder: a member until then
-  std::vector<Credentials> over_;
+  std::map<Key, Progress> partitions_;
+  std::map<std::pair<std::string, std::string>, Instant> members_;  // by group and owner: a member until then
+  std::vector<MemberIdentity> stale_;
   std::map<std::string, int32_t> generations_;
-  std::vector<Credentials> in_generations_;
+  std::vector<MemberIdentity> in_generations_;
 };
 
 }  // namespace ottla::sim

@@ -69,13 +69,14 @@ RecordNumber Invariants::write(uint32_t writer, const TopicPartition& name, Reco
 }
 
 RecordNumber Invariants::write(uint32_t writer, const std::string& topic, const Choose& choose, RecordToAppend& record,
-                             TopicPartition& chosen) {
+                               TopicPartition& chosen) {
   const std::string key = key_of(policies_.at(topic), records_.size());
   chosen = {topic, choose(key.empty() ? std::nullopt : std::optional(BytesView::of(key)))};
   if (!key.empty()) {
     const PartitionIndex before = chosen_.try_emplace({topic, key}, chosen.partition).first->second;
     if (before != chosen.partition)
-      report_violation(chosen.text() + ": key " + key + " comes here, and went to partition " + std::to_string(before.value()));
+      report_violation(chosen.text() + ": key " + key + " comes here, and went to partition " +
+                       std::to_string(before.value()));
   }
   return write(writer, chosen, record);
 }
@@ -83,17 +84,17 @@ RecordNumber Invariants::write(uint32_t writer, const std::string& topic, const 
 void Invariants::settle(Partition& at, Offset offset, RecordNumber number, const char* how) {
   const auto [settled, fresh] = at.settled.try_emplace(offset, number);
   if (settled->second != number) {
-    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how + " where record " +
-                 std::to_string(settled->second) + " was before");
+    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how +
+                            " where record " + std::to_string(settled->second) + " was before");
   }
   Record& record = records_[number];
-  // The record may be stored twice if its first copy was deleted before it was acknowledged. The broker then knows
-  // nothing of its writer any more.
-  const bool forgettable = record.status != Status::acknowledged && (at.policy.expires || record.offset < at.asked_start) &&
-                           record.offset < offset;
+  // The record may be stored twice if its first occurrence was deleted before it was acknowledged. The broker then
+  // knows nothing of its writer any more.
+  const bool forgettable = record.status != Status::acknowledged &&
+                           (at.policy.expires || record.offset < at.requested_start) && record.offset < offset;
   if (record.offset.value() >= 0 && record.offset != offset && !forgettable) {
     return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how +
-                 " here and before at " + std::to_string(record.offset.value()));
+                            " here and before at " + std::to_string(record.offset.value()));
   }
   record.offset = offset;
 }
@@ -115,7 +116,7 @@ void Invariants::delivered(const Delivery& delivery) {
       (at.kills > 0 && may_have_left(at, record)) || (at.cut && !at.policy.persisted && !at.policy.compacted);
   if (forgotten && !may_be_forgotten)
     report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) + " was refused, " +
-          std::string(error_name(delivery.error)) + ", though nothing before it was lost");
+                     std::string(error_name(delivery.error)) + ", though nothing before it was lost");
 }
 
 // Whether the log may have lost the batches by which it would recognize this record's writer. A log that is loaded
@@ -124,11 +125,12 @@ void Invariants::delivered(const Delivery& delivery) {
 // writer is there, so are the later ones that it may send again.
 bool Invariants::may_have_left(const Partition& at, const Record& record) const {
   if (at.policy.compacted || at.policy.expires) return true;
-  for (auto known = at.settled.rbegin(); known != at.settled.rend() && known->first + 1 >= at.asked_start; ++known) {
+  for (auto known = at.settled.rbegin(); known != at.settled.rend() && known->first + 1 >= at.requested_start;
+       ++known) {
     const Record& other = records_[known->second];
     if (other.writer == record.writer && other.status == Status::acknowledged) return false;
   }
-  return at.asked_start > Offset(0);
+  return at.requested_start > Offset(0);
 }
 
 std::optional<RecordNumber> Invariants::recognize(const Partition& at, const RecordView& record) {
@@ -159,17 +161,18 @@ void Invariants::read(const Fetched& fetched, Content& content) {
     if (const auto number = recognize(at, record)) content[record.offset()] = *number;
   });
   if (!done.ok())
-    report_violation(fetched.partition.text() + ": a torn batch was served: " + std::string(flaw_sentence(done.error().flaw)));
+    report_violation(fetched.partition.text() +
+                     ": a torn batch was served: " + std::string(flaw_sentence(done.error().flaw)));
 }
 
-Invariants::Content Invariants::saw(const Fetched& fetched) {
+Invariants::Content Invariants::observe(const Fetched& fetched) {
   Content content;
   if (fetched.error != ErrorCode::none) return content;
   Partition& at = partition(fetched.partition);
   read(fetched, content);
   if (fetched.log_start > fetched.position && !content.empty())
     report_violation(at_text(at.name, fetched.position) + ": a record was served, though the log starts at " +
-          std::to_string(fetched.log_start.value()));
+                     std::to_string(fetched.log_start.value()));
   for (const auto& [offset, number] : content) {
     if (offset >= fetched.high_watermark)
       report_violation(at_text(at.name, offset) + ": a record was served at or above the high watermark");
@@ -182,7 +185,7 @@ void Invariants::process_was_killed(Instant now, const PartitionFilter& affected
   for (auto& [name, at] : partitions_) {
     if (!affected(name)) continue;
     ++at.kills;
-    std::erase_if(at.started, [&](const auto& told) { return told.first + kDeletionKept > now; });
+    std::erase_if(at.started, [&](const auto& reported) { return reported.first + kDeletionKept > now; });
   }
 }
 
@@ -194,20 +197,20 @@ void Invariants::power_was_cut(Instant now, const PartitionFilter& affected) {
     if (at.policy.persisted) continue;
     at.started.clear();  // the record of a deletion may be lost too
     // A record that was read but not acknowledged may be lost, and stored at another offset when its writer retries.
-    auto& before = at.doubtful.emplace_back();
+    auto& before = at.at_risk.emplace_back();
     for (const auto& [offset, number] : at.settled) {
       Record& record = records_[number];
       before.emplace(offset, Partition::Before{number, record.status == Status::acknowledged});
       record.offset = Offset(-1);
-      if (record.status == Status::acknowledged) record.status = Status::doubtful;
+      if (record.status == Status::acknowledged) record.status = Status::at_risk;
     }
     at.settled.clear();
   }
 }
 
-void Invariants::asked_to_delete(const TopicPartition& name, Offset end) {
+void Invariants::delete_requested(const TopicPartition& name, Offset end) {
   Partition& at = partition(name);
-  at.asked_start = std::max(at.asked_start, end);
+  at.requested_start = std::max(at.requested_start, end);
 }
 
 void Invariants::log_starts_at(const TopicPartition& name, Offset start, Instant now) {
@@ -226,7 +229,7 @@ uint64_t Invariants::kill_count(const TopicPartition& name) const {
 
 size_t Invariants::loss_count(const TopicPartition& name) const {
   const auto at = partitions_.find(name);
-  return at == partitions_.end() ? 0 : at->second.doubtful.size();
+  return at == partitions_.end() ? 0 : at->second.at_risk.size();
 }
 
 void Invariants::topic_is_gone(const std::string& topic) {
@@ -251,12 +254,13 @@ void Invariants::check_at_the_end(const TopicPartition& name, Offset start, Offs
 }
 
 void Invariants::check_start(const Partition& at, Offset start) {
-  if (start > at.asked_start && !at.policy.expires)
-    report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) + ", though nobody asked for that");
-  for (const auto& [when, told] : at.started) {
-    if (start < told)
-      report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) + ", though everything below " +
-            std::to_string(told.value()) + " was deleted");
+  if (start > at.requested_start && !at.policy.expires)
+    report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) +
+                     ", though nobody requested that");
+  for (const auto& [when, reported] : at.started) {
+    if (start < reported)
+      report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) +
+                       ", though everything below " + std::to_string(reported.value()) + " was deleted");
   }
 }
 
@@ -271,21 +275,21 @@ void Invariants::check_settled(const Partition& at, Offset start, Offset end, co
         at.policy.compacted && !content.contains(offset) && newest[key_of(at.policy, number)] > offset;
     if (replaced) continue;
     return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was there and is lost" +
-                 (offset >= end ? "; the log ends at " + std::to_string(end.value()) : ""));
+                            (offset >= end ? "; the log ends at " + std::to_string(end.value()) : ""));
   }
 }
 
 // A power cut may take only the last records of those that were there, so none may survive behind a lost one. Each cut
-// is checked by itself, against what was promised since the one before.
+// is checked by itself, against what was acknowledged or read since the one before.
 void Invariants::check_cuts(const Partition& at, Offset start, const Content& content) {
-  for (const auto& before_cut : at.doubtful) {
+  for (const auto& before_cut : at.at_risk) {
     bool lost = false;
     for (const auto& [offset, record] : before_cut) {
       if (offset < start) continue;
       if (!is_at(content, offset, record.number)) lost = true;
       if (lost && record.acknowledged && is_at(content, offset, record.number))
         return report_violation(at_text(at.name, offset) + ": record " + std::to_string(record.number) +
-                     " is there, though one before it is lost");
+                                " is there, though one before it is lost");
     }
   }
 }
@@ -299,23 +303,25 @@ void Invariants::check_order(const Partition& at, Offset start, Offset end, cons
       return report_violation(at_text(at.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
     next = offset + 1;
     if (!once.insert(number).second)
-      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " is there a second time");
+      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) +
+                              " is there a second time");
     const auto [before, first] = last.try_emplace(records_[number].writer, number);
     if (!first && before->second > number)
       return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " comes behind " +
-                   std::to_string(before->second) + " of the same writer");
+                              std::to_string(before->second) + " of the same writer");
     before->second = number;
   }
   // The newest segment is never compacted, so the last record is there in any case.
   if (next != end && !at.policy.transactional)
     return report_violation(at.name.text() + ": the records end at " + std::to_string(next.value()) +
-                 ", but the high watermark is " + std::to_string(end.value()));
+                            ", but the high watermark is " + std::to_string(end.value()));
   if (start.value() > 0 || at.policy.compacted) return;
   for (RecordNumber number = 0; number < records_.size(); ++number) {
     const Record& record = records_[number];
     if (*record.partition != at.name) continue;
     if (record.status == Status::acknowledged && record.offset.value() < 0 && !once.contains(number))
-      return report_violation(at.name.text() + ": record " + std::to_string(number) + " was acknowledged, but is nowhere");
+      return report_violation(at.name.text() + ": record " + std::to_string(number) +
+                              " was acknowledged, but is nowhere");
   }
 }
 

@@ -1,4 +1,5 @@
-// Checks the records of a world: compares what clients were promised with what they read.
+// Checks the records of a world: compares what brokers acknowledged with what clients read. The other checkers report
+// their violations here, too.
 //
 // Every record has a number in its value. So a record that is read tells which one it is, whether it is whole, and
 // where it belongs. What must hold:
@@ -13,12 +14,12 @@
 // A power cut may take unsynced records from `replicated` partitions: the last ones, but none from the middle. It takes
 // nothing from `persisted` partitions.
 //
-// A log starts at most at the offset up to which a client asked to delete records; if it expires, anywhere. Nothing
+// A log starts at most at the offset up to which a client requested a deletion; if it expires, anywhere. Nothing
 // below its start is served, and everything above is there. If the process ends, it may undo an acknowledged deletion
 // that is younger than kDeletionKept. A compacted partition has the newest record of each key, and lacks a record only
 // if there is a newer one of its key.
 //
-// Only the first broken promise is kept, because later ones may be its consequences.
+// Only the first violation is kept, because later ones may be its consequences.
 #pragma once
 
 #include <cstdint>
@@ -62,16 +63,16 @@ class Invariants {
                      TopicPartition& chosen);
   void delivered(const Delivery& delivery);
   // Checks what a reader got, and returns which records that were.
-  Content saw(const Fetched& fetched);
+  Content observe(const Fetched& fetched);
   // What happened to a machine concerns the partitions that are on it.
   using PartitionFilter = std::function<bool(const TopicPartition&)>;
   void process_was_killed(Instant now, const PartitionFilter& affected = all_partitions);
   void power_was_cut(Instant now, const PartitionFilter& affected = all_partitions);
   // How often the process of this partition was killed; power cuts are included.
   [[nodiscard]] uint64_t kill_count(const TopicPartition& partition) const;
-  // A client asks to delete all records below `end`; later it is told that the log starts at `start`.
+  // A client requests the deletion of all records below `end`; the response reports that the log starts at `start`.
   static constexpr Duration kDeletionKept = Duration::from_s(5);
-  void asked_to_delete(const TopicPartition& partition, Offset end);
+  void delete_requested(const TopicPartition& partition, Offset end);
   void log_starts_at(const TopicPartition& partition, Offset start, Instant now);
   // The end of the last record that is known to be there. A deletion up to here must not be refused.
   [[nodiscard]] Offset known_end(const TopicPartition& partition) const;
@@ -93,8 +94,8 @@ class Invariants {
 
  private:
   static bool all_partitions(const TopicPartition&) { return true; }
-  // doubtful: acknowledged before a power cut that may have taken it
-  enum class Status : uint8_t { open, acknowledged, uncertain, doubtful };
+  // at_risk: acknowledged before a power cut that may have taken it
+  enum class Status : uint8_t { open, acknowledged, uncertain, at_risk };
   struct Record {
     const TopicPartition* partition;
     uint32_t writer;
@@ -112,9 +113,9 @@ class Invariants {
       RecordNumber number;
       bool acknowledged;  // so it was not sent again: if it is there now, it survived the power cut
     };
-    std::vector<std::map<Offset, Before>> doubtful;   // for each power cut, what was settled before it
-    Offset asked_start{0};                            // the highest offset up to which a deletion was asked for
-    std::vector<std::pair<Instant, Offset>> started;  // the log starts that clients were told, and when
+    std::vector<std::map<Offset, Before>> at_risk;    // for each power cut, what was settled before it
+    Offset requested_start{0};                        // the highest offset up to which a deletion was requested
+    std::vector<std::pair<Instant, Offset>> started;  // the log starts that responses reported, and when
   };
 
   Partition& partition(const TopicPartition& name);

@@ -1,5 +1,5 @@
-// A copy of a partition as it lies on a machine's disks, read without its broker. The copies of one partition must have
-// the same batches, byte for byte.
+// A replica of a partition as it lies on a machine's disks, read without its broker. The replicas of one partition must
+// have the same batches, byte for byte.
 #pragma once
 
 #include <cstdint>
@@ -13,15 +13,15 @@
 
 namespace ottla::sim {
 
-// Calls visit(batch) for each batch of the copy, in order. The view is valid during the call.
+// Calls visit(batch) for each batch of the replica, in order. The view is valid during the call.
 void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
                            const std::function<void(const BatchView&)>& visit);
 
 // The checksums of the batches by their first offsets.
 using StoredReplica = std::map<Offset, uint32_t>;
 StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition);
-// The first offset between `start` and `end` at which one of the copies has another batch than the first one; -1: none.
-// They may begin at different offsets, because each deletes its old segments by itself.
+// The first offset between `start` and `end` at which one of the replicas has another batch than the first one; -1:
+// none. They may begin at different offsets, because each deletes its old segments by itself.
 Offset first_difference(const std::vector<StoredReplica>& replicas, Offset start, Offset end);
 
 }  // namespace ottla::sim

@@ -19,7 +19,7 @@ void TransactionInvariants::settle(TransactionNumber number, Status status, cons
   if (transaction.status == Status::open) transaction.status = status;
   if (transaction.status != status) {
     invariants_.report_violation("transaction " + std::to_string(number) + " was " +
-                    (transaction.status == Status::committed ? "committed" : "aborted") + ", but " + how);
+                                 (transaction.status == Status::committed ? "committed" : "aborted") + ", but " + how);
   }
   if (status == Status::committed) {
     Offset& input = inputs_[transaction.producer];
@@ -29,12 +29,12 @@ void TransactionInvariants::settle(TransactionNumber number, Status status, cons
 
 void TransactionInvariants::ended(TransactionNumber transaction, bool commit) {
   settle(transaction, commit ? Status::committed : Status::aborted,
-         commit ? "its producer was told that it is committed" : "its producer was told that it is aborted");
+         commit ? "its commit was acknowledged" : "its abort was acknowledged");
 }
 
 void TransactionInvariants::abandoned(TransactionNumber transaction) {
-  if (!transactions_[transaction].asked)
-    settle(transaction, Status::aborted, "its producer crashed without asking for a commit");
+  if (!transactions_[transaction].commit_requested)
+    settle(transaction, Status::aborted, "its producer crashed without requesting a commit");
 }
 
 void TransactionInvariants::found_offset(uint32_t producer, Offset input) {
@@ -48,36 +48,39 @@ void TransactionInvariants::found_offset(uint32_t producer, Offset input) {
     break;
   }
   if (inputs_[producer] != input) {
-    invariants_.report_violation("the group of producer " + std::to_string(producer) + " is at " + std::to_string(input.value()) +
-                    ", but it had committed " + std::to_string(inputs_[producer].value()));
+    invariants_.report_violation("the group of producer " + std::to_string(producer) + " is at " +
+                                 std::to_string(input.value()) + ", but it had committed " +
+                                 std::to_string(inputs_[producer].value()));
   }
 }
 
-void TransactionInvariants::saw(const TopicPartition& partition, const Invariants::Content& content) {
+void TransactionInvariants::observe(const TopicPartition& partition, const Invariants::Content& content) {
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
     if (record == records_.end() || record->second.transaction) continue;
-    return invariants_.report_violation("record " + std::to_string(number) + " was read from " + partition.text() + " at " +
-                           std::to_string(offset.value()) + ", although its producer had been replaced before it came");
+    return invariants_.report_violation("record " + std::to_string(number) + " was read from " + partition.text() +
+                                        " at " + std::to_string(offset.value()) +
+                                        ", although its producer had been replaced before it came");
   }
 }
 
-void TransactionInvariants::saw_committed(const TopicPartition& partition, const Invariants::Content& content) {
-  saw(partition, content);
+void TransactionInvariants::observe_committed(const TopicPartition& partition, const Invariants::Content& content) {
+  observe(partition, content);
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
     if (record == records_.end() || !record->second.transaction) continue;
     const std::string what = "record " + std::to_string(number) + " was read as committed from " + partition.text() +
                              " at " + std::to_string(offset.value());
     const TransactionNumber transaction = *record->second.transaction;
-    if (!transactions_[transaction].asked)
-      return invariants_.report_violation(what + ": nobody had asked to commit transaction " + std::to_string(transaction));
+    if (!transactions_[transaction].commit_requested)
+      return invariants_.report_violation(what + ": nobody had asked to commit transaction " +
+                                          std::to_string(transaction));
     settle(transaction, Status::committed, what);
   }
 }
 
 void TransactionInvariants::check_at_the_end(const TopicPartition& partition, const Invariants::Content& content) {
-  saw_committed(partition, content);
+  observe_committed(partition, content);
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);
     if (record == records_.end() || !record->second.transaction) continue;
@@ -92,8 +95,8 @@ void TransactionInvariants::check_output() {
     const Transaction& transaction = transactions_[number];
     if (transaction.status != Status::committed || found_[number] == transaction.records.size()) continue;
     return invariants_.report_violation("transaction " + std::to_string(number) + " was committed, but only " +
-                           std::to_string(found_[number]) + " of its " + std::to_string(transaction.records.size()) +
-                           " records can be read");
+                                        std::to_string(found_[number]) + " of its " +
+                                        std::to_string(transaction.records.size()) + " records can be read");
   }
   for (const auto& [producer, input_end] : inputs_) {
     const auto& written = output_[producer];
@@ -102,13 +105,14 @@ void TransactionInvariants::check_output() {
       const uint64_t times = found == written.end() ? 0 : found->second;
       if (times == 1) continue;
       return invariants_.report_violation("producer " + std::to_string(producer) + " has processed its input up to " +
-                             std::to_string(input_end.value()) + ", but the output for record " +
-                             std::to_string(input.value()) + " is there " + std::to_string(times) + " times");
+                                          std::to_string(input_end.value()) + ", but the output for record " +
+                                          std::to_string(input.value()) + " is there " + std::to_string(times) +
+                                          " times");
     }
     if (!written.empty() && written.rbegin()->first >= input_end) {
       return invariants_.report_violation("producer " + std::to_string(producer) + " has processed its input up to " +
-                             std::to_string(input_end.value()) + ", but there is output for record " +
-                             std::to_string(written.rbegin()->first.value()));
+                                          std::to_string(input_end.value()) + ", but there is output for record " +
+                                          std::to_string(written.rbegin()->first.value()));
     }
   }
 }

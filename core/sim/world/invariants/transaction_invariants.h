@@ -1,7 +1,7 @@
-// Checks what producers were promised about their transactions, against what readers of committed records and groups
-// see. (Promises checks the records themselves: that each is whole, in its place, and there once.)
+// Checks the outcomes of transactions that producers received against what read_committed consumers and groups see.
+// (Invariants checks the records themselves: that each is whole, in its place, and there once.)
 //
-//   * a record is read as committed only after its producer asked for the commit; never when the transaction was
+//   * a record is read as committed only after its producer requested the commit; never when the transaction was
 //     aborted, nor when its producer had been replaced before it came;
 //   * a transaction is committed in all its partitions or in none, and so are the offsets that it commits for a group;
 //   * in the end everything committed can be read, and a producer that processes an input has written exactly one
@@ -26,7 +26,7 @@ class TransactionInvariants {
  public:
   explicit TransactionInvariants(Invariants& invariants) : invariants_(invariants) {}
 
-  // A producer begins its next transaction. `input` is its place in its input partition.
+  // A producer begins its next transaction. `input` is its offset in its input partition.
   TransactionNumber begin(uint32_t producer, Offset input);
   // Called before the record is sent. `input` is the offset of the record that it was made of.
   void writes(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input);
@@ -34,16 +34,16 @@ class TransactionInvariants {
   void writes_too_late(RecordNumber record) { records_[record] = {}; }
   void stages(TransactionNumber transaction, Offset input_end) { transactions_[transaction].input_end = input_end; }
   [[nodiscard]] Offset input_end(TransactionNumber transaction) const { return transactions_[transaction].input_end; }
-  void asks_to_commit(TransactionNumber transaction) { transactions_[transaction].asked = true; }
+  void request_commit(TransactionNumber transaction) { transactions_[transaction].commit_requested = true; }
   void ended(TransactionNumber transaction, bool commit);
-  // Its producer crashed. Unless it had asked for the commit, the transaction must be aborted.
+  // Its producer crashed. Unless it had requested the commit, the transaction must be aborted.
   void abandoned(TransactionNumber transaction);
 
   // The offset that the group of a new process has. No open transaction may change it any more.
   void found_offset(uint32_t producer, Offset input);
   // What a reader of all records got, and a reader of committed ones.
-  void saw(const TopicPartition& partition, const Invariants::Content& content);
-  void saw_committed(const TopicPartition& partition, const Invariants::Content& content);
+  void observe(const TopicPartition& partition, const Invariants::Content& content);
+  void observe_committed(const TopicPartition& partition, const Invariants::Content& content);
   // The whole partition, as a reader of committed records gets it. check_output() follows once every partition was
   // given.
   void check_at_the_end(const TopicPartition& partition, const Invariants::Content& content);
@@ -58,7 +58,7 @@ class TransactionInvariants {
     uint32_t producer;
     Offset input;      // the group's offset before it
     Offset input_end;  // the group's offset if it is committed
-    bool asked = false;
+    bool commit_requested = false;
     Status status = Status::open;
     std::vector<RecordNumber> records = {};
   };

@@ -14,14 +14,14 @@ std::string api_of(int16_t key) { return wire::find_api(key)->name; }
 std::string text(const ControllerRequest& request) {
   struct Texts {
     std::string operator()(const ForwardedRequest& m) { return api_of(m.api_key) + " of client " + m.client_id; }
-    std::string operator()(const RegisterBroker&) { return "I want to register"; }
+    std::string operator()(const RegisterBroker&) { return "BrokerRegistration"; }
     std::string operator()(const BrokerHeartbeat& m) {
-      return "I live, and have the metadata up to " + std::to_string(m.metadata_end.value()) +
-             (m.wants_shutdown ? ", and want to stop" : "");
+      return "BrokerHeartbeat: metadata up to " + std::to_string(m.metadata_end.value()) +
+             (m.wants_shutdown ? ", wants to shut down" : "");
     }
-    std::string operator()(const AllocateProducerIds&) { return "I need producer ids"; }
+    std::string operator()(const AllocateProducerIds&) { return "AllocateProducerIds"; }
     std::string operator()(const AlterPartition& m) {
-      std::string text = "these should be in sync:";
+      std::string text = "AlterPartition: new ISR";
       for (const AlterPartition::Partition& one : m.partitions) {
         text += " of " + std::to_string(one.index.value()) + ", epoch " + std::to_string(one.partition_epoch) + ":";
         for (const AlterPartition::Replica& replica : one.isr) text += " " + std::to_string(replica.id.value());
@@ -37,8 +37,8 @@ std::string text(const ControllerResponse& response) {
 }
 
 std::string text(const TransactionCheck& check) {
-  return (check.adds ? "put " : "are ") + std::to_string(check.partitions.size()) + " partition(s)" +
-         (check.adds ? " into " : " in ") + check.id;
+  return (check.adds ? "add " : "verify ") + std::to_string(check.partitions.size()) + " partition(s)" +
+         (check.adds ? " to transaction " : " in transaction ") + check.id;
 }
 
 std::string text(const WriteMarkersRequest& wanted) {
@@ -50,7 +50,7 @@ std::string text(const WriteMarkersRequest& wanted) {
 }
 
 std::string text(const TransactionCheckResult& verdict) {
-  std::string text = "of the transaction:";
+  std::string text = "transaction response:";
   for (const ErrorCode error : verdict.errors) text += " " + std::string(error_name(error));
   return text;
 }
@@ -61,7 +61,7 @@ std::string text_of_stream(const ReplicationStream& stream) {
 }
 
 std::string text(const ReplicationRequest& message) {
-  std::string text = "send me";
+  std::string text = "replication request:";
   for (const ReplicationRequest::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " from " + std::to_string(one.log_end.value()) + " of epoch " +
             std::to_string(one.last_epoch.value()) + " in " + std::to_string(one.leader_epoch.value());
@@ -70,8 +70,8 @@ std::string text(const ReplicationRequest& message) {
 }
 
 std::string text(const ReplicationResponse& message) {
-  constexpr const char* kVerdicts[] = {"goes on", "differs from", "begins anew at", "must wait at", "is behind"};
-  std::string text = "your copy";
+  constexpr const char* kVerdicts[] = {"continues at", "diverges at", "is reset to", "must wait at", "is behind"};
+  std::string text = "replication response:";
   for (const ReplicationResponse::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " " + kVerdicts[static_cast<size_t>(one.verdict)] + " " +
             std::to_string(one.epoch_end.end_offset.value());
@@ -80,7 +80,7 @@ std::string text(const ReplicationResponse& message) {
 }
 
 std::string text(const ReplicationBatches& message) {
-  std::string text = message.window == ReplicationWindow::in_sync ? "batches" : "old batches";
+  std::string text = message.window == ReplicationWindow::in_sync ? "batches" : "catch-up batches";
   for (const ReplicationBatches::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " at " + std::to_string(one.start.value()) + ": " +
             std::to_string(one.batches.size()) + " bytes, committed " + std::to_string(one.high_watermark.value());
@@ -89,7 +89,7 @@ std::string text(const ReplicationBatches& message) {
 }
 
 std::string text(const ReplicationProgress& message) {
-  std::string text = "I have";
+  std::string text = "replication progress:";
   for (const ReplicationProgress::Partition& one : message.partitions) {
     text += " " + text_of_stream(one.stream) + " up to " + std::to_string(one.ends.log_end.value()) + ", synced " +
             std::to_string(one.ends.synced_end.value());
@@ -98,13 +98,13 @@ std::string text(const ReplicationProgress& message) {
 }
 
 std::string text_of(const PeerMessage& message) {
-  if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*said);
-  if (const auto* said = std::get_if<ReplicationMessage>(&message.what)) {
-    return std::visit([](const auto& one) { return text(one); }, *said);
+  if (const auto* payload = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*payload);
+  if (const auto* payload = std::get_if<ReplicationMessage>(&message.what)) {
+    return std::visit([](const auto& one) { return text(one); }, *payload);
   }
   const std::string number = "(" + std::to_string(message.question) + ") ";
-  if (const auto* asked = std::get_if<ControllerRequest>(&message.what)) return number + text(*asked);
-  if (const auto* answer = std::get_if<ControllerResponse>(&message.what)) return number + text(*answer);
+  if (const auto* request = std::get_if<ControllerRequest>(&message.what)) return number + text(*request);
+  if (const auto* response = std::get_if<ControllerResponse>(&message.what)) return number + text(*response);
   if (const auto* check = std::get_if<TransactionCheck>(&message.what)) return number + text(*check);
   if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) return number + text(*wanted);
   return number + text(std::get<TransactionCheckResult>(message.what));
@@ -140,38 +140,38 @@ void SimLinks::open(Pair& pair, End& from) {
   const uint64_t link = ++pair.link;
   pair.opens = &from;
   pair.opens_since = clock_.now();
-  clock_.after(delay(), [this, &pair, link] { knock(pair, link); });
+  clock_.after(delay(), [this, &pair, link] { try_connect(pair, link); });
 }
 
-void SimLinks::knock(Pair& pair, uint64_t link) {
+void SimLinks::try_connect(Pair& pair, uint64_t link) {
   if (pair.link != link || pair.opens == nullptr) return;
   End& from = *pair.opens;
   End& to = pair.other(from);
   if (is_cut(from, to) || is_cut(to, from) || !machine(to).has_power()) {
-    if (clock_.now() < pair.opens_since + kOpenPatience) {
-      clock_.after(pause(), [this, &pair, link] { knock(pair, link); });
+    if (clock_.now() < pair.opens_since + kConnectTimeout) {
+      clock_.after(pause(), [this, &pair, link] { try_connect(pair, link); });
       return;
     }
     pair.opens = nullptr;
     forget(from, link);
-    trace_.tell(from.node, to.node, "no link can be opened");
+    trace_.record(from.node, to.node, "no link can be opened");
     give_up_waiting(pair, to);
-    return machine(from).tell([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
   }
   pair.opens = nullptr;
   if (!machine(to).running() || refusing_.contains(to.node)) {
     forget(from, link);
-    trace_.tell(from.node, to.node, "the link is refused");
+    trace_.record(from.node, to.node, "the link is refused");
     give_up_waiting(pair, to);
-    return machine(from).tell([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::process); });
+    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::process); });
   }
-  trace_.tell(from.node, to.node, "a link is open");
+  trace_.record(from.node, to.node, "a link is open");
   for (End& end : pair.ends) {
     if (end.link != 0) close(pair, end, false);
     forget(end, link - 1);
     end.link = link;
     const BrokerId peer = pair.other(end).node;
-    machine(end).tell([peer, incarnation = machine(pair.other(end)).broker().incarnation()](Broker& broker) {
+    machine(end).notify([peer, incarnation = machine(pair.other(end)).broker().incarnation()](Broker& broker) {
       broker.peer_opened(peer, incarnation);
     });
     deliver_later(pair, end);
@@ -181,7 +181,7 @@ void SimLinks::knock(Pair& pair, uint64_t link) {
 // This end waited for the link that the other one could not open.
 void SimLinks::give_up_waiting(Pair& pair, End& end) {
   if (!forget(end, pair.link)) return;
-  machine(end).tell([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  machine(end).notify([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
 }
 
 void SimLinks::deliver_later(Pair& pair, End& from) {
@@ -194,36 +194,36 @@ void SimLinks::deliver_later(Pair& pair, End& from) {
 
 void SimLinks::deliver(Pair& pair, End& from) {
   if (from.sent.empty()) return;
-  Letter& letter = from.sent.front();
+  Packet& packet = from.sent.front();
   End& to = pair.other(from);
-  if (pair.opens != nullptr && letter.link == pair.link) return;  // it waits for the link that is being opened
+  if (pair.opens != nullptr && packet.link == pair.link) return;  // it waits for the link that is being opened
   if (is_cut(from, to) || !machine(to).has_power()) {
     from.stuck_since = std::min(from.stuck_since, clock_.now());
-    if (clock_.now() < from.stuck_since + kSendPatience) {
-      letter.arrives = clock_.now() + pause();
+    if (clock_.now() < from.stuck_since + kSendTimeout) {
+      packet.arrives = clock_.now() + pause();
       return deliver_later(pair, from);
     }
-    const uint64_t link = letter.link;
+    const uint64_t link = packet.link;
     from.stuck_since = Instant::never();
     forget(from, link);
     if (from.link == link) close(pair, from, false);
-    if (to.link == link) notice_silence(pair, to);
+    if (to.link == link) time_out_later(pair, to);
     return deliver_later(pair, from);
   }
   from.stuck_since = Instant::never();
-  if (letter.link != to.link) {  // the process that had this link is gone, or has another one
-    const uint64_t link = letter.link;
+  if (packet.link != to.link) {  // the process that had this link is gone, or has another one
+    const uint64_t link = packet.link;
     forget(from, link);
     if (from.link == link) close(pair, from, true);
     return deliver_later(pair, from);
   }
-  std::optional<PeerMessage> message = std::move(letter.message);
+  std::optional<PeerMessage> message = std::move(packet.message);
   from.sent.pop_front();
   if (message.has_value()) {
     ++delivered_;
-    if (trace_.on()) trace_.tell(from.node, to.node, text_of(*message));
-    machine(to).tell([peer = from.node, said = std::move(*message)](Broker& broker) mutable {
-      broker.peer_message(peer, std::move(said));
+    if (trace_.on()) trace_.record(from.node, to.node, text_of(*message));
+    machine(to).notify([peer = from.node, payload = std::move(*message)](Broker& broker) mutable {
+      broker.peer_message(peer, std::move(payload));
     });
   } else {
     close(pair, to, true);
@@ -236,50 +236,50 @@ void SimLinks::close(Pair& pair, End& end, bool opens_another) {
   end.link = 0;
   if (!machine(end).running()) return;
   const BrokerId peer = pair.other(end).node;
-  machine(end).tell([peer](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  machine(end).notify([peer](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
   if (opens_another && pair.opens == nullptr) open(pair, end);
 }
 
-void SimLinks::notice_silence(Pair& pair, End& end) {
-  clock_.after(kSendPatience, [this, &pair, &end, link = end.link] {
+void SimLinks::time_out_later(Pair& pair, End& end) {
+  clock_.after(kSendTimeout, [this, &pair, &end, link = end.link] {
     if (end.link == link) close(pair, end, true);
   });
 }
 
 bool SimLinks::forget(End& end, uint64_t up_to) {
-  return std::erase_if(end.sent, [&](const Letter& letter) { return letter.link <= up_to; }) > 0;
+  return std::erase_if(end.sent, [&](const Packet& packet) { return packet.link <= up_to; }) > 0;
 }
 
 void SimLinks::cut(BrokerId from, BrokerId to) {
-  trace_.tell(from, to, "nothing arrives any more");
+  trace_.record(from, to, "the link is cut: no message arrives");
   cuts_.insert({from, to});
 }
 
 void SimLinks::heal(BrokerId from, BrokerId to) {
-  if (cuts_.erase({from, to}) > 0) trace_.tell(from, to, "everything arrives again");
+  if (cuts_.erase({from, to}) > 0) trace_.record(from, to, "the link is healed");
 }
 
 void SimLinks::refuse(BrokerId node, bool refuses) {
-  trace_.tell(node, refuses ? "refuses new links" : "takes new links again");
+  trace_.record(node, refuses ? "refuses new links" : "takes new links again");
   refuses ? (void)refusing_.insert(node) : (void)refusing_.erase(node);
 }
 
-void SimLinks::mend() {
+void SimLinks::heal_all() {
   if (cuts_.empty() && refusing_.empty()) return;
-  trace_.tell("all links", "are mended");
+  trace_.record("all links", "are healed");
   cuts_.clear();
   refusing_.clear();
 }
 
 void SimLinks::drop(BrokerId one, BrokerId other) {
-  trace_.tell(one, other, "the link ends");
+  trace_.record(one, other, "the link is dropped");
   Pair& pair = pair_of(one, other);
   for (End& end : pair.ends) {
     if (end.link != 0) close(pair, end, true);
   }
 }
 
-void SimLinks::process_ended(BrokerId node, bool says_so) {
+void SimLinks::process_ended(BrokerId node, bool closes_links) {
   for (auto& [nodes, pair] : pairs_) {
     if (nodes.first != node && nodes.second != node) continue;
     End& end = end_of(pair, node);
@@ -289,8 +289,8 @@ void SimLinks::process_ended(BrokerId node, bool says_so) {
       forget(end, pair.link);
       give_up_waiting(pair, other);
     }
-    if (!says_so && other.link != 0 && other.link == end.link) notice_silence(pair, other);
-    if (end.link != 0 && says_so) {
+    if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
+    if (end.link != 0 && closes_links) {
       Instant arrives = clock_.now() + delay();
       if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
       end.sent.push_back({.link = end.link, .arrives = arrives, .message = std::nullopt});

@@ -1,12 +1,12 @@
-// The links between the machines of a world. Two nodes have one link at a time, which the first that has something to
-// say opens. Its messages arrive in order, some time after they were sent, or not at all.
+// The links between the machines of a world. Two nodes have one link at a time, opened by the first that has a message
+// to send. Its messages arrive in order, some time after they were sent, or not at all.
 //
-//   links.cut(a, b);        // nothing that a sends reaches b, and nobody is told
-//   links.drop(a, b);       // the link ends, and both hear of it
-//   links.refuse(b, true);  // b takes no new link, though it lives
+//   links.cut(a, b);        // nothing that a sends reaches b, and neither is notified
+//   links.drop(a, b);       // the link ends, and both are notified
+//   links.refuse(b, true);  // b takes no new link, though it runs
 //
-// A node learns that a process has ended when its link ends and a new one is refused. Of a machine without power it
-// hears nothing, until it has waited too long or the machine is back.
+// A node learns that a process has ended when its link ends and a new one is refused. From a machine without power it
+// receives nothing, until a timeout expires or the machine is back.
 #pragma once
 
 #include <array>
@@ -35,24 +35,24 @@ class SimLinks {
 
   // --- For the machines
   void send(BrokerId from, PeerEnvelope envelope);
-  // With `says_so`, the system closes the links of the process. A machine without power cannot do that.
-  void process_ended(BrokerId node, bool says_so);
+  // With `closes_links`, the system closes the links of the process. A machine without power cannot do that.
+  void process_ended(BrokerId node, bool closes_links);
 
   // --- Faults
   void cut(BrokerId from, BrokerId to);
   void heal(BrokerId from, BrokerId to);
   void drop(BrokerId one, BrokerId other);
   void refuse(BrokerId node, bool refuses);
-  void mend();
+  void heal_all();
   // One message in so many takes a hundred times as long; 0: none does.
   void set_slow_one_in(uint32_t count) { slow_one_in_ = count; }
   [[nodiscard]] uint64_t delivered_count() const { return delivered_; }
 
  private:
-  static constexpr Duration kOpenPatience = Duration::from_s(1);
-  static constexpr Duration kSendPatience = Duration::from_s(3);  // after which a system gives up a connection
+  static constexpr Duration kConnectTimeout = Duration::from_s(1);
+  static constexpr Duration kSendTimeout = Duration::from_s(3);  // after which a system gives up a connection
 
-  struct Letter {
+  struct Packet {
     uint64_t link = 0;
     Instant arrives;
     std::optional<PeerMessage> message;  // none: the end of the link
@@ -60,7 +60,7 @@ class SimLinks {
   struct End {
     BrokerId node = kNoBroker;
     uint64_t link = 0;  // that its process has; 0: none
-    std::deque<Letter> sent;
+    std::deque<Packet> sent;
     Instant stuck_since = Instant::never();
     bool delivering = false;  // an event is planned
   };
@@ -80,15 +80,15 @@ class SimLinks {
   [[nodiscard]] bool is_cut(const End& from, const End& to) const { return cuts_.contains({from.node, to.node}); }
 
   void open(Pair& pair, End& from);
-  void knock(Pair& pair, uint64_t link);
+  void try_connect(Pair& pair, uint64_t link);
   void deliver_later(Pair& pair, End& from);
   void deliver(Pair& pair, End& from);
-  // The process at this end loses its link. Then it tries to open another one, to learn whether the other lives.
+  // The process at this end loses its link. Then it tries to open another one, to learn whether the peer is alive.
   void close(Pair& pair, End& end, bool opens_another);
   void give_up_waiting(Pair& pair, End& end);
-  // The other process has lost this link without a word. A link carries heartbeats, so this end learns it in the end,
-  // also when it has nothing to say.
-  void notice_silence(Pair& pair, End& end);
+  // The other process has lost this link without closing it. A link carries heartbeats, so this end times out, even if
+  // it has nothing to send.
+  void time_out_later(Pair& pair, End& end);
   // Returns whether there was anything to forget.
   static bool forget(End& end, uint64_t up_to);
 

@@ -24,8 +24,8 @@ SimMachine::SimMachine(SimClock& clock, uint64_t seed, Options options, SimLinks
 }
 
 SimMachine::~SimMachine() {
-  links_ = nullptr;  // the world ends, and the other machines may be gone: nobody hears of this one
-  vanish();
+  links_ = nullptr;  // the world ends, and the other machines may be gone: they are not notified
+  end_process();
 }
 
 bool SimMachine::start() {
@@ -44,8 +44,8 @@ bool SimMachine::start() {
   set("listeners", "PLAINTEXT://127.0.0.1:" + std::to_string(options_.port));
   for (const auto& [name, value] : options_.settings) set(name, value);
   const SettingReport report = load_settings(*settings_, properties);
-  trouble_.clear();
-  for (const SettingError& error : report.errors) trouble_ += error.text + "\n";
+  start_error_.clear();
+  for (const SettingError& error : report.errors) start_error_ += error.text + "\n";
   if (!report.ok()) return false;
   BrokerOptions options;
   options.settings = settings_.get();
@@ -60,7 +60,7 @@ bool SimMachine::start() {
   has_power_ = true;
   auto started = Broker::start(options, now(), wall_.at(clock_.now()));
   if (!started.ok()) {
-    trouble_ = started.error().text;
+    start_error_ = started.error().text;
     return false;
   }
   broker_ = std::move(started).value();
@@ -71,13 +71,13 @@ bool SimMachine::start() {
 
 void SimMachine::cut_power_after(uint64_t change_count, size_t disk) {
   disks_[disk]->cut_power_after(change_count);
-  power_told_ = false;
+  power_loss_reported_ = false;
 }
 
-// Asked before anything leaves the machine: what a broker makes of a dead disk must not be heard outside.
+// Checked before anything leaves the machine: a broker's reaction to a disk without power must not be visible outside.
 bool SimMachine::power_is_gone() {
   if (std::all_of(disks_.begin(), disks_.end(), [](const auto& disk) { return disk->has_power(); })) return false;
-  if (!std::exchange(power_told_, true)) {
+  if (!std::exchange(power_loss_reported_, true)) {
     clock_.after(Duration(), [this] {
       if (on_power_lost) on_power_lost();
     });
@@ -91,7 +91,7 @@ void SimMachine::cut_power() {
   for (const auto& disk : disks_) disk->crash();  // first, because the broker may write while it is destroyed
   has_power_ = false;
   ++boots_;
-  vanish();
+  end_process();
 }
 
 void SimMachine::replace_disks() {
@@ -103,47 +103,47 @@ void SimMachine::replace_disks() {
 void SimMachine::kill() {
   hash_.add("kill");
   trace("is killed");
-  vanish();
+  end_process();
 }
 
 void SimMachine::stop(Duration drain) {
   stopping_ = true;
-  trace("is told to stop");
+  trace("gets SIGTERM");
   broker_->stop(drain);
   wake();
 }
 
 void SimMachine::pause(Duration duration) {
-  if (options_.trace != nullptr && options_.trace->on()) trace("stands still " + pause_text(duration));
-  asleep_until_ = clock_.now() + duration;
+  if (options_.trace != nullptr && options_.trace->on()) trace("is paused " + pause_text(duration));
+  paused_until_ = clock_.now() + duration;
   if (turn_event_) clock_.cancel(*turn_event_);
   turn_event_.reset();
   wake();
 }
 
 void SimMachine::resume() {
-  trace("goes on");
-  asleep_until_ = Instant();
+  trace("is resumed");
+  paused_until_ = Instant();
   if (turn_event_) clock_.cancel(*turn_event_);
   turn_event_.reset();
   wake();
 }
 
-void SimMachine::tell(std::function<void(Broker&)> news) {
+void SimMachine::notify(std::function<void(Broker&)> event) {
   if (broker_ == nullptr) return;
-  news_.push_back(std::move(news));
+  events_.push_back(std::move(event));
   wake();
 }
 
 // The process ends. Bytes that it had handed to the network may still arrive.
-void SimMachine::vanish() {
+void SimMachine::end_process() {
   jobs_.drop_all();
   job_ids_.clear();
   completed_.clear();
   effects_.clear();
   for (auto& [id, connection] : connections_) {
     connection.link->up.on_arrival = nullptr;
-    connection.link->down.on_room = nullptr;
+    connection.link->down.on_writable = nullptr;
     connection.link->down.end();
   }
   connections_.clear();
@@ -151,10 +151,10 @@ void SimMachine::vanish() {
   turn_event_.reset();
   clock_.cancel(timer_);
   if (links_ != nullptr && broker_ != nullptr) links_->process_ended(options_.node, has_power_);
-  news_.clear();
+  events_.clear();
   broker_.reset();
   stopping_ = false;
-  asleep_until_ = Instant();
+  paused_until_ = Instant();
 }
 
 uint64_t SimMachine::trace_hash() const {
@@ -170,7 +170,7 @@ bool SimMachine::accept(const SimLinkPtr& link) {
   Connection& connection = connections_[id];
   connection.link = link;
   link->up.on_arrival = [this] { wake(); };
-  link->down.on_room = [this] { wake(); };
+  link->down.on_writable = [this] { wake(); };
   broker_->client_opened(id, ListenerId(0), {.text = "127.0.0.1", .port = static_cast<uint16_t>(id.value() & 0xffff)});
   wake();
   return true;
@@ -179,7 +179,7 @@ bool SimMachine::accept(const SimLinkPtr& link) {
 void SimMachine::wake() {
   if (turn_event_ || broker_ == nullptr) return;
   const Duration delay = Duration::from_ns(prng_.between(options_.turn_least.ns(), options_.turn_most.ns()));
-  turn_event_ = clock_.at(std::max(asleep_until_, clock_.now() + delay), [this] { turn(); });
+  turn_event_ = clock_.at(std::max(paused_until_, clock_.now() + delay), [this] { turn(); });
 }
 
 void SimMachine::turn() {
@@ -188,8 +188,8 @@ void SimMachine::turn() {
   ++turns_;
   hash_.add(clock_.now().ns());
   broker_->tick(now(), wall_.at(clock_.now()));
-  for (auto& news : std::exchange(news_, {})) news(*broker_);
-  give_bytes();
+  for (auto& event : std::exchange(events_, {})) event(*broker_);
+  deliver_bytes();
   auto completed = std::move(completed_);
   completed_.clear();
   for (auto& [ours, result] : completed) {
@@ -204,7 +204,7 @@ void SimMachine::turn() {
   take_effects();
   if (stopping_ && broker_->stopped()) {
     trace("has stopped");
-    return vanish();
+    return end_process();
   }
   clock_.cancel(timer_);
   const Instant next = broker_->next_deadline();
@@ -214,11 +214,11 @@ void SimMachine::turn() {
   if (on_turn) on_turn();
 }
 
-void SimMachine::give_bytes() {
+void SimMachine::deliver_bytes() {
   std::vector<ConnectionId> gone;
   for (auto& [id, connection] : connections_) {
     SimLink& link = *connection.link;
-    if (connection.to_tell > 0) broker_->client_sent(id, std::exchange(connection.to_tell, 0));
+    if (connection.unreported_size > 0) broker_->client_sent(id, std::exchange(connection.unreported_size, 0));
     if (link.lost) {
       gone.push_back(id);
       continue;
@@ -270,11 +270,11 @@ void SimMachine::take_effects() {
 // Sends as much as the network takes. Slices of files are read only now, as sendfile does.
 void SimMachine::flush(Connection& connection) {
   SimPipe& down = connection.link->down;
-  while (!connection.outputs.empty() && down.room() > 0) {
+  while (!connection.outputs.empty() && down.free_space() > 0) {
     Output& output = connection.outputs.front();
     size_t sent = 0;
     if (output.slice.file != nullptr) {
-      std::vector<uint8_t> bytes(std::min(down.room(), output.size()));
+      std::vector<uint8_t> bytes(std::min(down.free_space(), output.size()));
       if (!read_exactly(*output.slice.file, output.slice.position, bytes).ok()) {
         connection.link->lost = true;  // a node closes the connection too when sendfile fails
         connection.outputs.clear();
@@ -284,14 +284,14 @@ void SimMachine::flush(Connection& connection) {
       sent = down.write(BytesView(bytes));
       output.slice = output.slice.from(static_cast<int64_t>(sent));
     } else {
-      const Bytes part = output.bytes.slice(0, std::min(down.room(), output.bytes.size()));
+      const Bytes part = output.bytes.slice(0, std::min(down.free_space(), output.bytes.size()));
       hash_.add(part.view().text());
       sent = down.write(part.view());
       output.bytes = output.bytes.slice(sent, output.bytes.size() - sent);
     }
-    connection.to_tell += sent;
+    connection.unreported_size += sent;
     if (output.size() == 0) connection.outputs.pop_front();
-    if (!connection.reading || stopping_) wake();  // otherwise the broker hears of it in its next turn
+    if (!connection.reading || stopping_) wake();  // otherwise the broker is notified in its next turn
   }
 }
 
@@ -299,7 +299,7 @@ void SimMachine::forget(ConnectionId id) {
   const auto found = connections_.find(id);
   SimLink& link = *found->second.link;
   link.up.on_arrival = nullptr;
-  link.down.on_room = nullptr;
+  link.down.on_writable = nullptr;
   link.down.end();
   connections_.erase(found);
 }

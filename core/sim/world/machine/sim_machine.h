@@ -1,5 +1,6 @@
 // A simulated machine with one broker on it. It is a host, as cluster/node is: it gives the broker time, bytes and
-// finished jobs, and does what the broker asks for. Its disks, its network and its threads are simulated from the seed.
+// finished jobs, and carries out the broker's effects. Its disks, its network and its threads are simulated from the
+// seed.
 //
 //   SimMachine machine(clock, seed, options);
 //   machine.start();                 // the process starts
@@ -8,7 +9,7 @@
 //   machine.stop();                  // SIGTERM: drains and checkpoints, then the process ends
 //
 // The broker gets a turn some time after something has happened, and then gets all that has happened by then. Bytes
-// that were on their way when the process ended may still arrive, as on a real network.
+// that were in flight when the process ended may still arrive, as on a real network.
 #pragma once
 
 #include <deque>
@@ -37,7 +38,7 @@ inline std::string pause_text(Duration duration) {
   return duration == kUntilResumed ? "until it is resumed" : "for " + std::to_string(duration.ms()) + " ms";
 }
 
-// A connection between a client and a broker. It lives until both sides have let go of it.
+// A connection between a client and a broker. It exists until both sides have released it.
 struct SimLink {
   SimLink(SimClock& clock, Prng& prng, const SimPipe::Options& options)
       : up(clock, prng.next(), options), down(clock, prng.next(), options) {}
@@ -72,7 +73,7 @@ class SimMachine {
   SimMachine(const SimMachine&) = delete;
   SimMachine& operator=(const SimMachine&) = delete;
 
-  // Returns false if the broker could not start; trouble() says why.
+  // Returns false if the broker could not start; start_error() says why.
   bool start();
   void kill();
   void cut_power();
@@ -91,42 +92,42 @@ class SimMachine {
   [[nodiscard]] bool has_power() const { return has_power_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
   [[nodiscard]] bool ready() const { return broker_ != nullptr && broker_->ready(); }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& start_error() const { return start_error_; }
   Broker& broker() { return *broker_; }
   SimDisk& disk(size_t index = 0) { return *disks_[index]; }
   [[nodiscard]] size_t disk_count() const { return disks_.size(); }
   SimLog& log() { return log_; }
   SimJobs& jobs() { return jobs_; }
-  SimWallClock& wall() { return wall_; }
+  SimWallClock& wall_clock() { return wall_; }
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] uint64_t turn_count() const { return turns_; }
   [[nodiscard]] uint64_t trace_hash() const;
 
   // A client connects. Returns false if the broker does not listen.
   bool accept(const SimLinkPtr& link);
-  // Something comes from another node. The broker gets it in its next turn.
-  void tell(std::function<void(Broker&)> news);
+  // Queues an event from another node. The broker gets it in its next turn.
+  void notify(std::function<void(Broker&)> event);
   std::function<void()> on_turn;  // after each turn, while the broker runs
 
  private:
   struct Connection {
     SimLinkPtr link;
     std::deque<Output> outputs;
-    size_t to_tell = 0;  // bytes sent since the last turn
+    size_t unreported_size = 0;  // bytes sent since the last turn
     bool reading = true;
     bool closing = false;
   };
 
   void trace(std::string_view what) const {
-    if (options_.trace != nullptr) options_.trace->tell(options_.node, what);
+    if (options_.trace != nullptr) options_.trace->record(options_.node, what);
   }
   void wake();
   void turn();
-  void give_bytes();
+  void deliver_bytes();
   void take_effects();
   void flush(Connection& connection);
   void forget(ConnectionId id);
-  void vanish();
+  void end_process();
   [[nodiscard]] Instant now() const { return clock_.now() + options_.clock_ahead; }  // as the broker sees it
   [[nodiscard]] bool power_is_gone();
 
@@ -143,7 +144,7 @@ class SimMachine {
   std::unique_ptr<Broker> broker_;
   Effects effects_;
   std::map<ConnectionId, Connection> connections_;
-  std::vector<std::function<void(Broker&)>> news_;
+  std::vector<std::function<void(Broker&)>> events_;
   std::vector<std::pair<JobId, JobResult>> completed_;
   std::map<JobId, JobId> job_ids_;  // from our ids to the broker's
   std::optional<EventId> turn_event_;
@@ -151,11 +152,11 @@ class SimMachine {
   uint64_t next_connection_ = 1;
   uint64_t turns_ = 0;
   uint64_t boots_ = 1;
-  Instant asleep_until_;
+  Instant paused_until_;
   bool has_power_ = true;
   bool stopping_ = false;
-  bool power_told_ = false;
-  std::string trouble_;
+  bool power_loss_reported_ = false;
+  std::string start_error_;
   TraceHash hash_;
 };
 

@@ -5,7 +5,7 @@
 namespace ottla::sim {
 
 size_t SimPipe::write(BytesView bytes) {
-  const size_t size = std::min(bytes.size(), room());
+  const size_t size = std::min(bytes.size(), free_space());
   bytes_.append(bytes.first(size).text());
   plan();
   return size;
@@ -39,7 +39,7 @@ void SimPipe::arrive() {
 
 void SimPipe::consume(size_t size) {
   OTTLA_ASSERT(size <= arrived_ - read_, size, arrived_, read_);
-  const bool was_full = room() == 0;
+  const bool was_full = free_space() == 0;
   read_ += size;
   if (read_ > bytes_.size() / 2) {
     bytes_.erase(0, read_);
@@ -47,9 +47,9 @@ void SimPipe::consume(size_t size) {
     read_ = 0;
   }
   if (!was_full || size == 0) return;
-  clock_.cancel(room_event_);
-  room_event_ = clock_.after(options_.delay_least, [this] {
-    if (on_room) on_room();
+  clock_.cancel(writable_event_);
+  writable_event_ = clock_.after(options_.delay_least, [this] {
+    if (on_writable) on_writable();
   });
 }
 

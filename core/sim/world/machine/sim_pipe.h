@@ -1,7 +1,7 @@
 // One direction of a simulated connection. Bytes arrive some time after they were written, in order but in other
 // pieces. Its capacity is limited, as that of socket buffers is: a slow reader makes the writer wait.
 //
-// on_arrival and on_room are called from the clock's events, never from inside a call.
+// on_arrival and on_writable are called from the clock's events, never from inside a call.
 #pragma once
 
 #include <cstdint>
@@ -27,18 +27,18 @@ class SimPipe {
   SimPipe(SimClock& clock, uint64_t seed, const Options& options) : clock_(clock), prng_(seed), options_(options) {}
   ~SimPipe() {
     clock_.cancel(arrival_);
-    clock_.cancel(room_event_);
+    clock_.cancel(writable_event_);
   }
   SimPipe(const SimPipe&) = delete;
   SimPipe& operator=(const SimPipe&) = delete;
 
-  std::function<void()> on_arrival;  // bytes or the end have arrived
-  std::function<void()> on_room;     // a full pipe has room again
+  std::function<void()> on_arrival;   // bytes or the end have arrived
+  std::function<void()> on_writable;  // a full pipe has space again
 
   // --- The writing end
   // Takes what fits, and returns how many bytes that were.
   size_t write(BytesView bytes);
-  [[nodiscard]] size_t room() const { return options_.capacity - bytes_.size() + read_; }
+  [[nodiscard]] size_t free_space() const { return options_.capacity - bytes_.size() + read_; }
   // Nothing more will be written. The reader learns it when it has read everything.
   void end();
 
@@ -62,7 +62,7 @@ class SimPipe {
   bool ended_ = false;
   bool arrived_end_ = false;
   EventId arrival_{};
-  EventId room_event_{};
+  EventId writable_event_{};
   bool planned_ = false;
 };
 

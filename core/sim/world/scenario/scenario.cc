@@ -33,25 +33,25 @@ class Runner {
       keep(std::string(line.substr(0, line.find('<') + 1)) + take(number));
     } else {
       keep(line);
-      if (line.starts_with("!")) order(line.substr(1));
+      if (line.starts_with("!")) run_command(line.substr(1));
     }
   }
   ScenarioResult result;
 
  private:
-  struct Asked {
+  struct SentRequest {
     const wire::ApiRow* api;
     wire::Version version;
   };
   struct Connection {
     std::string input;
-    std::deque<Asked> asked;
+    std::deque<SentRequest> sent;
     bool open = false;
   };
 
   void keep(std::string_view line) { (result.transcript += line) += '\n'; }
   void fail(std::string what) {
-    if (result.trouble.empty()) result.trouble = std::move(what);
+    if (result.error.empty()) result.error = std::move(what);
   }
   static std::string_view word(std::string_view& rest) {
     rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
@@ -70,8 +70,8 @@ class Runner {
       return fail("there is no request " + std::string(name) + " in version " + std::string(version_text));
     wire::Arena arena;
     void* request = arena.take(api->request().schema->size);
-    const std::string trouble = scenario_parse(api->request(), rest, masks_, arena, request);
-    if (!trouble.empty()) return fail(std::string(name) + ": " + trouble);
+    const std::string error = scenario_parse(api->request(), rest, masks_, arena, request);
+    if (!error.empty()) return fail(std::string(name) + ": " + error);
     wire::RequestHeader header{.api_key = api->key, .api_version = version, .correlation_id = next_correlation_id_++};
     header.client_id = "scenario";
     BytesBuffer out;
@@ -80,38 +80,37 @@ class Runner {
     Connection& connection = connections_[number];
     if (!connection.open) connection.open = host_.connect(number);
     if (!connection.open) return fail("the broker takes no connection");
-    connection.asked.push_back({api, version});
+    connection.sent.push_back({api, version});
     host_.send(number, out.view());
   }
 
   std::string take(int number) {
     Connection& connection = connections_[number];
-    if (connection.asked.empty()) {
-      fail("there is no request that this could answer");
+    if (connection.sent.empty()) {
+      fail("there is no request that waits for a response");
       return {};
     }
-    const Asked asked = connection.asked.front();
-    connection.asked.pop_front();
+    const SentRequest sent = connection.sent.front();
+    connection.sent.pop_front();
     const std::optional<std::string> frame = receive(number, connection);
     if (!frame) {
-      result.answers += "closed";
+      result.responses += "closed";
       return " closed";
     }
     int32_t correlation_id = 0;
-    const auto body =
-        wire::decode_response_header(asked.api->key, asked.version, BytesView::of(*frame), correlation_id);
+    const auto body = wire::decode_response_header(sent.api->key, sent.version, BytesView::of(*frame), correlation_id);
     wire::Arena arena;
-    void* response = arena.take(asked.api->response().schema->size);
-    if (!body.ok() || !wire::decode(asked.api->response(), body.value(), asked.version, arena, response).ok()) {
-      fail("the answer of " + std::string(asked.api->name) + " cannot be read");
+    void* response = arena.take(sent.api->response().schema->size);
+    if (!body.ok() || !wire::decode(sent.api->response(), body.value(), sent.version, arena, response).ok()) {
+      fail("the response to " + std::string(sent.api->name) + " cannot be read");
       return {};
     }
-    masks_.mask(*asked.api->response().schema, response, arena);
+    masks_.mask(*sent.api->response().schema, response, arena);
     BytesBuffer masked;
-    if (!wire::encode(asked.api->response(), response, asked.version, masked).ok())
-      fail("the masked answer cannot be written");
-    result.answers += masked.view().text();
-    const std::string text = scenario_print(asked.api->response(), response, asked.version);
+    if (!wire::encode(sent.api->response(), response, sent.version, masked).ok())
+      fail("the masked response cannot be written");
+    result.responses += masked.view().text();
+    const std::string text = scenario_print(sent.api->response(), response, sent.version);
     return text.empty() ? text : " " + text;
   }
 
@@ -132,7 +131,7 @@ class Runner {
     return std::nullopt;
   }
 
-  void order(std::string_view rest) {
+  void run_command(std::string_view rest) {
     const std::string_view what = word(rest);
     if (what == "close") {
       const std::string_view number = word(rest);
@@ -158,7 +157,7 @@ class Runner {
 
 ScenarioResult run_scenario(std::string_view file, ScenarioHost& host) {
   Runner runner(host);
-  while (!file.empty() && runner.result.trouble.empty()) {
+  while (!file.empty() && runner.result.error.empty()) {
     const size_t end = std::min(file.find('\n'), file.size());
     runner.line(file.substr(0, end));
     file.remove_prefix(std::min(end + 1, file.size()));

@@ -1,6 +1,6 @@
-// Scenarios: requests of clients and the answers to them, in a text file that runs on every host.
+// Scenarios: requests of clients and the responses to them, in a text file that runs on every host.
 //
-//   # A topic is usable as soon as its creation is answered.
+//   # A topic is usable as soon as its creation is acknowledged.
 //   > CreateTopics 7 topics:[{name:orders numPartitions:2 replicationFactor:1}]
 //   < topics:[{name:orders topicId:#1 numPartitions:2 replicationFactor:1 configs:[...]}]
 //   > Produce 9 acks:-1 timeoutMs:1000 topicData:[{name:orders partitionData:[{records:[a=1 b=2]}]}]
@@ -8,15 +8,15 @@
 //   ! restart
 //
 //   >      sends a request: its name, version and fields (scenario_text.h)
-//   <      takes the next answer, which must be the one in the file
+//   <      takes the next response, which must be the one in the file
 //   2>     and 2< do the same on another connection; a connection opens when it is first used
 //   < closed     expects that the connection was closed instead
 //   ! restart    stops the process and starts it again; ! kill kills and starts it. All connections end
 //   ! close 2    closes the client's connection
 //
-// Requests may be sent before earlier answers were taken. The runner returns the file with the answers that really
-// came, and the masked answers as bytes. A scenario passes if that file equals the original; two hosts agree if their
-// bytes are equal. To write a scenario, leave the lines after `<` empty and copy the answers from the result.
+// Requests may be sent before earlier responses were taken. The runner returns the file with the responses that really
+// came, and the masked responses as bytes. A scenario passes if that file equals the original; two hosts agree if their
+// bytes are equal. To write a scenario, leave the lines after `<` empty and copy the responses from the result.
 #pragma once
 
 #include <string>
@@ -43,8 +43,8 @@ class ScenarioHost {
 
 struct ScenarioResult {
   std::string transcript;
-  std::string answers;  // as bytes, masked
-  std::string trouble;  // what was wrong with the file or the host, if anything; the rest was not run then
+  std::string responses;  // as bytes, masked
+  std::string error;      // what was wrong with the file or the host, if anything; the rest was not run then
 };
 
 ScenarioResult run_scenario(std::string_view file, ScenarioHost& host);

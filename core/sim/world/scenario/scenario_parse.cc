@@ -22,7 +22,7 @@ class Parser {
   void fields(const Schema& schema, void* structure, char end) {
     for (;;) {
       skip();
-      if (!trouble_.empty() || (end == '\0' ? at_end() : take(end))) return;
+      if (!error_.empty() || (end == '\0' ? at_end() : take(end))) return;
       const std::string_view name = word(":");
       const Field* field = schema.find(name);
       if (field == nullptr) return fail(std::string(schema.name) + " has no field " + std::string(name));
@@ -30,7 +30,7 @@ class Parser {
       member(*field, field->in(structure));
     }
   }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
   void member(const Field& field, void* at) {
@@ -50,7 +50,7 @@ class Parser {
     std::vector<std::byte> elements;
     size_t count = 0;
     const size_t size = wire::element_size(field);
-    for (skip(); trouble_.empty() && !take(']'); skip()) {
+    for (skip(); error_.empty() && !take(']'); skip()) {
       if (at_end()) return fail("] is missing");
       elements.resize(++count * size);
       value(field, elements.data() + (count - 1) * size);
@@ -98,7 +98,7 @@ class Parser {
     BytesBuffer batch;
     builder.start(options, batch);
     int64_t count = 0;
-    for (skip(); trouble_.empty() && !take(']'); skip()) {
+    for (skip(); error_.empty() && !take(']'); skip()) {
       if (at_end()) return fail("] is missing");
       std::string key;
       const bool has_key = text_[position_] != '=';
@@ -133,8 +133,8 @@ class Parser {
   int64_t number() {
     const std::string_view text = word("/>");
     int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size()) fail("not a number: " + std::string(text));
+    const auto [end, status] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (status != std::errc() || end != text.data() + text.size()) fail("not a number: " + std::string(text));
     return value;
   }
 
@@ -176,14 +176,14 @@ class Parser {
   }
   [[nodiscard]] bool at_end() const { return position_ >= text_.size(); }
   void fail(std::string what) {
-    if (trouble_.empty()) trouble_ = std::move(what) + ", at \"" + std::string(text_.substr(position_, 20)) + "\"";
+    if (error_.empty()) error_ = std::move(what) + ", at \"" + std::string(text_.substr(position_, 20)) + "\"";
   }
 
   std::string_view text_;
   const ScenarioMasks& masks_;
   wire::Arena& arena_;
   size_t position_ = 0;
-  std::string trouble_;
+  std::string error_;
 };
 
 }  // namespace
@@ -193,7 +193,7 @@ std::string scenario_parse(const wire::Message& message, std::string_view text, 
   message.schema->set_defaults(structure);
   Parser parser(text, masks, arena);
   parser.fields(*message.schema, structure, '\0');
-  return parser.trouble();
+  return parser.error();
 }
 
 }  // namespace ottla::sim

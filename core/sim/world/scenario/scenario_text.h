@@ -3,8 +3,8 @@
 //   topics:[{name:orders numPartitions:2 replicationFactor:1}] timeoutMs:1000
 //
 // Fields have Kafka's names. A field with its default value is left out. Simple words need no quotes; other texts stand
-// in "...", with \" \\ and \xNN. An error code is written as its name. Records are [offset:key=value ...] in an answer,
-// and [key=value ...] in a request: one batch, whose timestamps begin at kScenarioTime.
+// in "...", with \" \\ and \xNN. An error code is written as its name. Records are [offset:key=value ...] in a
+// response, and [key=value ...] in a request: one batch, whose timestamps begin at kScenarioTime.
 //
 // Values that differ from run to run are masked. Ids that the broker invented become #1, #2 and so on, in the order of
 // their first appearance, and #1 in a later request means the first of them. Addresses, paths, sizes of disks and times

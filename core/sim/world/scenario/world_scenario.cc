@@ -4,7 +4,7 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(60);
+constexpr Duration kScenarioTimeout = Duration::from_s(60);
 
 }  // namespace
 
@@ -21,15 +21,16 @@ bool WorldScenarioHost::send(int connection, BytesView bytes) {
     const size_t size = link->up.write(bytes);
     bytes = bytes.from(size);
     if (bytes.empty()) break;
-    if (!world_.run_until([&] { return link->up.room() > 0 || link->down.at_end(); }, kPatience)) return false;
-    if (link->up.room() == 0) return false;
+    if (!world_.run_until([&] { return link->up.free_space() > 0 || link->down.at_end(); }, kScenarioTimeout))
+      return false;
+    if (link->up.free_space() == 0) return false;
   }
   return true;
 }
 
 std::string WorldScenarioHost::receive(int connection) {
   const SimLinkPtr link = links_.at(connection);
-  world_.run_until([&] { return !link->down.readable().empty() || link->down.at_end(); }, kPatience);
+  world_.run_until([&] { return !link->down.readable().empty() || link->down.at_end(); }, kScenarioTimeout);
   std::string bytes(link->down.readable().text());
   link->down.consume(bytes.size());
   return bytes;
@@ -49,7 +50,7 @@ bool WorldScenarioHost::restart(Restart how) {
     machine.kill();
   } else {
     machine.stop(Duration::from_s(5));
-    world_.run_until([&] { return !machine.running(); }, kPatience);
+    world_.run_until([&] { return !machine.running(); }, kScenarioTimeout);
   }
   return !machine.running() && machine.start();
 }

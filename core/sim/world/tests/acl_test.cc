@@ -1,4 +1,4 @@
-// Access rules that change while nodes have accidents.
+// ACLs that change while nodes fail.
 #include <gtest/gtest.h>
 
 #include "core/access/authorizer.h"
@@ -8,9 +8,9 @@
 namespace ottla::sim {
 namespace {
 
-// Whether the client hears that the rule is there.
+// Returns whether the creation of the ACL was acknowledged.
 bool deny_reading(World& world, SimClient& client, const std::string& topic) {
-  const auto heard = std::make_shared<std::optional<bool>>();
+  const auto result = std::make_shared<std::optional<bool>>();
   client.client().admin().call<wire::CreateAclsRequest, wire::CreateAclsResponse>(
       Duration::from_s(5),
       [topic](wire::CreateAclsRequest& request, wire::Arena& arena, wire::Version) {
@@ -23,14 +23,14 @@ bool deny_reading(World& world, SimClient& client, const std::string& topic) {
         rules[0].permission_type = static_cast<int8_t>(AclPermission::deny);
         request.creations = rules;
       },
-      [heard](ErrorCode error, const wire::CreateAclsResponse& told) {
-        *heard = error == ErrorCode::none && told.results[0].error_code == 0;
+      [result](ErrorCode error, const wire::CreateAclsResponse& response) {
+        *result = error == ErrorCode::none && response.results[0].error_code == 0;
       });
   client.changed();
-  return world.run_until([&] { return heard->has_value(); }, Duration::from_s(60)) && **heard;
+  return world.run_until([&] { return result->has_value(); }, Duration::from_s(60)) && **result;
 }
 
-// A node may lack the rule only if it is fenced, as the newest image has it.
+// A node may lack the ACL only if it is fenced, as the newest image has it.
 void expect_everywhere(World& world, const std::string& topic) {
   ImagePtr newest = MetadataImage::empty();
   for (size_t node = 0; node < 3; ++node) {
@@ -46,8 +46,8 @@ void expect_everywhere(World& world, const std::string& topic) {
   }
 }
 
-TEST(ChangedRights, are_on_every_live_node_when_the_client_hears_of_them) {
-  int answered_count = 0;
+TEST(ChangedAcls, are_on_every_unfenced_node_when_they_are_acknowledged) {
+  int acknowledged_count = 0;
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     SCOPED_TRACE(seed);
     WorldOptions options{.machine_count = 3};
@@ -66,12 +66,12 @@ TEST(ChangedRights, are_on_every_live_node_when_the_client_hears_of_them) {
     const auto victim = static_cast<int32_t>(seed % 3);
     if (seed % 4 == 0) world.machine(static_cast<size_t>(victim)).kill();
     for (const int32_t step : {1, 2})
-      world.links().cut(BrokerId((victim + step) % 3 + 1), BrokerId(victim + 1));  // it hears nothing
+      world.links().cut(BrokerId((victim + step) % 3 + 1), BrokerId(victim + 1));  // it receives nothing
     if (!deny_reading(world, client, "storm")) continue;
-    ++answered_count;
+    ++acknowledged_count;
     expect_everywhere(world, "storm");
   }
-  EXPECT_GE(answered_count, 10);
+  EXPECT_GE(acknowledged_count, 10);
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ class ThreeNodes : public testing::Test {
  protected:
   void begin(uint64_t seed) {
     world_ = std::make_unique<World>(seed, WorldOptions{.machine_count = 3});
-    for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start()) << machine(node).trouble();
+    for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start()) << machine(node).start_error();
     ASSERT_TRUE(until([&] { return leader() < 3 && ready_count() == 3; })) << machine(0).log().text();
   }
   SimMachine& machine(size_t node) { return world_->machine(node); }
@@ -28,28 +28,28 @@ class ThreeNodes : public testing::Test {
     return count;
   }
   static BrokerId id(size_t node) { return BrokerId(static_cast<int32_t>(node) + 1); }
-  // The node that leads by its own word and that of a second one; 3 if there is none.
+  // The node that itself and a second node report as the leader; 3 if there is none.
   size_t leader() {
     for (size_t node = 0; node < 3; ++node) {
-      size_t voices = 0;
+      size_t votes = 0;
       for (size_t other = 0; other < 3; ++other) {
         if (machine(node).running() && machine(other).running() &&
             machine(other).broker().quorum().leader == id(node)) {
-          ++voices;
+          ++votes;
         }
       }
-      if (voices >= 2 && machine(node).broker().quorum().leader == id(node)) return node;
+      if (votes >= 2 && machine(node).broker().quorum().leader == id(node)) return node;
     }
     return 3;
   }
   ErrorCode create(const std::string& topic) {
-    std::optional<ErrorCode> heard;
+    std::optional<ErrorCode> result;
     SimClient& client = world_->add_client();
     client.client().admin().create_topic({.name = topic, .replication_factor = 1}, Duration::from_s(10),
-                                         [&](const TopicOutcome& outcome) { heard = outcome.error; });
+                                         [&](const TopicOutcome& outcome) { result = outcome.error; });
     client.changed();
-    EXPECT_TRUE(until([&] { return heard.has_value(); }, Duration::from_s(30)));
-    return heard.value_or(ErrorCode::timed_out);
+    EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
+    return result.value_or(ErrorCode::timed_out);
   }
   bool knows(size_t node, const std::string& topic) {
     return machine(node).running() && machine(node).broker().image()->find_topic(topic) != nullptr;
@@ -65,7 +65,7 @@ TEST_F(ThreeNodes, share_their_metadata) {
   EXPECT_EQ(machine(0).broker().image()->brokers().size(), 3U);
 }
 
-// The others notice at once that its process has ended, and need not wait until it was silent for long.
+// The others notice at once that its process has ended, and need not wait for a timeout.
 TEST_F(ThreeNodes, replace_a_killed_leader_within_200_ms) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     begin(seed);
@@ -96,19 +96,19 @@ TEST_F(ThreeNodes, take_back_a_node_that_starts_again) {
   }
 }
 
-TEST_F(ThreeNodes, replace_a_leader_that_nobody_hears) {
+TEST_F(ThreeNodes, replace_a_leader_whose_messages_are_lost) {
   begin(2);
   const size_t old = leader();
   for (size_t other = 0; other < 3; ++other) {
     if (other != old) world_->links().cut(id(old), id(other));
   }
   ASSERT_TRUE(until([&] { return leader() < 3 && leader() != old; }, Duration::from_s(5)));
-  world_->links().mend();
+  world_->links().heal_all();
   ASSERT_EQ(create("t"), ErrorCode::none);
   EXPECT_TRUE(until([&] { return knows(old, "t"); }));
 }
 
-TEST_F(ThreeNodes, keep_a_leader_that_lives_though_it_refuses_a_new_link) {
+TEST_F(ThreeNodes, keep_a_running_leader_that_refuses_a_new_link) {
   begin(3);
   const size_t old = leader();
   const LeaderEpoch epoch = machine(old).broker().quorum().epoch;
@@ -119,8 +119,8 @@ TEST_F(ThreeNodes, keep_a_leader_that_lives_though_it_refuses_a_new_link) {
   EXPECT_EQ(machine(old).broker().quorum().epoch, epoch);
 }
 
-// The leader hands over first. What people have removed stays out until they add it again.
-TEST_F(ThreeNodes, change_their_voters_as_people_ask) {
+// The leader hands over first. A removed voter stays an observer until it is added again.
+TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
   using Describe = wire::DescribeQuorumRequest;
   using Described = wire::DescribeQuorumResponse;
   begin(4);
@@ -128,7 +128,7 @@ TEST_F(ThreeNodes, change_their_voters_as_people_ask) {
   std::vector<Voter> voters;
   std::vector<Voter> observers;
   const auto describe = [&] {
-    client.changed();  // it has slept, and its request gets a deadline by its own clock
+    client.changed();  // it was idle, and its request gets a deadline by its own clock
     world_->run(Duration::from_ms(1));
     bool done = false;
     client.client().admin().call<Describe, Described>(
@@ -158,8 +158,8 @@ TEST_F(ThreeNodes, change_their_voters_as_people_ask) {
     client.changed();
     EXPECT_TRUE(until([&] { return done; }));
   };
-  const auto ask = [&]<class Request, class Response>(const Voter& voter, Request, Response) {
-    std::optional<ErrorCode> heard;
+  const auto send_request = [&]<class Request, class Response>(const Voter& voter, Request, Response) {
+    std::optional<ErrorCode> result;
     client.client().admin().call<Request, Response>(
         Duration::from_s(20),
         [&](Request& request, wire::Arena&, wire::Version) {
@@ -169,22 +169,22 @@ TEST_F(ThreeNodes, change_their_voters_as_people_ask) {
           if constexpr (requires { request.timeout_ms; }) request.timeout_ms = 20'000;
         },
         [&](ErrorCode error, const Response& response) {
-          heard = error == ErrorCode::none ? error_from_wire(response.error_code) : error;
+          result = error == ErrorCode::none ? error_from_wire(response.error_code) : error;
         });
     client.changed();
-    EXPECT_TRUE(until([&] { return heard.has_value(); }, Duration::from_s(30)));
-    return heard.value_or(ErrorCode::timed_out);
+    EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
+    return result.value_or(ErrorCode::timed_out);
   };
   describe();
   ASSERT_EQ(voters.size(), 3U);
   const Voter old = voters[leader()];
-  EXPECT_EQ(ask(old, wire::RemoveRaftVoterRequest(), wire::RemoveRaftVoterResponse()), ErrorCode::none);
+  EXPECT_EQ(send_request(old, wire::RemoveRaftVoterRequest(), wire::RemoveRaftVoterResponse()), ErrorCode::none);
   EXPECT_NE(leader(), static_cast<size_t>(old.id.value()) - 1);
   world_->run(Duration::from_s(30));
   describe();
   EXPECT_EQ(voters.size(), 2U);
   EXPECT_EQ(observers, std::vector{old});
-  EXPECT_EQ(ask(old, wire::AddRaftVoterRequest(), wire::AddRaftVoterResponse()), ErrorCode::none);
+  EXPECT_EQ(send_request(old, wire::AddRaftVoterRequest(), wire::AddRaftVoterResponse()), ErrorCode::none);
   describe();
   EXPECT_EQ(voters.size(), 3U);
 }

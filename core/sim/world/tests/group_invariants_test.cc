@@ -13,35 +13,35 @@ class GroupInvariantsTest : public testing::Test {
  protected:
   GroupInvariantsTest() : groups(all) {
     for (const char* member : {"a", "b"}) groups.is_member_until("g", member, at(1'000));
-    groups.given("g", kFirst, "a", at(10));
+    groups.assigned("g", kFirst, "a", at(10));
   }
   Invariants all{1};
   GroupInvariants groups;
 };
 
 TEST_F(GroupInvariantsTest, notice_two_owners_of_a_partition) {
-  groups.given("g", kSecond, "b", at(10));
-  groups.given("g", kFirst, "a", at(10));
-  groups.given("another", kFirst, "b", at(10));
+  groups.assigned("g", kSecond, "b", at(10));
+  groups.assigned("g", kFirst, "a", at(10));
+  groups.assigned("another", kFirst, "b", at(10));
   EXPECT_EQ(all.violation(), "");
-  groups.given("g", kFirst, "b", at(999));
+  groups.assigned("g", kFirst, "b", at(999));
   EXPECT_EQ(all.violation(), "t-0 of g has two owners: b was given what a has");
 }
 
-TEST_F(GroupInvariantsTest, allow_a_new_owner_after_the_last_one_gave_up) {
-  groups.given_up("g", kFirst, "a");
-  groups.given("g", kFirst, "b", at(20));
-  groups.is_out("g", "b");
-  groups.given("g", kFirst, "a", at(30));
+TEST_F(GroupInvariantsTest, allow_a_new_owner_after_a_revocation) {
+  groups.revoked("g", kFirst, "a");
+  groups.assigned("g", kFirst, "b", at(20));
+  groups.left_group("g", "b");
+  groups.assigned("g", kFirst, "a", at(30));
   EXPECT_EQ(all.violation(), "");
 }
 
-TEST_F(GroupInvariantsTest, allow_a_new_owner_after_a_silent_session) {
+TEST_F(GroupInvariantsTest, allow_a_new_owner_after_a_session_timeout) {
   groups.is_member_until("g", "b", at(2'000));
-  groups.given("g", kFirst, "b", at(1'000));
+  groups.assigned("g", kFirst, "b", at(1'000));
   EXPECT_EQ(all.violation(), "");
-  // Its own membership is over too, so what it hears is old.
-  groups.given("g", kFirst, "a", at(1'001));
+  // Its own session has timed out too, so its assignment is stale.
+  groups.assigned("g", kFirst, "a", at(1'001));
   EXPECT_EQ(all.violation(), "");
 }
 
@@ -67,33 +67,33 @@ TEST_F(GroupInvariantsTest, notice_an_accepted_commit_of_a_zombie) {
   EXPECT_EQ(all.violation(), "t-0 of g: a zombie's commit was accepted: of 7 behind 9");
 }
 
-TEST_F(GroupInvariantsTest, know_which_credentials_are_over) {
+TEST_F(GroupInvariantsTest, know_which_identities_are_stale) {
   Prng prng(1);
-  EXPECT_FALSE(groups.any_that_is_over(prng).has_value());
+  EXPECT_FALSE(groups.pick_stale(prng).has_value());
   groups.is_in_generation({"g", "a", 3});
-  for (int i = 0; i < 20; ++i) EXPECT_FALSE(groups.any_that_is_over(prng).has_value()) << "it is the latest";
+  for (int i = 0; i < 20; ++i) EXPECT_FALSE(groups.pick_stale(prng).has_value()) << "it is the latest";
   groups.is_in_generation({"g", "b", 4});
   std::set<std::string> over;
   for (int i = 0; i < 20; ++i) {
-    if (const auto one = groups.any_that_is_over(prng)) over.insert(one->member);
+    if (const auto one = groups.pick_stale(prng)) over.insert(one->member);
   }
   EXPECT_EQ(over, (std::set<std::string>{"a"}));
-  groups.is_over({"g", "c", 1});
+  groups.mark_stale({"g", "c", 1});
   for (int i = 0; i < 30; ++i) {
-    if (const auto one = groups.any_that_is_over(prng)) over.insert(one->member);
+    if (const auto one = groups.pick_stale(prng)) over.insert(one->member);
   }
   EXPECT_EQ(over, (std::set<std::string>{"a", "c"}));
-  EXPECT_TRUE(groups.has_over({"g", "a", 3}));
-  EXPECT_TRUE(groups.has_over({"g", "c", 1}));
-  EXPECT_FALSE(groups.has_over({"g", "b", 4}));
+  EXPECT_TRUE(groups.is_stale({"g", "a", 3}));
+  EXPECT_TRUE(groups.is_stale({"g", "c", 1}));
+  EXPECT_FALSE(groups.is_stale({"g", "b", 4}));
   groups.is_in_epoch({"g", "c", 5});
-  EXPECT_TRUE(groups.has_over({"g", "c", 1}));
+  EXPECT_TRUE(groups.is_stale({"g", "c", 1}));
 }
 
-TEST_F(GroupInvariantsTest, forget_that_an_epoch_is_over_when_the_member_gets_it_again) {
-  groups.is_over({"g", "c", 1});
+TEST_F(GroupInvariantsTest, forget_that_an_epoch_is_stale_when_the_member_gets_it_again) {
+  groups.mark_stale({"g", "c", 1});
   groups.is_in_epoch({"g", "c", 1});
-  EXPECT_FALSE(groups.has_over({"g", "c", 1}));
+  EXPECT_FALSE(groups.is_stale({"g", "c", 1}));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Tests the checker itself: it must notice each way to break a promise, and accept what is allowed.
+// Tests the checker itself: it must notice each way to violate an invariant, and accept what is allowed.
 #include "core/sim/world/invariants/invariants.h"
 
 #include <gtest/gtest.h>
@@ -51,7 +51,7 @@ class InvariantsTest : public testing::Test {
             .high_watermark = Offset(base + static_cast<int64_t>(records.size())),
             .records = out.freeze()};
   }
-  // The first broken promise, if the log starts at `start` and has `content`.
+  // The first violation, if the log starts at `start` and has `content`.
   std::string end(const TopicPartition& partition, int64_t start, const Invariants::Content& content) {
     const Offset last = content.empty() ? Offset(start) : content.rbegin()->first + 1;
     invariants_.check_at_the_end(partition, Offset(start), last, content);
@@ -70,7 +70,7 @@ TEST_F(InvariantsTest, accept_a_log_that_has_everything) {
   const Written b = write(kKept);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.saw(fetched(kKept, 0, {a, b}));
+  invariants_.observe(fetched(kKept, 0, {a, b}));
   invariants_.power_was_cut(Instant());
   EXPECT_EQ(end(kKept, {{Offset(0), a.number}, {Offset(1), b.number}}), "");
   EXPECT_EQ(invariants_.acknowledged_count(), 2U);
@@ -85,7 +85,7 @@ TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged) {
 
 TEST_F(InvariantsTest, notice_a_lost_record_that_was_read) {
   const Written a = write(kKept);
-  invariants_.saw(fetched(kKept, 0, {a}));
+  invariants_.observe(fetched(kKept, 0, {a}));
   invariants_.power_was_cut(Instant());
   EXPECT_NE(end(kKept, {}).find("is lost"), std::string::npos);
 }
@@ -94,14 +94,14 @@ TEST_F(InvariantsTest, notice_another_record_at_the_same_offset) {
   const Written a = write(kKept);
   const Written b = write(kKept);
   acknowledge(a, 0);
-  invariants_.saw(fetched(kKept, 0, {b}));
+  invariants_.observe(fetched(kKept, 0, {b}));
   EXPECT_NE(invariants_.violation().find("was read where"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_record_at_two_offsets) {
   const Written a = write(kKept);
   acknowledge(a, 0);
-  invariants_.saw(fetched(kKept, 5, {a}));
+  invariants_.observe(fetched(kKept, 5, {a}));
   EXPECT_NE(invariants_.violation().find("and before at 0"), std::string::npos);
 }
 
@@ -125,13 +125,13 @@ TEST_F(InvariantsTest, notice_a_gap) {
 TEST_F(InvariantsTest, notice_an_altered_record) {
   Written a = write(kKept);
   a.value.back() = static_cast<char>(a.value.back() ^ 1);
-  invariants_.saw(fetched(kKept, 0, {a}));
+  invariants_.observe(fetched(kKept, 0, {a}));
   EXPECT_NE(invariants_.violation().find("altered"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_record_of_another_partition) {
   const Written a = write(kLoose);
-  invariants_.saw(fetched(kKept, 0, {a}));
+  invariants_.observe(fetched(kKept, 0, {a}));
   EXPECT_NE(invariants_.violation().find("nobody wrote there"), std::string::npos);
 }
 
@@ -142,7 +142,7 @@ TEST_F(InvariantsTest, notice_a_torn_batch) {
   bytes.append(torn.records.view());
   bytes.data()[bytes.size() - 1] ^= 1;
   torn.records = bytes.freeze();
-  invariants_.saw(torn);
+  invariants_.observe(torn);
   EXPECT_NE(invariants_.violation().find("torn"), std::string::npos);
 }
 
@@ -150,7 +150,7 @@ TEST_F(InvariantsTest, notice_records_served_above_the_high_watermark) {
   const Written a = write(kKept);
   Fetched early = fetched(kKept, 0, {a});
   early.high_watermark = Offset(0);
-  invariants_.saw(early);
+  invariants_.observe(early);
   EXPECT_NE(invariants_.violation().find("high watermark"), std::string::npos);
 }
 
@@ -193,7 +193,7 @@ TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_de
   for (const TopicPartition& partition : {kShort, kKept}) {
     acknowledge(write(partition), 0);
     const Written lost = write(partition);
-    if (partition == kKept) invariants_.asked_to_delete(kKept, Offset(2));
+    if (partition == kKept) invariants_.delete_requested(kKept, Offset(2));
     invariants_.process_was_killed(kEarly);
     invariants_.delivered({.token = lost.number, .error = ErrorCode::out_of_order_sequence_number});
     EXPECT_EQ(invariants_.violation(), "") << partition.text();
@@ -203,7 +203,7 @@ TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_de
 TEST_F(InvariantsTest, notice_a_forgotten_producer_whose_last_batches_are_there) {
   acknowledge(write(kKept), 0);
   const Written refused = write(kKept);
-  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.delete_requested(kKept, Offset(1));
   invariants_.process_was_killed(kEarly);
   invariants_.delivered({.token = refused.number, .error = ErrorCode::out_of_order_sequence_number});
   EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
@@ -214,15 +214,15 @@ TEST_F(InvariantsTest, notice_records_that_were_deleted_without_a_request) {
   const Written b = write(kKept);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.delete_requested(kKept, Offset(1));
   EXPECT_EQ(end(kKept, 1, {{Offset(1), b.number}}), "");
-  EXPECT_NE(end(kKept, 2, {}).find("nobody asked"), std::string::npos);
+  EXPECT_NE(end(kKept, 2, {}).find("nobody requested"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
   const Written a = write(kKept);
   acknowledge(a, 0);
-  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.delete_requested(kKept, Offset(1));
   invariants_.log_starts_at(kKept, Offset(1), kEarly);
   invariants_.process_was_killed(kLate);
   EXPECT_NE(end(kKept, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
@@ -231,7 +231,7 @@ TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
 TEST_F(InvariantsTest, allow_a_kill_to_undo_a_young_deletion) {
   const Written a = write(kKept);
   acknowledge(a, 0);
-  invariants_.asked_to_delete(kKept, Offset(1));
+  invariants_.delete_requested(kKept, Offset(1));
   invariants_.log_starts_at(kKept, Offset(1), kEarly + Duration::from_ns(1));
   invariants_.process_was_killed(kLate);
   EXPECT_EQ(end(kKept, 0, {{Offset(0), a.number}}), "");
@@ -241,7 +241,7 @@ TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {
   const Written a = write(kKept);
   Fetched deleted = fetched(kKept, 0, {a});
   deleted.log_start = Offset(1);
-  invariants_.saw(deleted);
+  invariants_.observe(deleted);
   EXPECT_NE(invariants_.violation().find("the log starts at 1"), std::string::npos);
 }
 

@@ -24,7 +24,7 @@ std::vector<std::filesystem::path> scenario_files() {
 
 ScenarioResult run(std::string_view text, uint64_t seed) {
   World world(seed);
-  EXPECT_TRUE(world.machine().start()) << world.machine().trouble();
+  EXPECT_TRUE(world.machine().start()) << world.machine().start_error();
   WorldScenarioHost host(world);
   return run_scenario(text, host);
 }
@@ -32,22 +32,22 @@ ScenarioResult run(std::string_view text, uint64_t seed) {
 class ScenarioFile : public testing::TestWithParam<std::filesystem::path> {};
 
 // With OTTLA_RECORD_SCENARIOS set, the test writes the files instead. Look at what has changed then.
-TEST_P(ScenarioFile, gives_the_answers_of_the_file_for_every_seed) {
+TEST_P(ScenarioFile, gives_the_responses_of_the_file_for_every_seed) {
   std::ostringstream text;
   text << std::ifstream(GetParam()).rdbuf();
-  std::string answers;
+  std::string responses;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     const ScenarioResult result = run(text.str(), seed);
-    ASSERT_EQ(result.trouble, "") << result.transcript;
+    ASSERT_EQ(result.error, "") << result.transcript;
     if (std::getenv("OTTLA_RECORD_SCENARIOS") != nullptr) {
       std::ofstream(GetParam()) << result.transcript;
       GTEST_SKIP() << "written anew";
     }
     ASSERT_EQ(result.transcript, text.str()) << "seed " << seed;
-    if (seed == 1) answers = result.answers;
-    ASSERT_EQ(result.answers, answers) << "seed " << seed;
+    if (seed == 1) responses = result.responses;
+    ASSERT_EQ(result.responses, responses) << "seed " << seed;
   }
-  EXPECT_FALSE(answers.empty());
+  EXPECT_FALSE(responses.empty());
 }
 
 INSTANTIATE_TEST_SUITE_P(All, ScenarioFile, testing::ValuesIn(scenario_files()), [](const auto& file) {

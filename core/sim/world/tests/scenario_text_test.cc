@@ -11,7 +11,7 @@ namespace ottla::sim {
 namespace {
 
 template <class M>
-std::string trouble(std::string_view text) {
+std::string parse_error(std::string_view text) {
   wire::Arena arena;
   M message;
   return scenario_parse(wire::message_of<M>(), text, {}, arena, &message);
@@ -58,11 +58,12 @@ TEST(ScenarioText, encodes_records_as_a_batch_and_prints_their_offsets) {
 }
 
 TEST(ScenarioText, reports_mistakes) {
-  EXPECT_NE(trouble<wire::MetadataRequest>("topix:[]").find("no field topix"), std::string::npos);
-  EXPECT_NE(trouble<wire::MetadataRequest>("topics:[{name:a}").find("] is missing"), std::string::npos);
-  EXPECT_NE(trouble<wire::MetadataRequest>("topics:[{name:\"a}").find("quote"), std::string::npos);
-  EXPECT_NE(trouble<wire::MetadataRequest>("topics:[{topicId:#3}]").find("no id of that number"), std::string::npos);
-  EXPECT_NE(trouble<wire::CreateTopicsRequest>("timeoutMs:soon").find("not a number"), std::string::npos);
+  EXPECT_NE(parse_error<wire::MetadataRequest>("topix:[]").find("no field topix"), std::string::npos);
+  EXPECT_NE(parse_error<wire::MetadataRequest>("topics:[{name:a}").find("] is missing"), std::string::npos);
+  EXPECT_NE(parse_error<wire::MetadataRequest>("topics:[{name:\"a}").find("quote"), std::string::npos);
+  EXPECT_NE(parse_error<wire::MetadataRequest>("topics:[{topicId:#3}]").find("no id of that number"),
+            std::string::npos);
+  EXPECT_NE(parse_error<wire::CreateTopicsRequest>("timeoutMs:soon").find("not a number"), std::string::npos);
 }
 
 TEST(ScenarioText, masks_ids_consistently) {

@@ -5,8 +5,8 @@
 namespace ottla::sim {
 namespace {
 
-// One machine gets fewer seeds than several, and single copies fewer than three, because their lives have been lived
-// for longer.
+// One machine gets fewer seeds than several, and replication factor 1 fewer than 3, because the simpler configurations
+// have been tested for longer.
 constexpr RunProfile kProfiles[] = {
     {"records", 1, 1, 8},      {"records", 3, 1, 4},       {"records", 3, 3, 12},     {"records", 5, 3, 8},
     {"groups", 1, 1, 8},       {"groups", 3, 1, 2},        {"groups", 3, 3, 12},      {"groups", 5, 3, 6},
@@ -17,25 +17,29 @@ constexpr RunProfile kProfiles[] = {
 }  // namespace
 
 std::string RunProfile::command(uint64_t seed) const {
-  return "ottla sim --life " + std::string(name) + " --nodes " + std::to_string(machine_count) +
-         (replication_factor == default_replication_factor(machine_count) ? "" : " --copies " + std::to_string(replication_factor)) + " --seed " +
-         std::to_string(seed);
+  return "ottla sim --workload " + std::string(name) + " --nodes " + std::to_string(machine_count) +
+         (replication_factor == default_replication_factor(machine_count)
+              ? ""
+              : " --replication-factor " + std::to_string(replication_factor)) +
+         " --seed " + std::to_string(seed);
 }
 
 std::string RunProfile::python(uint64_t seed) const {
-  return "ottla.Simulation(life=\"" + std::string(name) + "\", nodes=" + std::to_string(machine_count) +
-         (replication_factor == default_replication_factor(machine_count) ? "" : ", copies=" + std::to_string(replication_factor)) +
+  return "ottla.Simulation(workload=\"" + std::string(name) + "\", nodes=" + std::to_string(machine_count) +
+         (replication_factor == default_replication_factor(machine_count)
+              ? ""
+              : ", replication_factor=" + std::to_string(replication_factor)) +
          ", seed=" + std::to_string(seed) + ")";
 }
 
 std::span<const RunProfile> run_profiles() { return kProfiles; }
 
-// Neighbouring seeds are of different kinds, so that a few of them are a fair sample.
+// Neighbouring seeds have different profiles, so that a few of them are a fair sample.
 const RunProfile& profile_of(uint64_t seed) {
   uint64_t place = seed * 37 % 100;
-  for (const RunProfile& kind : kProfiles) {
-    if (place < kind.share) return kind;
-    place -= kind.share;
+  for (const RunProfile& profile : kProfiles) {
+    if (place < profile.share) return profile;
+    place -= profile.share;
   }
   OTTLA_UNREACHABLE("the shares are less than a hundred");
 }

@@ -1,4 +1,5 @@
-// The kinds of lives that tests run, and how many seeds each of them gets.
+// The profiles that tests run (a workload, a number of machines and a replication factor), and how many seeds each of
+// them gets.
 #pragma once
 
 #include <cstddef>
@@ -19,12 +20,12 @@ struct RunProfile {
   [[nodiscard]] RunOutcome run(uint64_t seed, const RunOptions& options) const {
     return find_workload(name)(seed, options);
   }
-  // The command and the line of Python that live the seed again.
+  // The command and the line of Python that repeat the seed's run.
   [[nodiscard]] std::string command(uint64_t seed) const;
   [[nodiscard]] std::string python(uint64_t seed) const;
 };
 std::span<const RunProfile> run_profiles();
-// Every seed has one life: it decides the kind, too.
+// The seed also selects the profile, so it alone identifies a run.
 const RunProfile& profile_of(uint64_t seed);
 
 }  // namespace ottla::sim

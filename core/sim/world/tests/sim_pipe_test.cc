@@ -38,17 +38,17 @@ TEST(SimPipe, delivers_everything_in_order_but_later_and_in_other_pieces) {
 TEST(SimPipe, takes_no_more_than_its_capacity) {
   SimClock clock;
   SimPipe pipe(clock, 1, {.split_one_in = 0, .capacity = 10});
-  bool room = false;
-  pipe.on_room = [&] { room = true; };
+  bool free_space = false;
+  pipe.on_writable = [&] { free_space = true; };
   EXPECT_EQ(pipe.write(BytesView::of("0123456789abc")), 10U);
   EXPECT_EQ(pipe.write(BytesView::of("abc")), 0U);
   while (clock.run_next()) {
   }
-  EXPECT_FALSE(room);
+  EXPECT_FALSE(free_space);
   EXPECT_EQ(read(pipe), "0123456789");
   while (clock.run_next()) {
   }
-  EXPECT_TRUE(room);
+  EXPECT_TRUE(free_space);
   EXPECT_EQ(pipe.write(BytesView::of("abc")), 3U);
 }
 

@@ -10,30 +10,32 @@
 namespace ottla::sim {
 namespace {
 
-constexpr uint64_t kManySeeds = 1'000;
+constexpr uint64_t kDefaultSeeds = 1'000;
+// So many seeds contain each event of kMustHappen: the rarest ones happen about a hundred times in 1,000 seeds.
+constexpr uint64_t kCoverageSeeds = 400;
 
-// Lives without these prove less than they say.
+// Events that the runs must cover. Without them a clean result would prove little.
 constexpr const char* kMustHappen[] = {
     "elections",
     "truncations",
     "snapshots sent",
     "changes of voters",
-    "voters changed by people",
-    "one-way cuts",
+    "voters changed by an admin client",
+    "one-way partitions",
     "disks lost",
     "disks with records lost",
     "disks replaced in turn",
     "topics created",
     "deletions",
-    "changes of in-sync sets",
+    "ISR changes",
     "changes of leaders",
-    "moves of copies",
+    "reassignments",
     "zombies' commits refused",
-    "commits looked for at other nodes",
-    "transactions of offsets",
+    "commits fetched from other nodes",
+    "transactional offset commits",
     "changes of a group's protocol",
-    "own members' commits",
-    "own members that stayed away",
+    "commits of our consumer",
+    "poll timeouts of our consumer",
     "coordinators' partitions compacted",
     "late requests refused",
     "empty transactions",
@@ -49,7 +51,7 @@ uint64_t from_environment(const char* name, uint64_t otherwise) {
 // OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
 TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
-  const uint64_t count = from_environment("OTTLA_SEEDS", kManySeeds);
+  const uint64_t count = from_environment("OTTLA_SEEDS", kDefaultSeeds);
   const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
   const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
   RunOutcome all;
@@ -62,19 +64,19 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
     if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
     ++run_count;
     const RunOutcome one = profile.run(seed, options);
-    SCOPED_TRACE("To live it again: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
-    EXPECT_EQ(one.violation, "") << "The end of its story:\n" << one.diagnostics;
+    SCOPED_TRACE("To repeat it: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
+    EXPECT_EQ(one.violation, "") << "The last log lines and disk operations:\n" << one.diagnostics;
     EXPECT_GE(one.operations, 500U);
     EXPECT_GE(one.faults(), 2U);
     all.add(one);
   }
-  std::printf("%lu lives: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
-  if (count < kManySeeds || only_disks || HasFailure()) return;
+  std::printf("%lu runs: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
+  if (count < kCoverageSeeds || only_disks || HasFailure()) return;
   for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
 }
 
-// All nodes lose power just after a deletion. The new leader has the records again, and one copy is empty.
-TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
+// All nodes lose power just after a deletion. The new leader has the records again, and one replica is empty.
+TEST(Simulation, fills_an_empty_replica_after_a_deletion_was_lost) {
   constexpr uint64_t kSeed = 8660;
   const RunProfile& profile = profile_of(kSeed);
   EXPECT_EQ(
@@ -86,7 +88,7 @@ TEST(Simulation, fills_an_empty_copy_after_a_deletion_was_lost) {
 TEST(Simulation, is_a_function_of_its_seed) {
   for (const RunProfile& profile : run_profiles()) {
     SCOPED_TRACE(std::string(profile.name) + " on " + std::to_string(profile.machine_count) + " machine(s) with " +
-                 std::to_string(profile.replication_factor) + " copies");
+                 std::to_string(profile.replication_factor) + " replica(s)");
     const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
     for (uint64_t seed = 1; seed <= 3; ++seed) {
       const RunOutcome once = profile.run(seed, options);

@@ -5,7 +5,7 @@
 namespace ottla::sim {
 namespace {
 
-// Copies are written as the offsets of their batches with a digit each, which stands for the content.
+// Replicas are written as the offsets of their batches with a digit each, which stands for the content.
 StoredReplica replica_of(const std::map<int64_t, uint32_t>& batches) {
   StoredReplica replica;
   for (const auto& [offset, content] : batches) replica[Offset(offset)] = content;
@@ -16,7 +16,7 @@ int64_t difference(const std::map<int64_t, uint32_t>& one, const std::map<int64_
   return first_difference({replica_of(one), replica_of(one), replica_of(other)}, Offset(0), Offset(10)).value();
 }
 
-TEST(StoredReplica, differs_from_the_first_batch_that_another_copy_has_not) {
+TEST(StoredReplica, differs_from_the_first_batch_that_another_replica_lacks) {
   EXPECT_EQ(difference({{0, 1}, {3, 2}}, {{0, 1}, {3, 2}}), -1);
   EXPECT_EQ(difference({{0, 1}, {3, 2}}, {{0, 1}, {3, 7}}), 3);
   EXPECT_EQ(difference({{0, 1}, {3, 2}}, {{0, 1}}), 3);

@@ -11,12 +11,12 @@ namespace ottla::sim {
 namespace {
 
 // A broker, a client, and helpers to use them.
-class Story : public testing::Test {
+class OneBroker : public testing::Test {
  protected:
   void begin(uint64_t seed, WorldOptions options = {}) {
     world_ = std::make_unique<World>(seed, std::move(options));
     invariants_ = std::make_unique<Invariants>(seed);
-    ASSERT_TRUE(machine().start()) << machine().trouble();
+    ASSERT_TRUE(machine().start()) << machine().start_error();
     client_ = &world_->add_client();
   }
   SimMachine& machine() { return world_->machine(); }
@@ -27,13 +27,13 @@ class Story : public testing::Test {
   }
   ErrorCode create(const std::string& topic, bool persisted = true, int32_t partitions = 1) {
     invariants_->add_topic(topic, {.persisted = persisted});
-    std::optional<ErrorCode> heard;
+    std::optional<ErrorCode> result;
     NewTopic wanted{.name = topic, .partition_count = partitions, .settings = {}};
     wanted.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
     client().admin().create_topic(wanted, Duration::from_s(30),
-                                  [&](const TopicOutcome& outcome) { heard = outcome.error; });
-    EXPECT_TRUE(until([&] { return heard.has_value(); }));
-    return heard.value_or(ErrorCode::timed_out);
+                                  [&](const TopicOutcome& outcome) { result = outcome.error; });
+    EXPECT_TRUE(until([&] { return result.has_value(); }));
+    return result.value_or(ErrorCode::timed_out);
   }
   void write(Producer& producer, const TopicPartition& partition, int count = 1) {
     for (int i = 0; i < count; ++i) {
@@ -42,7 +42,7 @@ class Story : public testing::Test {
       ASSERT_EQ(producer.append(partition, record, number), ErrorCode::none);
     }
   }
-  // The errors of all records whose fate became known.
+  // The errors of all records whose delivery was reported.
   std::vector<ErrorCode> take(Producer& producer) {
     std::vector<Delivery> deliveries;
     producer.take_deliveries(deliveries);
@@ -56,7 +56,7 @@ class Story : public testing::Test {
   void check(const TopicPartition& partition) {
     SimClient& reader = world_->add_client("reader");
     const WholePartition whole = read_all(*world_, reader, *invariants_, partition, Duration::from_s(30));
-    ASSERT_EQ(whole.trouble, "") << machine().log().text();
+    ASSERT_EQ(whole.error, "") << machine().log().text();
     invariants_->check_at_the_end(partition, whole.start, whole.end, whole.content);
     EXPECT_EQ(invariants_->violation(), "");
   }
@@ -66,7 +66,7 @@ class Story : public testing::Test {
   SimClient* client_ = nullptr;
 };
 
-TEST_F(Story, a_record_is_written_and_read) {
+TEST_F(OneBroker, a_record_is_written_and_read) {
   begin(1);
   ASSERT_EQ(create("t"), ErrorCode::none);
   Producer& producer = client().add_producer({});
@@ -76,7 +76,7 @@ TEST_F(Story, a_record_is_written_and_read) {
   check({"t", PartitionIndex(0)});
 }
 
-TEST_F(Story, persisted_records_survive_a_power_cut) {
+TEST_F(OneBroker, persisted_records_survive_a_power_cut) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     begin(seed);
     ASSERT_EQ(create("t"), ErrorCode::none);
@@ -86,14 +86,14 @@ TEST_F(Story, persisted_records_survive_a_power_cut) {
     for (const ErrorCode error : take(producer)) ASSERT_EQ(error, ErrorCode::none);
     machine().cut_power();
     invariants_->power_was_cut(world_->clock().now());
-    ASSERT_TRUE(machine().start()) << machine().trouble();
+    ASSERT_TRUE(machine().start()) << machine().start_error();
     check({"t", PartitionIndex(0)});
   }
 }
 
-// Right after the answer to CreateTopics a client can use the topic, without a single refusal that it would have to
+// Right after the response to CreateTopics a client can use the topic, without a single error that it would have to
 // retry: several batches of an idempotent producer in flight, metadata, offsets, a fetch.
-TEST_F(Story, a_new_topic_is_usable_at_once_in_300_seeds) {
+TEST_F(OneBroker, a_new_topic_is_usable_at_once_in_300_seeds) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     begin(seed);
     // The producer has its id and its connections already, so only the topic is new.
@@ -129,7 +129,7 @@ TEST_F(Story, a_new_topic_is_usable_at_once_in_300_seeds) {
   }
 }
 
-TEST_F(Story, a_full_disk_loses_nothing_and_works_again_when_it_has_room) {
+TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     begin(seed);
     const bool persisted = seed % 2 == 0;
@@ -160,15 +160,15 @@ TEST_F(Story, a_full_disk_loses_nothing_and_works_again_when_it_has_room) {
     check(partition);
     machine().cut_power();
     invariants_->power_was_cut(world_->clock().now());
-    ASSERT_TRUE(machine().start()) << machine().trouble();
+    ASSERT_TRUE(machine().start()) << machine().start_error();
     check(partition);
     ASSERT_FALSE(HasFailure()) << "seed " << seed;
   }
 }
 
-// The first of three batches in flight is refused for good, so the producer gives up the other two. No answer comes for
-// them, and its owner must hear of them all the same.
-TEST_F(Story, a_producer_reports_batches_that_it_gave_up) {
+// The first of three batches in flight is refused for good, so the producer gives up the other two. No response comes
+// for them, and its owner must get their delivery reports all the same.
+TEST_F(OneBroker, a_producer_reports_batches_that_it_gave_up) {
   begin(4);
   ASSERT_EQ(create("t"), ErrorCode::none);
   const TopicPartition partition{"t", PartitionIndex(0)};
@@ -176,16 +176,16 @@ TEST_F(Story, a_producer_reports_batches_that_it_gave_up) {
   write(producer, partition);
   ASSERT_TRUE(until([&] { return producer.idle(); }));
   take(producer);
-  std::vector<ErrorCode> heard;
+  std::vector<ErrorCode> result;
   client_->on_turn = [&] {
-    for (const ErrorCode error : take(producer)) heard.push_back(error);
+    for (const ErrorCode error : take(producer)) result.push_back(error);
   };
   write(producer, partition, 3);
   client_->changed();
-  world_->run(Duration::from_us(60));  // they are on their way
+  world_->run(Duration::from_us(60));  // they are in flight
   machine().cut_power();
   client_->pause(Duration::from_s(20));
-  ASSERT_TRUE(machine().start()) << machine().trouble();
+  ASSERT_TRUE(machine().start()) << machine().start_error();
   // Meanwhile another client deletes the topic and creates it again, for smaller batches.
   ClientAdmin& admin = world_->add_client("other").client().admin();
   bool made = false;
@@ -197,12 +197,12 @@ TEST_F(Story, a_producer_reports_batches_that_it_gave_up) {
   });
   world_->clients().back().changed();
   ASSERT_TRUE(world_->run_until([&] { return made; }, Duration::from_s(15)));
-  world_->run_until([&] { return heard.size() == 3; }, Duration::from_s(100));
-  EXPECT_EQ(heard, (std::vector{ErrorCode::message_too_large, ErrorCode::transport, ErrorCode::transport}));
+  world_->run_until([&] { return result.size() == 3; }, Duration::from_s(100));
+  EXPECT_EQ(result, (std::vector{ErrorCode::message_too_large, ErrorCode::transport, ErrorCode::transport}));
   client_->on_turn = nullptr;
 }
 
-TEST_F(Story, a_stopped_broker_loses_nothing) {
+TEST_F(OneBroker, a_stopped_broker_loses_nothing) {
   begin(3);
   ASSERT_EQ(create("t", false), ErrorCode::none);
   Producer& producer = client().add_producer({});

@@ -57,30 +57,31 @@ PartitionSet partitions_of(const Topics& topics) {
 
 }  // namespace
 
-std::string encode(const MemberSubscription& wish) {
+std::string encode(const MemberSubscription& subscription) {
   wire::Arena arena;
-  const auto names = arena.array<wire::String>(wish.topics.size());
-  for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(wish.topics[i]);
-  Subscription said;
-  said.topics = names;
-  said.owned_partitions = topics_of<Subscription::TopicPartitions>(wish.owned, arena);
-  said.generation_id = wish.generation;
-  return written(said);
+  const auto names = arena.array<wire::String>(subscription.topics.size());
+  for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(subscription.topics[i]);
+  Subscription message;
+  message.topics = names;
+  message.owned_partitions = topics_of<Subscription::TopicPartitions>(subscription.owned, arena);
+  message.generation_id = subscription.generation;
+  return written(message);
 }
 
 MemberSubscription decode_subscription(std::string_view bytes) {
   wire::Arena arena;
-  const auto said = read<Subscription>(bytes, arena);
-  MemberSubscription wish{.topics = {}, .owned = partitions_of(said.owned_partitions), .generation = said.generation_id};
-  for (const wire::String& topic : said.topics) wish.topics.emplace_back(topic.view());
-  return wish;
+  const auto message = read<Subscription>(bytes, arena);
+  MemberSubscription subscription{
+      .topics = {}, .owned = partitions_of(message.owned_partitions), .generation = message.generation_id};
+  for (const wire::String& topic : message.topics) subscription.topics.emplace_back(topic.view());
+  return subscription;
 }
 
 std::string encode(const PartitionSet& assignment) {
   wire::Arena arena;
-  Assignment said;
-  said.assigned_partitions = topics_of<Assignment::TopicPartitions>(assignment, arena);
-  return written(said);
+  Assignment message;
+  message.assigned_partitions = topics_of<Assignment::TopicPartitions>(assignment, arena);
+  return written(message);
 }
 
 PartitionSet decode_assignment(std::string_view bytes) {
@@ -90,33 +91,33 @@ PartitionSet decode_assignment(std::string_view bytes) {
 }
 
 std::map<std::string, PartitionSet> assign_partitions(const std::map<std::string, MemberSubscription>& members,
-                                              const std::map<std::string, int32_t>& partition_counts) {
-  std::map<TopicPartition, std::pair<int32_t, std::string>> holders;  // by the newest claim
+                                                      const std::map<std::string, int32_t>& partition_counts) {
+  std::map<TopicPartition, std::pair<int32_t, std::string>> owners;  // by the newest claim
   size_t partition_count = 0;
   for (const auto& [topic, count] : partition_counts) partition_count += static_cast<size_t>(count);
-  for (const auto& [id, wish] : members) {
-    for (const TopicPartition& partition : wish.owned) {
-      const auto at = holders.try_emplace(partition, wish.generation, id).first;
-      if (at->second.first < wish.generation) at->second = {wish.generation, id};
+  for (const auto& [id, subscription] : members) {
+    for (const TopicPartition& partition : subscription.owned) {
+      const auto at = owners.try_emplace(partition, subscription.generation, id).first;
+      if (at->second.first < subscription.generation) at->second = {subscription.generation, id};
     }
   }
   const size_t share = (partition_count + members.size() - 1) / members.size();
-  std::map<std::string, PartitionSet> shares;
-  for (const auto& [id, wish] : members) shares[id];
-  for (const auto& [partition, holder] : holders) {
-    PartitionSet& kept = shares[holder.second];
+  std::map<std::string, PartitionSet> assignments;
+  for (const auto& [id, subscription] : members) assignments[id];
+  for (const auto& [partition, owner] : owners) {
+    PartitionSet& kept = assignments[owner.second];
     if (kept.size() < share) kept.insert(partition);
   }
   for (const auto& [topic, count] : partition_counts) {
     for (int32_t index = 0; index < count; ++index) {
       const TopicPartition partition{topic, PartitionIndex(index)};
-      if (holders.contains(partition)) continue;
-      std::min_element(shares.begin(), shares.end(), [](const auto& a, const auto& b) {
+      if (owners.contains(partition)) continue;
+      std::min_element(assignments.begin(), assignments.end(), [](const auto& a, const auto& b) {
         return a.second.size() < b.second.size();
       })->second.insert(partition);
     }
   }
-  return shares;
+  return assignments;
 }
 
 }  // namespace ottla::sim

@@ -1,5 +1,5 @@
-// How members of the classic protocol share out partitions: what they tell each other through the coordinator, in
-// Kafka's bytes, and the leader's rule.
+// How members of the classic protocol assign partitions: the subscriptions and assignments that they exchange through
+// the coordinator, in Kafka's format, and the group leader's assignor.
 #pragma once
 
 #include <map>
@@ -19,16 +19,16 @@ struct MemberSubscription {
   PartitionSet owned;       // partitions that it has, and would like to keep
   int32_t generation = -1;  // the generation in which it got them
 };
-std::string encode(const MemberSubscription& wish);
+std::string encode(const MemberSubscription& subscription);
 MemberSubscription decode_subscription(std::string_view bytes);
 
 std::string encode(const PartitionSet& assignment);
 PartitionSet decode_assignment(std::string_view bytes);
 
 // Each member keeps its partitions, up to its share. Partitions without an owner go to the members with the fewest. A
-// partition that a member has to give up is assigned to nobody now, and to another member in the next generation.
+// partition that a member has to revoke is assigned to nobody now, and to another member in the next generation.
 // `partition_counts` is by topic.
 std::map<std::string, PartitionSet> assign_partitions(const std::map<std::string, MemberSubscription>& members,
-                                              const std::map<std::string, int32_t>& partition_counts);
+                                                      const std::map<std::string, int32_t>& partition_counts);
 
 }  // namespace ottla::sim

@@ -25,25 +25,28 @@ void ClusterWorkload::begin() {
 
 uint64_t ClusterWorkload::operations() const {
   uint64_t sum = 0;
-  for (const TopicAdminClient& keeper : topic_admins_) sum += keeper.operation_count();
+  for (const TopicAdminClient& admin : topic_admins_) sum += admin.operation_count();
   return sum;
 }
 
-void ClusterWorkload::rest() {
-  for (TopicAdminClient& keeper : topic_admins_) keeper.rest();
-  if (voter_admin_.has_value()) voter_admin_->rest();
-  wait([&] { return std::ranges::all_of(topic_admins_, &TopicAdminClient::idle); }, "not everything is answered");
+void ClusterWorkload::quiesce() {
+  for (TopicAdminClient& admin : topic_admins_) admin.quiesce();
+  if (voter_admin_.has_value()) voter_admin_->quiesce();
+  wait([&] { return std::ranges::all_of(topic_admins_, &TopicAdminClient::idle); }, "some requests get no response");
 }
 
 void ClusterWorkload::check() {
-  if (voter_admin_.has_value() && !wait([&] { return voter_admin_->check(); }, "nobody says who votes")) return;
+  if (voter_admin_.has_value() && !wait([&] { return voter_admin_->check(); }, "DescribeQuorum gets no response"))
+    return;
   monitor_.invariants().check_at_the_end(*world_.machine().broker().image());
 }
 
-void ClusterWorkload::tell(RunOutcome& outcome) const {
-  if (voter_admin_.has_value()) outcome.done["voters changed by people"] = voter_admin_->change_count();
+void ClusterWorkload::add_counts(RunOutcome& outcome) const {
+  if (voter_admin_.has_value()) outcome.done["voters changed by an admin client"] = voter_admin_->change_count();
 }
 
-RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options) { return ClusterWorkload(seed, options).run(); }
+RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options) {
+  return ClusterWorkload(seed, options).run();
+}
 
 }  // namespace ottla::sim

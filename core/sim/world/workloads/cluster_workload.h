@@ -1,5 +1,5 @@
-// A life of three or five nodes in which clients only create and delete topics, through any of the nodes. No partition
-// has records, so a machine may lose its disk.
+// A workload on three or five nodes in which clients only create and delete topics, through any of the nodes. No
+// partition has records, so a machine may lose its disk.
 #pragma once
 
 #include <list>
@@ -18,15 +18,15 @@ class ClusterWorkload : public SimulationRun {
  private:
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
-  void rest() override;
+  void quiesce() override;
   void check() override;
-  void tell(RunOutcome& outcome) const override;
-  [[nodiscard]] Duration calm_max() const override { return Duration::from_ms(1'500); }
-  // Where people change the voters there may be two, and these bear no such loss.
-  [[nodiscard]] bool spares_a_disk() const override { return !voter_admin_.has_value(); }
+  void add_counts(RunOutcome& outcome) const override;
+  [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_ms(1'500); }
+  // While an admin client changes the voters there may be only two, and two do not tolerate the loss of a disk.
+  [[nodiscard]] bool tolerates_disk_loss() const override { return !voter_admin_.has_value(); }
 
   std::list<TopicAdminClient> topic_admins_;
-  std::optional<VoterAdminClient> voter_admin_;  // in every second life
+  std::optional<VoterAdminClient> voter_admin_;  // in every second run
 };
 
 }  // namespace ottla::sim

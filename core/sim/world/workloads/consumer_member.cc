@@ -6,11 +6,11 @@ namespace ottla::sim {
 
 namespace {
 
-using Asked = wire::ConsumerGroupHeartbeatRequest;
-using Told = wire::ConsumerGroupHeartbeatResponse;
+using HeartbeatRequest = wire::ConsumerGroupHeartbeatRequest;
+using HeartbeatResponse = wire::ConsumerGroupHeartbeatResponse;
 
-constexpr int32_t kLeaves = -1;
-constexpr int32_t kLeavesForAWhile = -2;  // a static member that will come back
+constexpr int32_t kLeaveEpoch = -1;
+constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that will come back
 
 }  // namespace
 
@@ -20,24 +20,24 @@ void ConsumerMember::begin() {
 }
 
 void ConsumerMember::join() {
-  if (options_.mixed) groups_.may_begin_anew(options_.group, id_);
+  if (options_.mixed) groups_.may_reuse_epochs(options_.group, id_);
   epoch_ = 0;
-  whole_ = true;
+  send_full_request_ = true;
   wanted_.clear();
   next_ = now();
 }
 
-void ConsumerMember::speak() {
-  obey();
-  if (!talking_ && now() >= next_) beat();
+void ConsumerMember::send_next_request() {
+  reconcile();
+  if (!in_flight_ && now() >= next_) send_heartbeat();
 }
 
-void ConsumerMember::beat() {
-  const bool whole = std::exchange(whole_, false);
-  const bool says_what_it_has = std::exchange(changed_, false) || whole;
-  ask<Asked, Told>(
-      talking_,
-      [this, whole, says_what_it_has, has = owned()](Asked& request, wire::Arena& arena) {
+void ConsumerMember::send_heartbeat() {
+  const bool whole = std::exchange(send_full_request_, false);
+  const bool reports_owned = std::exchange(changed_, false) || whole;
+  send_request<HeartbeatRequest, HeartbeatResponse>(
+      in_flight_,
+      [this, whole, reports_owned, has = owned()](HeartbeatRequest& request, wire::Arena& arena) {
         request.group_id = arena.copy(options_.group);
         request.member_id = arena.copy(id_);
         request.member_epoch = epoch_;
@@ -48,8 +48,8 @@ void ConsumerMember::beat() {
           request.subscribed_topic_names = names;
           request.rebalance_timeout_ms = static_cast<int32_t>(options_.rebalance.ms());
         }
-        if (!says_what_it_has) return;
-        const auto topics = arena.array<Asked::TopicPartitions>(has.size());
+        if (!reports_owned) return;
+        const auto topics = arena.array<HeartbeatRequest::TopicPartitions>(has.size());
         size_t count = 0;
         for (const TopicPartition& partition : has) {
           const auto index = arena.array<int32_t>(1);
@@ -59,13 +59,15 @@ void ConsumerMember::beat() {
         }
         request.topic_partitions = topics;
       },
-      [this](ErrorCode error, const Told& told, Instant sent) { hear(error, told, sent); });
+      [this](ErrorCode error, const HeartbeatResponse& response, Instant sent) {
+        on_heartbeat_response(error, response, sent);
+      });
 }
 
-void ConsumerMember::hear(ErrorCode error, const Told& told, Instant sent) {
-  if (error == ErrorCode::none) error = error_from_wire(told.error_code);
-  if (is_worth_a_retry(error)) {
-    whole_ = true;
+void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatResponse& response, Instant sent) {
+  if (error == ErrorCode::none) error = error_from_wire(response.error_code);
+  if (should_retry(error)) {
+    send_full_request_ = true;
     next_ = now() + Duration::from_ms(50);
     return;
   }
@@ -74,48 +76,48 @@ void ConsumerMember::hear(ErrorCode error, const Told& told, Instant sent) {
     case ErrorCode::group_id_not_found:  // the group has changed to the classic protocol without this member
     case ErrorCode::unknown_member_id:
     case ErrorCode::fenced_member_epoch:
-      if (epoch_ > 0) groups_.is_over(credentials());
-      lose_everything();
+      if (epoch_ > 0) groups_.mark_stale(identity());
+      lose_partitions();
       return join();
-    case ErrorCode::unreleased_instance_id:  // the coordinator still takes its last process for alive
-      whole_ = true;
+    case ErrorCode::unreleased_instance_id:  // the coordinator still counts its last incarnation as a member
+      send_full_request_ = true;
       next_ = now() + Duration::from_ms(100);
       return;
-    default: return refused("heartbeat", error);
+    default: return on_fatal_error("heartbeat", error);
   }
-  groups_.is_member_until(options_.group, holder(), sent + options_.session);
-  if (told.member_epoch != epoch_) {
-    if (epoch_ > 0) groups_.is_over(credentials());
-    epoch_ = told.member_epoch;
-    groups_.is_in_epoch(credentials());
+  groups_.is_member_until(options_.group, owner(), sent + options_.session);
+  if (response.member_epoch != epoch_) {
+    if (epoch_ > 0) groups_.mark_stale(identity());
+    epoch_ = response.member_epoch;
+    groups_.is_in_epoch(identity());
   }
-  next_ = now() + Duration::from_ms(told.heartbeat_interval_ms);
-  if (told.assignment) take_assignment(*told.assignment);
+  next_ = now() + Duration::from_ms(response.heartbeat_interval_ms);
+  if (response.assignment) take_assignment(*response.assignment);
 }
 
-void ConsumerMember::take_assignment(const Told::Assignment& told) {
+void ConsumerMember::take_assignment(const HeartbeatResponse::Assignment& assignment) {
   PartitionSet wanted;
-  for (const auto& topic : told.topic_partitions) {
+  for (const auto& topic : assignment.topic_partitions) {
     const std::string* name = client_.client().metadata().name_of(topic.topic_id);
     if (name == nullptr) {  // its latest metadata came from a node that is behind
       client_.client().metadata().refresh();
-      whole_ = true;  // so that the coordinator repeats the assignment
+      send_full_request_ = true;  // so that the coordinator repeats the assignment
       next_ = now() + Duration::from_ms(100);
       return;
     }
     for (const int32_t index : topic.partitions) wanted.insert({*name, PartitionIndex(index)});
   }
   wanted_ = std::move(wanted);
-  obey();
+  reconcile();
 }
 
-// Gives up partitions that are no longer assigned to it, takes the new ones, and reports that at once.
-void ConsumerMember::obey() {
+// Revokes partitions that are no longer assigned to it, takes the new ones, and reports that at once.
+void ConsumerMember::reconcile() {
   const PartitionSet has = owned();
   if (has == wanted_) return;
   PartitionSet lost;
   std::set_difference(has.begin(), has.end(), wanted_.begin(), wanted_.end(), std::inserter(lost, lost.end()));
-  if (!give_up(lost)) return;
+  if (!revoke(lost)) return;
   for (const TopicPartition& partition : wanted_) {
     if (!has.contains(partition)) take(partition);
   }
@@ -123,19 +125,19 @@ void ConsumerMember::obey() {
   next_ = now();
 }
 
-void ConsumerMember::say_goodbye() {
+void ConsumerMember::leave_group() {
   if (epoch_ == 0) return;
-  const int32_t leaves = options_.instance && prng_.chance(2, 3) ? kLeavesForAWhile : kLeaves;
-  lose_everything();
-  ask<Asked, Told>(
-      talking_,
-      [leaves, as = credentials()](Asked& request, wire::Arena& arena) {
+  const int32_t leaves = options_.instance && prng_.chance(2, 3) ? kStaticLeaveEpoch : kLeaveEpoch;
+  lose_partitions();
+  send_request<HeartbeatRequest, HeartbeatResponse>(
+      in_flight_,
+      [leaves, as = identity()](HeartbeatRequest& request, wire::Arena& arena) {
         request.group_id = arena.copy(as.group);
         request.member_id = arena.copy(as.member);
         if (as.instance) request.instance_id = arena.copy(*as.instance);
         request.member_epoch = leaves;
       },
-      [](ErrorCode, const Told&, Instant) {});
+      [](ErrorCode, const HeartbeatResponse&, Instant) {});
 }
 
 }  // namespace ottla::sim

@@ -1,5 +1,5 @@
-// A member that speaks the consumer protocol (KIP-848). Its heartbeats say which topics it wants and which partitions
-// it has; the answers say which it should have.
+// A member that uses the consumer protocol (KIP-848). Its heartbeats carry its subscription and the partitions that it
+// owns; the responses carry its assignment.
 #pragma once
 
 #include "core/sim/world/workloads/group_member.h"
@@ -10,20 +10,20 @@ namespace ottla::sim {
 class ConsumerMember final : public GroupMember {
  public:
   using GroupMember::GroupMember;
-  [[nodiscard]] bool settled() const override { return epoch_ > 0 && !whole_ && owned() == wanted_; }
+  [[nodiscard]] bool settled() const override { return epoch_ > 0 && !send_full_request_ && owned() == wanted_; }
 
  private:
   void begin() override;
-  void speak() override;
-  void say_goodbye() override;
-  void beat();
-  void hear(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& told, Instant sent);
-  void take_assignment(const wire::ConsumerGroupHeartbeatResponse::Assignment& told);
-  void obey();
+  void send_next_request() override;
+  void leave_group() override;
+  void send_heartbeat();
+  void on_heartbeat_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response, Instant sent);
+  void take_assignment(const wire::ConsumerGroupHeartbeatResponse::Assignment& assignment);
+  void reconcile();
   void join();
 
-  bool whole_ = true;     // the next heartbeat says everything, because the last one may have been lost
-  bool changed_ = false;  // its partitions are others than it said last
+  bool send_full_request_ = true;  // the next heartbeat has all fields, because the last one may have been lost
+  bool changed_ = false;           // its partitions have changed since the last heartbeat
   Instant next_;
   PartitionSet wanted_;  // its assignment
 };

@@ -1,7 +1,7 @@
-// A program that reads as a member of a group with the client of core/client, as people use it. GroupMember makes its
-// own requests instead, and so tries more than a correct client does.
+// A program that reads as a member of a group with the client of core/client, as applications use it. GroupMember makes
+// its own requests instead, and so tries more than a correct client does.
 //
-// What such a group promises is checked by HandledRecords:
+// HandledRecords checks the guarantees of such a group:
 //
 //   * while a member has a partition, it gets all its records, in order and once;
 //   * whoever gets the partition next begins at or above everything that was committed, so nothing comes again without a
@@ -25,33 +25,34 @@ class HandledRecords {
   HandledRecords(Invariants& invariants, std::string group) : invariants_(invariants), group_(std::move(group)) {}
 
   // A member gets records. `before` is the last one that it got since it got the partition.
-  void given(const TopicPartition& partition, std::optional<Offset> before, const std::vector<int64_t>& offsets);
+  void received(const TopicPartition& partition, std::optional<Offset> before, const std::vector<int64_t>& offsets);
   void handled(const TopicPartition& partition, Offset offset);
   // A commit of everything below `end` was acknowledged.
   void committed(const TopicPartition& partition, Offset end);
   // Everything below it is handled.
-  [[nodiscard]] Offset end(const TopicPartition& partition) { return partitions_[partition].end; }
+  [[nodiscard]] Offset end(const TopicPartition& partition) { return progress_[partition].end; }
   [[nodiscard]] const std::string& group() const { return group_; }
 
  private:
-  struct Place {
+  struct Progress {
     Offset end{0};
     std::set<Offset> ahead;  // handled, but not everything before them
     Offset committed{0};
   };
   Invariants& invariants_;
   const std::string group_;
-  std::map<TopicPartition, Place> partitions_;
+  std::map<TopicPartition, Progress> progress_;
 };
 
 class GroupClient {
  public:
-  GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number, GroupConsumerOptions options);
+  GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number,
+              GroupConsumerOptions options);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged commits
   [[nodiscard]] uint64_t absence_count() const { return absences_; }
   // It starts, if it does not run, and stays.
-  void rest() { resting_ = true; }
+  void quiesce() { quiescing_ = true; }
   [[nodiscard]] const std::string& group() const { return handled_.group(); }
 
  private:
@@ -59,10 +60,10 @@ class GroupClient {
   struct Work {
     uint64_t assignment_id = 0;
     std::optional<Offset> last;
-    std::vector<Offset> in_hand;
+    std::vector<Offset> pending;
   };
   void act();
-  bool live_on();
+  bool churn();
   void take();
   void work();
   void commit();
@@ -77,10 +78,10 @@ class GroupClient {
   GroupConsumer* consumer_ = nullptr;
   std::map<TopicPartition, Work> work_;
   DecompressionScratch scratch_;
-  Instant away_until_;
+  Instant down_until_;
   uint64_t processes_ = 0;
   bool leaving_ = false;
-  bool resting_ = false;
+  bool quiescing_ = false;
   bool committing_ = false;
   uint64_t operations_ = 0;
   uint64_t absences_ = 0;

@@ -19,7 +19,8 @@ bool is_about_membership(ErrorCode error) {
 
 }  // namespace
 
-GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& groups, uint32_t number, Options options)
+GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& groups, uint32_t number,
+                         Options options)
     : options_(std::move(options)),
       client_(world.add_client("member-" + std::to_string(number))),
       prng_(world.prng().fork()),
@@ -27,7 +28,7 @@ GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& 
       number_(number),
       world_(world),
       invariants_(invariants),
-      away_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
+      down_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {
   for (const std::string& topic : options_.topics) client_.client().metadata().want(topic);
   client_.changed();
@@ -35,94 +36,95 @@ GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& 
 
 PartitionSet GroupMember::owned() const {
   PartitionSet partitions;
-  for (const auto& [partition, place] : partitions_) partitions.insert(partition);
+  for (const auto& [partition, progress] : progress_) partitions.insert(partition);
   return partitions;
 }
 
 std::string GroupMember::text() const {
   std::string has;
-  for (const auto& [partition, place] : partitions_) has += " " + partition.text();
+  for (const auto& [partition, progress] : progress_) has += " " + partition.text();
   return "member " + (id_.empty() ? "without an id" : id_) + " of " + options_.group + " in epoch " +
          std::to_string(epoch_) + (settled() ? " has" : " has not settled and has") + (has.empty() ? " nothing" : has);
 }
 
-bool GroupMember::is_worth_a_retry(ErrorCode error) {
+bool GroupMember::should_retry(ErrorCode error) {
   if (!is_local(error) && !is_retriable(error)) return false;
   client_.client().admin().refresh_metadata();
   return true;
 }
 
-void GroupMember::refused(const char* what, ErrorCode error) {
-  invariants_.report_violation("a " + std::string(what) + " of " + text() + " was refused: " + std::string(error_name(error)));
+void GroupMember::on_fatal_error(const char* what, ErrorCode error) {
+  invariants_.report_violation("a " + std::string(what) + " of " + text() +
+                               " was refused: " + std::string(error_name(error)));
 }
 
 void GroupMember::act() {
-  live_on();
-  if (!there_) return;
-  speak();
-  if (partitions_.empty()) return;
-  auto at = partitions_.begin();
-  std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(partitions_.size())));
-  const auto& [partition, place] = *at;
-  if (!place.next) return look_up(partition);
-  if (*place.next > place.committed && prng_.chance(2, 3)) return commit(partition, *place.next);
+  churn();
+  if (!running_) return;
+  send_next_request();
+  if (progress_.empty()) return;
+  auto at = progress_.begin();
+  std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(progress_.size())));
+  const auto& [partition, progress] = *at;
+  if (!progress.next) return look_up(partition);
+  if (*progress.next > progress.committed && prng_.chance(2, 3)) return commit(partition, *progress.next);
   read(partition);
 }
 
-// Starts, leaves, crashes or falls silent, at random.
-void GroupMember::live_on() {
-  if (!there_) {
-    if (!resting_ && now() < away_until_) return;
+// Starts, leaves, crashes or pauses, at random.
+void GroupMember::churn() {
+  if (!running_) {
+    if (!quiescing_ && now() < down_until_) return;
     for (const std::string& topic : options_.topics) {
       if (client_.client().metadata().find(topic) == nullptr) return;
     }
-    there_ = true;
-    // A static member takes over from its last process, which has gone.
-    if (options_.instance) groups_.is_out(options_.group, *options_.instance);
+    running_ = true;
+    // A static member takes over from its last incarnation, which has gone.
+    if (options_.instance) groups_.left_group(options_.group, *options_.instance);
     return begin();
   }
-  if (resting_ || !prng_.chance(1, 250)) return;
-  away_until_ = now() + Duration::from_ms(prng_.between(0, 3'000));
+  if (quiescing_ || !prng_.chance(1, 250)) return;
+  down_until_ = now() + Duration::from_ms(prng_.between(0, 3'000));
   switch (prng_.below(3)) {
-    case 0: say_goodbye(); return crash();  // does not wait for the answer
+    case 0: leave_group(); return crash();  // does not wait for the response
     case 1: return crash();
     default: return client_.pause(options_.session + Duration::from_ms(prng_.between(-500, 1'000)));
   }
 }
 
-// The process ends. The coordinator learns of it only when the session is over.
+// The process ends. The coordinator learns of it only when the session times out.
 void GroupMember::crash() {
   ++process_;
-  there_ = false;
-  talking_ = reading_ = committing_ = false;
-  partitions_.clear();
+  running_ = false;
+  in_flight_ = reading_ = committing_ = false;
+  progress_.clear();
 }
 
 void GroupMember::take(const TopicPartition& partition) {
-  groups_.given(options_.group, partition, holder(), now());
-  if (!partitions_.contains(partition)) partitions_[partition].taken = ++taken_;
+  groups_.assigned(options_.group, partition, owner(), now());
+  if (!progress_.contains(partition)) progress_[partition].taken = ++taken_;
 }
 
-bool GroupMember::give_up(const PartitionSet& partitions) {
+bool GroupMember::revoke(const PartitionSet& partitions) {
   if (partitions.empty()) return true;
   if (committing_) return false;
   for (const TopicPartition& partition : partitions) {
-    partitions_.erase(partition);
-    groups_.given_up(options_.group, partition, holder());
+    progress_.erase(partition);
+    groups_.revoked(options_.group, partition, owner());
   }
   return true;
 }
 
-void GroupMember::lose_everything() {
-  partitions_.clear();
-  groups_.is_out(options_.group, holder());
+void GroupMember::lose_partitions() {
+  progress_.clear();
+  groups_.left_group(options_.group, owner());
 }
 
 void GroupMember::look_up(const TopicPartition& partition) {
   if (reading_) return;
   auto least = std::make_shared<Offset>();
-  const uint64_t taken = partitions_.at(partition).taken;
-  ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+  const uint64_t taken = progress_.at(partition).taken;
+  send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       reading_,
       [this, partition, least](wire::OffsetFetchRequest& request, wire::Arena& arena) {
         *least = groups_.acknowledged(options_.group, partition);
@@ -131,21 +133,21 @@ void GroupMember::look_up(const TopicPartition& partition) {
       [this, partition, least, taken](ErrorCode error, const wire::OffsetFetchResponse& response, Instant) {
         if (error != ErrorCode::none) return;
         const auto [refusal, offset] = read_lookup(response);
-        if (is_worth_a_retry(refusal)) return;
-        if (refusal != ErrorCode::none) return refused("lookup", refusal);
+        if (should_retry(refusal)) return;
+        if (refusal != ErrorCode::none) return on_fatal_error("lookup", refusal);
         const Offset found = std::max(Offset(0), offset);
         groups_.found(options_.group, partition, found, *least);
-        const auto place = partitions_.find(partition);
-        if (place == partitions_.end() || place->second.taken != taken) return;
-        place->second.next = place->second.committed = found;
+        const auto progress = progress_.find(partition);
+        if (progress == progress_.end() || progress->second.taken != taken) return;
+        progress->second.next = progress->second.committed = found;
       },
       kOffsetsByName);
 }
 
 void GroupMember::read(const TopicPartition& partition) {
   if (reading_) return;
-  const Offset from = *partitions_.at(partition).next;
-  ask_at<wire::FetchRequest, wire::FetchResponse>(
+  const Offset from = *progress_.at(partition).next;
+  send_request_to<wire::FetchRequest, wire::FetchResponse>(
       partition, reading_,
       [partition, from](wire::FetchRequest& request, wire::Arena& arena) {
         const auto topics = only_topic<wire::FetchRequest::Topic>(arena, partition.topic);
@@ -160,26 +162,27 @@ void GroupMember::read(const TopicPartition& partition) {
         if (error != ErrorCode::none) return;
         error = error_from_wire(response.error_code);
         if (error == ErrorCode::none) error = error_from_wire(response.responses[0].partitions[0].error_code);
-        if (is_worth_a_retry(error)) return;
-        if (error != ErrorCode::none) return refused("fetch", error);
-        const auto& told = response.responses[0].partitions[0];
-        const auto place = partitions_.find(partition);
-        if (place == partitions_.end() || place->second.next != from) return;  // it has lost the partition meanwhile
+        if (should_retry(error)) return;
+        if (error != ErrorCode::none) return on_fatal_error("fetch", error);
+        const auto& result = response.responses[0].partitions[0];
+        const auto progress = progress_.find(partition);
+        if (progress == progress_.end() || progress->second.next != from)
+          return;  // it has lost the partition meanwhile
         Fetched fetched;
         fetched.partition = partition;
         fetched.position = from;
-        fetched.high_watermark = Offset(told.high_watermark);
-        fetched.log_start = Offset(told.log_start_offset);
-        fetched.records = Bytes::copy_of(told.records.or_empty().view());
-        invariants_.saw(fetched);
+        fetched.high_watermark = Offset(result.high_watermark);
+        fetched.log_start = Offset(result.log_start_offset);
+        fetched.records = Bytes::copy_of(result.records.or_empty().view());
+        invariants_.observe(fetched);
         BytesView rest = fetched.records.view();
         while (!rest.empty()) {
           const auto batch = BatchView::first_of(rest);
-          if (!batch.ok()) break;  // saw() has reported it
-          place->second.next = batch.value().next_offset();
+          if (!batch.ok()) break;  // observe() has reported it
+          progress->second.next = batch.value().next_offset();
           rest = rest.from(batch.value().size());
         }
-        groups_.read(options_.group, partition, *place->second.next);
+        groups_.read(options_.group, partition, *progress->second.next);
       },
       kFetchByName);
 }
@@ -187,21 +190,21 @@ void GroupMember::read(const TopicPartition& partition) {
 void GroupMember::commit(const TopicPartition& partition, Offset offset) {
   if (committing_) return;
   auto least = std::make_shared<Offset>();
-  ask<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+  send_request<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       committing_,
-      [this, partition, offset, least, as = credentials()](wire::OffsetCommitRequest& request, wire::Arena& arena) {
+      [this, partition, offset, least, as = identity()](wire::OffsetCommitRequest& request, wire::Arena& arena) {
         *least = groups_.acknowledged(options_.group, partition);
         describe_commit(as, partition, offset, request, arena);
       },
       [this, partition, offset, least](ErrorCode error, const wire::OffsetCommitResponse& response, Instant) {
         if (error != ErrorCode::none) return;
         error = error_from_wire(response.topics[0].partitions[0].error_code);
-        if (is_worth_a_retry(error) || is_about_membership(error)) return;
-        if (error != ErrorCode::none) return refused("commit", error);
+        if (should_retry(error) || is_about_membership(error)) return;
+        if (error != ErrorCode::none) return on_fatal_error("commit", error);
         ++operations_;
         groups_.commit_acknowledged(options_.group, partition, offset, *least);
-        const auto place = partitions_.find(partition);
-        if (place != partitions_.end()) place->second.committed = std::max(place->second.committed, offset);
+        const auto progress = progress_.find(partition);
+        if (progress != progress_.end()) progress->second.committed = std::max(progress->second.committed, offset);
       },
       kOffsetsByName);
 }

@@ -2,7 +2,7 @@
 
 namespace ottla::sim {
 
-void describe_commit(const Credentials& as, const TopicPartition& partition, Offset offset,
+void describe_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
                      wire::OffsetCommitRequest& request, wire::Arena& arena) {
   const auto topics = only_topic<wire::OffsetCommitRequest::Topic>(arena, partition.topic);
   const auto partitions = arena.array<wire::OffsetCommitRequest::Partition>(1);
@@ -30,7 +30,7 @@ void describe_lookup(const std::string& group, const TopicPartition& partition, 
 }
 
 std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& told) {
-  const auto& group = told.groups[0];
+  const auto& group = response.groups[0];
   if (group.error_code != 0) return {error_from_wire(group.error_code), Offset(-1)};
   const auto& partition = group.topics[0].partitions[0];
   return {error_from_wire(partition.error_code), Offset(partition.committed_offset)};

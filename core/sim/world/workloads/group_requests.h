@@ -1,4 +1,4 @@
-// Fills in requests about one partition of a group, and reads their answers.
+// Fills in requests about one partition of a group, and reads their responses.
 #pragma once
 
 #include <span>
@@ -26,10 +26,10 @@ std::span<Topic> only_topic(wire::Arena& arena, const std::string& name) {
   return topics;
 }
 
-void describe_commit(const Credentials& as, const TopicPartition& partition, Offset offset,
+void describe_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
                      wire::OffsetCommitRequest& request, wire::Arena& arena);
 
-// Asks for the committed offset, but not while an open transaction may change it.
+// Requests the committed offset, but not while an open transaction may change it.
 void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
                      wire::Arena& arena);
 // The offset is -1 if none is committed.

@@ -34,12 +34,12 @@ WorldOptions with_groups(WorldOptions options, Prng& prng) {
 
 GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
-           [seed] {
-             Prng prng(seed ^ 0x6709);
-             WorldOptions world = with_groups(world_options(prng), prng);
-             if (prng.chance(2, 3)) compact_often(world, prng);
-             return world;
-           }()),
+                    [seed] {
+                      Prng prng(seed ^ 0x6709);
+                      WorldOptions world = with_groups(world_options(prng), prng);
+                      if (prng.chance(2, 3)) compact_often(world, prng);
+                      return world;
+                    }()),
       groups_(invariants_) {}
 
 void GroupWorkload::begin() {
@@ -49,11 +49,11 @@ void GroupWorkload::begin() {
                 .policy = {},
                 .settings = persisted},
                {.name = "few", .partition_count = 2, .policy = {}, .settings = persisted}});
-  if (!violation()) make_coordinators();
-  if (violation()) return;
+  if (!violated()) make_coordinators();
+  if (violated()) return;
   writers_.emplace_back(world_, invariants_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
   const size_t group_count = 1 + prng_.below(3);
-  // Fifty members that come and go hardly ever share out their partitions, and accidents of several machines make that
+  // Fifty members that come and go hardly ever finish a rebalance, and cluster faults make that
   // even rarer.
   const size_t member_count = !is_cluster() && prng_.chance(1, 12) ? 50 : 4 + prng_.below(10);
   for (size_t group = 0; group < group_count; ++group) {
@@ -92,7 +92,7 @@ void GroupWorkload::add_group(const std::string& name, size_t member_count) {
   }
 }
 
-// A group whose members use the client of core/client. Each speaks the protocol that it likes.
+// A group whose members use the client of core/client. They use the classic protocol, the consumer protocol, or a mix.
 void GroupWorkload::add_own_group() {
   handled_.emplace(invariants_, "own");
   GroupConsumerOptions options{.member = {.group = "own", .id = {}, .topics = {"many", "few"}}};
@@ -105,9 +105,9 @@ void GroupWorkload::add_own_group() {
   // that lack it, as in Kafka.
   options.member.assignors = {ClassicAssignor::cooperative_sticky};
   if (prng_.chance(1, 2)) options.member.assignors.insert(options.member.assignors.begin(), ClassicAssignor::range);
-  const uint64_t speaks = prng_.below(3);  // 2: some this, some that
+  const uint64_t protocol = prng_.below(3);  // 0: consumer, 1: classic, 2: mixed
   for (uint32_t number = 0, count = 2 + static_cast<uint32_t>(prng_.below(4)); number < count; ++number) {
-    options.member.classic = speaks == 1 || (speaks == 2 && prng_.chance(1, 2));
+    options.member.classic = protocol == 1 || (protocol == 2 && prng_.chance(1, 2));
     clients_.push_back(std::make_unique<GroupClient>(world_, invariants_, *handled_, number, options));
   }
 }
@@ -125,19 +125,19 @@ uint64_t GroupWorkload::operations() const {
   return sum;
 }
 
-void GroupWorkload::rest() {
-  for (VerifiableProducer& writer : writers_) writer.rest();
-  for (const auto& member : members_) member->rest();
-  for (const auto& client : clients_) client->rest();
-  txn_committer_->rest();
-  if (probe_) probe_->rest();
+void GroupWorkload::quiesce() {
+  for (VerifiableProducer& writer : writers_) writer.quiesce();
+  for (const auto& member : members_) member->quiesce();
+  for (const auto& client : clients_) client->quiesce();
+  txn_committer_->quiesce();
+  if (probe_) probe_->quiesce();
   settle();
-  wait([&] { return txn_committer_->idle() && writers_.front().idle(); }, "not everything is answered");
+  wait([&] { return txn_committer_->idle() && writers_.front().idle(); }, "some requests get no response");
 }
 
 // Waits until all members are there, and each partition has one reader.
 void GroupWorkload::settle() {
-  if (violation()) return;
+  if (violated()) return;
   std::string what;
   const auto settled = [&] {
     for (const std::string& name : names_) {
@@ -168,25 +168,25 @@ void GroupWorkload::check() {
   compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionsTopic);
   settle();
   // A group that only seemed to have settled changes again within this time.
-  if (!violation()) world_.run(Duration::from_ms(500));
+  if (!violated()) world_.run(Duration::from_ms(500));
   settle();
-  wait([&] { return have_handled_all(); }, "the own client's group does not get all records");
+  wait([&] { return have_handled_all(); }, "the group of our consumer does not get all records");
 }
 
-void GroupWorkload::tell(RunOutcome& outcome) const {
-  outcome.done["processes of members"] = members_.size();
+void GroupWorkload::add_counts(RunOutcome& outcome) const {
+  outcome.done["incarnations of members"] = members_.size();
   for (const auto& member : members_) {
-    outcome.done["processes of members"] += member->process_count();
+    outcome.done["incarnations of members"] += member->process_count();
     outcome.done["changes of a group's protocol"] += member->protocol_change_count();
   }
   outcome.done["coordinators' partitions compacted"] = compacted_;
   for (const auto& client : clients_) {
-    outcome.done["own members' commits"] += client->operation_count();
-    outcome.done["own members that stayed away"] += client->absence_count();
+    outcome.done["commits of our consumer"] += client->operation_count();
+    outcome.done["poll timeouts of our consumer"] += client->absence_count();
   }
   if (zombie_) outcome.done["zombies' commits refused"] = zombie_->refused_count();
-  if (probe_) outcome.done["commits looked for at other nodes"] = probe_->commit_count();
-  if (txn_committer_) outcome.done["transactions of offsets"] = txn_committer_->operation_count();
+  if (probe_) outcome.done["commits fetched from other nodes"] = probe_->commit_count();
+  if (txn_committer_) outcome.done["transactional offset commits"] = txn_committer_->operation_count();
 }
 
 RunOutcome run_group_workload(uint64_t seed, const RunOptions& options) { return GroupWorkload(seed, options).run(); }

@@ -1,4 +1,4 @@
-// A life of groups: members join, leave, crash and fall silent, while the broker that coordinates them is killed and
+// The group workload: members join, leave, crash and pause, while the broker that coordinates them is killed and
 // stopped. Some groups have members of the classic protocol, some of the consumer protocol (KIP-848), and some of both:
 // these change their protocol whenever the first member of the new one joins or the last one leaves. In the end all
 // members stay, and each partition has one reader.
@@ -7,9 +7,9 @@
 #include <list>
 #include <memory>
 
-#include "core/sim/world/workloads/offset_committers.h"
 #include "core/sim/world/workloads/group_client.h"
 #include "core/sim/world/workloads/group_member.h"
+#include "core/sim/world/workloads/offset_committers.h"
 #include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
@@ -23,9 +23,9 @@ class GroupWorkload : public SimulationRun {
 
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
-  void rest() override;
+  void quiesce() override;
   void check() override;
-  void tell(RunOutcome& outcome) const override;
+  void add_counts(RunOutcome& outcome) const override;
 
   [[nodiscard]] Duration session() const;
   void add_group(const std::string& name, size_t member_count);
@@ -39,7 +39,7 @@ class GroupWorkload : public SimulationRun {
   std::vector<std::string> names_;  // of the groups
   std::list<VerifiableProducer> writers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
-  std::optional<HandledRecords> handled_;  // by the members of the own client
+  std::optional<HandledRecords> handled_;  // by the members that use core/client
   std::vector<std::unique_ptr<GroupClient>> clients_;
   std::optional<ZombieCommitter> zombie_;
   std::optional<StaleCoordinatorProbe> probe_;

@@ -9,14 +9,14 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(10);
+constexpr Duration kCommitterTimeout = Duration::from_s(10);
 // From this version of TxnOffsetCommit on, the coordinator adds the group's partition to the transaction.
-constexpr wire::Version kAddsItself = 5;
+constexpr wire::Version kImplicitAddVersion = 5;
 
 }  // namespace
 
 ZombieCommitter::ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups,
-                         std::vector<TopicPartition> partitions)
+                                 std::vector<TopicPartition> partitions)
     : invariants_(invariants),
       groups_(groups),
       partitions_(std::move(partitions)),
@@ -25,16 +25,16 @@ ZombieCommitter::ZombieCommitter(World& world, Invariants& invariants, const Gro
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(200), [this] { act(); }) {}
 
 void ZombieCommitter::act() {
-  const auto as = groups_.any_that_is_over(prng_);
+  const auto as = groups_.pick_stale(prng_);
   if (!as) return;
   client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
-      kPatience,
+      kCommitterTimeout,
       [this, as, partition = prng_.pick(std::span(partitions_))](wire::OffsetCommitRequest& request, wire::Arena& arena,
                                                                  wire::Version) {
-        Credentials sent = *as;
+        MemberIdentity sent = *as;
         // The member may have got this epoch again while the request waited for a coordinator, and the commit would
         // count.
-        if (!groups_.has_over(sent)) sent.member = "nobody";
+        if (!groups_.is_stale(sent)) sent.member = "nobody";
         describe_commit(sent, partition, Offset(0), request, arena);
       },
       [this, as](ErrorCode error, const wire::OffsetCommitResponse& response) {
@@ -45,9 +45,9 @@ void ZombieCommitter::act() {
           ++refused_;
           return;
         }
-        if (!groups_.has_over(*as)) return;  // the member has got this epoch again
+        if (!groups_.is_stale(*as)) return;  // the member has got this epoch again
         invariants_.report_violation("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
-                        std::to_string(as->epoch));
+                                     std::to_string(as->epoch));
       },
       kOffsetsByName, CoordinatorKey::of_group(as->group));
   client_.changed();
@@ -63,7 +63,7 @@ StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariant
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
 
 void StaleCoordinatorProbe::act() {
-  const Credentials as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
+  const MemberIdentity as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
   const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
   writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       Duration::from_s(1),
@@ -87,12 +87,12 @@ void StaleCoordinatorProbe::look_up(const std::string& group, BrokerId at) {
       [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
         describe_lookup(group, partition_, request, arena);
       },
-      [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& told) {
+      [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& response) {
         if (error != ErrorCode::none) return;
-        const auto [refused, offset] = read_lookup(told);
+        const auto [refused, offset] = read_lookup(response);
         if (refused != ErrorCode::none || offset == Offset(1)) return;
-        invariants_.report_violation(group + ": the committed offset regressed to " + std::to_string(offset.value()) + " at node " +
-                        std::to_string(at.value()));
+        invariants_.report_violation(group + ": the committed offset regressed to " + std::to_string(offset.value()) +
+                                     " at node " + std::to_string(at.value()));
       },
       kOffsetsByName, at);
   reader_.changed();
@@ -107,14 +107,14 @@ TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {}
 
 template <class Request, class Response>
-void TxnOffsetCommitter::ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
-                     std::function<void(ErrorCode, const Response&)> done, wire::Version highest) {
-  asking_ = true;
+void TxnOffsetCommitter::send_request(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
+                                      std::function<void(ErrorCode, const Response&)> done, wire::Version highest) {
+  in_flight_ = true;
   client_.client().admin().call<Request, Response>(
-      kPatience,
+      kCommitterTimeout,
       [build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
       [this, done = std::move(done)](ErrorCode error, const Response& response) {
-        asking_ = false;
+        in_flight_ = false;
         done(error, response);
       },
       highest, std::move(to));
@@ -122,37 +122,37 @@ void TxnOffsetCommitter::ask(CoordinatorKey to, std::function<void(Request&, wir
 }
 
 void TxnOffsetCommitter::act() {
-  if (asking_) return;
+  if (in_flight_) return;
   switch (step_) {
     case Step::begins: return begin();
-    case Step::stages: return resting_ ? void(step_ = Step::rests) : stage();
+    case Step::stages: return quiescing_ ? void(step_ = Step::idle) : stage();
     case Step::looks:
     case Step::waits: return look_up();
     case Step::ends: return end();
-    case Step::rests: return;
+    case Step::idle: return;
   }
 }
 
-// The coordinator aborts an open transaction first. If its commit was asked for, that may have come before the abort.
+// The coordinator aborts an open transaction first. If its commit was requested, that may have come before the abort.
 void TxnOffsetCommitter::begin() {
-  client_.client().admin().refresh_metadata();  // something may have failed because a coordinator was looked for elsewhere
-  ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+  client_.client().admin().refresh_metadata();  // something may have failed because the cached coordinator is stale
+  send_request<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       CoordinatorKey::of_transactions(name_),
       [this](wire::InitProducerIdRequest& request, wire::Arena&) {
         request.transactional_id = std::string_view(name_);
         request.transaction_timeout_ms = 60'000;
       },
-      [this](ErrorCode error, const wire::InitProducerIdResponse& told) {
-        if (error != ErrorCode::none || told.error_code != 0) return;
-        producer_ = told.producer_id;
-        epoch_ = told.producer_epoch;
+      [this](ErrorCode error, const wire::InitProducerIdResponse& response) {
+        if (error != ErrorCode::none || response.error_code != 0) return;
+        producer_ = response.producer_id;
+        epoch_ = response.producer_epoch;
         step_ = Step::looks;
       });
 }
 
 void TxnOffsetCommitter::stage() {
   staged_ = Offset(prng_.between(0, 1'000'000));
-  ask<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
+  send_request<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
       CoordinatorKey::of_group(name_),
       [this](wire::TxnOffsetCommitRequest& request, wire::Arena& arena) {
         const auto topics = only_topic<wire::TxnOffsetCommitRequest::Topic>(arena, partition_.topic);
@@ -166,22 +166,22 @@ void TxnOffsetCommitter::stage() {
         request.producer_epoch = epoch_;
         request.topics = topics;
       },
-      [this](ErrorCode error, const wire::TxnOffsetCommitResponse& told) {
-        const bool done = error == ErrorCode::none && told.topics[0].partitions[0].error_code == 0;
+      [this](ErrorCode error, const wire::TxnOffsetCommitResponse& response) {
+        const bool done = error == ErrorCode::none && response.topics[0].partitions[0].error_code == 0;
         step_ = done ? Step::waits : Step::begins;
       },
-      kAddsItself);
+      kImplicitAddVersion);
 }
 
 void TxnOffsetCommitter::look_up() {
-  ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+  send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       CoordinatorKey::of_group(name_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
         describe_lookup(name_, partition_, request, arena);
       },
-      [this](ErrorCode error, const wire::OffsetFetchResponse& told) {
+      [this](ErrorCode error, const wire::OffsetFetchResponse& response) {
         if (error != ErrorCode::none) return;
-        const auto [refused, offset] = read_lookup(told);
+        const auto [refused, offset] = read_lookup(response);
         found(refused, offset);
       },
       kOffsetsByName);
@@ -199,10 +199,11 @@ void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
     }
     return;
   }
-  if (error != ErrorCode::none) return client_.client().admin().refresh_metadata();  // or some markers are to be written
+  if (error != ErrorCode::none)
+    return client_.client().admin().refresh_metadata();  // or some markers are to be written
   if (!possible_.contains(offset))
     invariants_.report_violation(where + ": the committed offset is " + std::to_string(offset.value()) +
-                    ", not what was committed, " + std::to_string(possible_.begin()->value()));
+                                 ", not what was committed, " + std::to_string(possible_.begin()->value()));
   possible_ = {offset};
   step_ = Step::stages;
 }
@@ -210,7 +211,7 @@ void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
 void TxnOffsetCommitter::end() {
   const bool commits = prng_.chance(2, 3);
   if (commits) possible_.insert(staged_);
-  ask<wire::EndTxnRequest, wire::EndTxnResponse>(
+  send_request<wire::EndTxnRequest, wire::EndTxnResponse>(
       CoordinatorKey::of_transactions(name_),
       [this, commits](wire::EndTxnRequest& request, wire::Arena&) {
         request.transactional_id = std::string_view(name_);
@@ -218,13 +219,13 @@ void TxnOffsetCommitter::end() {
         request.producer_epoch = epoch_;
         request.committed = commits;
       },
-      [this, commits](ErrorCode error, const wire::EndTxnResponse& told) {
+      [this, commits](ErrorCode error, const wire::EndTxnResponse& response) {
         step_ = Step::begins;  // if this failed, a lookup after a new start shows what became of it
-        if (error != ErrorCode::none || told.error_code != 0) return;
+        if (error != ErrorCode::none || response.error_code != 0) return;
         ++operations_;
         if (commits) possible_ = {staged_};
-        producer_ = told.producer_id;
-        epoch_ = told.producer_epoch;
+        producer_ = response.producer_id;
+        epoch_ = response.producer_epoch;
         step_ = Step::looks;
       });
 }

@@ -1,4 +1,4 @@
-// Clients that use groups without being members: one commits with epochs that are over, one asks nodes that may have
+// Clients that use groups without being members: one commits with stale epochs, one probes coordinators that may have
 // been replaced, and one commits in transactions.
 #pragma once
 
@@ -6,17 +6,18 @@
 #include <string>
 #include <vector>
 
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/group_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 
-// Commits offsets with epochs and generations that are over. Each commit must be refused.
+// Commits offsets with stale epochs and generations. Each commit must be refused.
 class ZombieCommitter {
  public:
-  ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups, std::vector<TopicPartition> partitions);
+  ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups,
+                  std::vector<TopicPartition> partitions);
   [[nodiscard]] uint64_t refused_count() const { return refused_; }
-  void rest() { task_.stop(); }
+  void quiesce() { task_.stop(); }
 
  private:
   void act();
@@ -30,13 +31,13 @@ class ZombieCommitter {
   PeriodicTask task_;
 };
 
-// Offers a new group's first commit to some node. If that takes it, all others are asked for the offset. A coordinator
-// that is cut off may not know that it was replaced, and must not say that there is none.
+// Sends a new group's first commit to a random node. If that node accepts it, fetches the offset from all others. An
+// isolated coordinator may not know that it was replaced, and must not report that there is no offset.
 class StaleCoordinatorProbe {
  public:
   StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition);
   [[nodiscard]] uint64_t commit_count() const { return commits_; }
-  void rest() { task_.stop(); }
+  void quiesce() { task_.stop(); }
 
  private:
   void act();
@@ -47,23 +48,23 @@ class StaleCoordinatorProbe {
   int32_t node_count_;
   Prng prng_;
   SimClient& writer_;
-  SimClient& reader_;  // its questions do not wait behind commits
+  SimClient& reader_;  // its requests do not wait behind commits
   uint64_t offers_ = 0;
   uint64_t commits_ = 0;
   PeriodicTask task_;
 };
 
 // Commits an offset in a transaction, for a group without members. While the transaction is open, a lookup of stable
-// offsets must be told to retry. Afterwards it must find what the transaction's end has decided.
+// offsets must get UNSTABLE_OFFSET_COMMIT. Afterwards it must find what the transaction's end has decided.
 class TxnOffsetCommitter {
  public:
   TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition);
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
-  [[nodiscard]] bool idle() const { return step_ == Step::rests; }
-  void rest() { resting_ = true; }
+  [[nodiscard]] bool idle() const { return step_ == Step::idle; }
+  void quiesce() { quiescing_ = true; }
 
  private:
-  enum class Step : uint8_t { begins, looks, stages, waits, ends, rests };
+  enum class Step : uint8_t { begins, looks, stages, waits, ends, idle };
   void act();
   void begin();
   void stage();
@@ -71,8 +72,8 @@ class TxnOffsetCommitter {
   void found(ErrorCode error, Offset offset);
   void end();
   template <class Request, class Response>
-  void ask(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
-           std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast);
+  void send_request(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
+                    std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast);
 
   Invariants& invariants_;
   std::string name_;  // the group's id, and the transactional id
@@ -80,8 +81,8 @@ class TxnOffsetCommitter {
   Prng prng_;
   SimClient& client_;
   Step step_ = Step::begins;  // the next step
-  bool asking_ = false;
-  bool resting_ = false;
+  bool in_flight_ = false;
+  bool quiescing_ = false;
   int64_t producer_ = -1;
   int16_t epoch_ = -1;
   std::set<Offset> possible_ = {Offset(-1)};  // the offsets that a lookup may find

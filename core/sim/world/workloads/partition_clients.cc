@@ -15,31 +15,32 @@ ListOffsetsClient::ListOffsetsClient(World& world, Invariants& invariants, std::
       task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(20), [this] { act(); }) {}
 
 void ListOffsetsClient::act() {
-  if (asking_) return;
-  asking_ = true;
+  if (in_flight_) return;
+  in_flight_ = true;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   client_.client().admin().list_offset(
       partition, kOffsetLatest, Duration::from_s(10),
       [this, partition, losses = invariants_.loss_count(partition)](const OffsetOutcome& outcome) {
-        asking_ = false;
+        in_flight_ = false;
         if (outcome.error != ErrorCode::none) return;
-        answered(partition, {.end = outcome.offset, .epoch = outcome.epoch, .losses = losses});
+        on_response(partition, {.end = outcome.offset, .epoch = outcome.epoch, .losses = losses});
       });
   client_.changed();
 }
 
-// There is one question at a time, so this one was asked when the last answer had come.
-void ListOffsetsClient::answered(const TopicPartition& partition, const Told& now) {
-  Told& before = told_[partition];
+// One request is in flight at a time, so this one was sent after the last response had arrived.
+void ListOffsetsClient::on_response(const TopicPartition& partition, const Observed& now) {
+  Observed& before = observed_[partition];
   if (now.epoch < before.epoch || now.losses != invariants_.loss_count(partition)) return;
   if (now.end < before.end && now.losses == before.losses) {
-    invariants_.report_violation(partition.text() + ": the end fell from " + std::to_string(before.end.value()) + " to " +
-                    std::to_string(now.end.value()));
+    invariants_.report_violation(partition.text() + ": the end fell from " + std::to_string(before.end.value()) +
+                                 " to " + std::to_string(now.end.value()));
   }
   before = now;
 }
 
-ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor)
+ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+                                       size_t replication_factor)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       replication_factor_(replication_factor),
@@ -52,11 +53,11 @@ void ReassignmentClient::act() {
   using Request = wire::AlterPartitionReassignmentsRequest;
   using Response = wire::AlterPartitionReassignmentsResponse;
   client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
-  if (asking_) return;
-  asking_ = true;
+  if (in_flight_) return;
+  in_flight_ = true;
   const TopicPartition partition = prng_.pick(std::span(partitions_));
   wanted_.erase(partition);
-  std::vector<int32_t> replicas;  // none: the partition's move is taken back
+  std::vector<int32_t> replicas;  // none: cancels the partition's reassignment
   if (!prng_.chance(1, 5)) {
     std::vector<int32_t> all(machine_count_);
     std::iota(all.begin(), all.end(), 1);
@@ -83,15 +84,16 @@ void ReassignmentClient::act() {
         request.topics = topics;
       },
       [this, partition, replicas](ErrorCode error, const Response& response) {
-        asking_ = false;
+        in_flight_ = false;
         if (error == ErrorCode::none) error = error_from_wire(response.error_code);
         if (error == ErrorCode::none) error = error_from_wire(response.responses[0].partitions[0].error_code);
-        answered(partition, replicas, error);
+        on_response(partition, replicas, error);
       });
   client_.changed();
 }
 
-void ReassignmentClient::answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error) {
+void ReassignmentClient::on_response(const TopicPartition& partition, const std::vector<int32_t>& replicas,
+                                     ErrorCode error) {
   if (error == ErrorCode::none) {
     ++reassignments_;
     if (!replicas.empty() && !uncertain_.contains(partition)) {
@@ -102,7 +104,7 @@ void ReassignmentClient::answered(const TopicPartition& partition, const std::ve
   if (error == ErrorCode::no_reassignment_in_progress) return;
   uncertain_.insert(partition);
   if (is_retriable(error) || is_local(error)) return;
-  invariants_.report_violation(partition.text() + " could not be moved: " + std::string(error_name(error)));
+  invariants_.report_violation(partition.text() + " could not be reassigned: " + std::string(error_name(error)));
 }
 
 }  // namespace ottla::sim

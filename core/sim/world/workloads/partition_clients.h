@@ -1,5 +1,5 @@
-// Agents that treat partitions as administrators and consumers do: one asks where they end, the other moves their
-// copies from machine to machine.
+// Clients that work on partitions as administrators and consumers do: one lists their latest offsets, the other
+// reassigns their replicas.
 #pragma once
 
 #include <map>
@@ -10,45 +10,46 @@
 
 namespace ottla::sim {
 
-// Asks for the latest offset of partitions. It must never fall, unless a power cut has taken records, or the answer
+// Lists the latest offset of partitions. It must never fall, unless a power cut has taken records, or the response
 // comes from a leader that was replaced meanwhile.
 class ListOffsetsClient {
  public:
   ListOffsetsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions);
 
  private:
-  struct Told {
+  struct Observed {
     Offset end;
     LeaderEpoch epoch = kNoLeaderEpoch;
-    size_t losses = 0;  // of the partition, when it was asked
+    size_t losses = 0;  // of the partition, when the request was sent
   };
   void act();
-  void answered(const TopicPartition& partition, const Told& now);
+  void on_response(const TopicPartition& partition, const Observed& now);
 
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   Prng prng_;
   SimClient& client_;
-  bool asking_ = false;
-  std::map<TopicPartition, Told> told_;
+  bool in_flight_ = false;
+  std::map<TopicPartition, Observed> observed_;
   PeriodicTask task_;
 };
 
-// Gives partitions other replicas, as many as before, and takes some of these moves back.
+// Reassigns partitions, with the same replication factor, and cancels some of these reassignments.
 class ReassignmentClient {
  public:
-  ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, size_t replication_factor);
+  ReassignmentClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+                     size_t replication_factor);
 
   [[nodiscard]] uint64_t reassignment_count() const { return reassignments_; }
-  [[nodiscard]] bool idle() const { return !asking_; }
-  void rest() { task_.stop(); }
-  // Where copies must be in the end, by the moves that were acknowledged last. A request that got no answer may be
-  // carried out late, so nothing is known of its partition any more.
+  [[nodiscard]] bool idle() const { return !in_flight_; }
+  void quiesce() { task_.stop(); }
+  // Where replicas must be in the end, by the reassignments that were acknowledged last. A request that got no response
+  // may be carried out late, so nothing is known of its partition any more.
   [[nodiscard]] const std::map<TopicPartition, std::vector<BrokerId>>& wanted() const { return wanted_; }
 
  private:
   void act();
-  void answered(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error);
+  void on_response(const TopicPartition& partition, const std::vector<int32_t>& replicas, ErrorCode error);
 
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
@@ -56,7 +57,7 @@ class ReassignmentClient {
   size_t machine_count_;
   Prng prng_;
   SimClient& client_;
-  bool asking_ = false;
+  bool in_flight_ = false;
   uint64_t reassignments_ = 0;
   std::map<TopicPartition, std::vector<BrokerId>> wanted_;
   std::set<TopicPartition> uncertain_;

@@ -23,13 +23,13 @@ RawTransactionalProducer::RawTransactionalProducer(World& world, Invariants& inv
       zombie_(world.add_client(id_ + "-late")),
       task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
   if (options_.input) fetcher_ = &client_.client().add_fetcher({.wait_max = Duration::from_ms(20)});
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
   start();
 }
 
 // A transaction that timed out was aborted, and its producer fenced. Such a producer starts again. Nothing else excuses
-// a refusal: an empty transaction, and the time between two of them, have no timeout.
-void RawTransactionalProducer::refused(const char* what, ErrorCode error) {
+// a fatal error: an empty transaction, and the time between two of them, have no timeout.
+void RawTransactionalProducer::on_fatal_error(const char* what, ErrorCode error) {
   if (!options_.may_time_out || !transaction_ || !touched_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                                         std::string(error_name(error)));
@@ -58,7 +58,7 @@ void RawTransactionalProducer::crash() {
   ++process_count_;
 }
 
-void RawTransactionalProducer::crash_for_a_while() {
+void RawTransactionalProducer::crash_and_restart_later() {
   crash();
   process_ = true;
   const Duration most = prng_.chance(1, 4) ? Duration::from_s(4) : Duration::from_ms(20);
@@ -68,7 +68,7 @@ void RawTransactionalProducer::crash_for_a_while() {
 }
 
 void RawTransactionalProducer::find_coordinator(int8_t type, Then then) {
-  ask<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+  send_request<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
       "FindCoordinator", {},
       [this, type](wire::FindCoordinatorRequest& request, wire::Arena&) {
         request.key = std::string_view(id_);
@@ -80,7 +80,7 @@ void RawTransactionalProducer::find_coordinator(int8_t type, Then then) {
 
 // `known`: the producer goes on after an error, as the one that it is (KIP-360).
 void RawTransactionalProducer::find_identity(std::optional<ProducerIdAndEpoch> known, Then then) {
-  ask<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+  send_request<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       "InitProducerId", CoordinatorKey::of_transactions(id_),
       [this, known](wire::InitProducerIdRequest& request, wire::Arena&) {
         request.transactional_id = wire::String(std::string_view(id_));
@@ -91,20 +91,20 @@ void RawTransactionalProducer::find_identity(std::optional<ProducerIdAndEpoch> k
       },
       [this](const wire::InitProducerIdResponse& response) {
         if (response.error_code != 0) return error_from_wire(response.error_code);
-        become({ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)});
+        adopt_identity({ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)});
         retire_last_identity();
         return ErrorCode::none;
       },
       4, std::move(then));
 }
 
-void RawTransactionalProducer::become(const ProducerIdAndEpoch& producer) {
+void RawTransactionalProducer::adopt_identity(const ProducerIdAndEpoch& producer) {
   if (identity_.producer.producer != kNoProducer) last_identity_ = std::move(identity_);
   identity_ = {.producer = producer};
 }
 
-// Called when the coordinator has let the present identity in. All markers of the last one are written then, so nothing
-// that it sent may be taken any more. Before, it may still get into its own last transaction.
+// Called when the coordinator has accepted the current producer id and epoch. All markers of the last one are written
+// then, so nothing that it sent may be taken any more. Before, it may still get into its own last transaction.
 void RawTransactionalProducer::retire_last_identity() {
   if (!last_identity_) return;
   former_.push_back(*std::exchange(last_identity_, std::nullopt));
@@ -112,7 +112,7 @@ void RawTransactionalProducer::retire_last_identity() {
 }
 
 void RawTransactionalProducer::find_input() {
-  ask<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+  send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       "OffsetFetch", CoordinatorKey::of_group(id_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
         const auto group = arena.array<wire::OffsetFetchRequest::Group>(1);
@@ -129,9 +129,9 @@ void RawTransactionalProducer::find_input() {
       [this](const wire::OffsetFetchResponse& response) {
         const auto& group = response.groups[0];
         if (group.error_code != 0) return error_from_wire(group.error_code);
-        const auto& told = group.topics[0].partitions[0];
-        if (told.error_code == 0) input_ = Offset(std::max<int64_t>(told.committed_offset, 0));
-        return error_from_wire(told.error_code);
+        const auto& result = group.topics[0].partitions[0];
+        if (result.error_code == 0) input_ = Offset(std::max<int64_t>(result.committed_offset, 0));
+        return error_from_wire(result.error_code);
       },
       8,
       [this] {
@@ -146,11 +146,11 @@ void RawTransactionalProducer::ready() {
   client_.changed();
 }
 
-void RawTransactionalProducer::look() {
+void RawTransactionalProducer::poll() {
   Fetched fetched;
   while (fetcher_ != nullptr && fetcher_->take(fetched)) {
-    for (const auto& [offset, number] : invariants_.saw(fetched)) {
-      // Records that were under way when the producer went back to an earlier offset come a second time.
+    for (const auto& [offset, number] : invariants_.observe(fetched)) {
+      // Records that were in flight when the producer went back to an earlier offset come a second time.
       if (offset == input_ + static_cast<int64_t>(inputs_.size())) inputs_.push_back(offset);
     }
   }
@@ -158,12 +158,12 @@ void RawTransactionalProducer::look() {
 
 void RawTransactionalProducer::act() {
   if (prng_.chance(1, 20)) send_zombie_request();
-  if (process_ && !resting_ && prng_.chance(1, 300)) crash_for_a_while();
-  if (ready_ && !transaction_ && !resting_) begin();
+  if (process_ && !quiescing_ && prng_.chance(1, 300)) crash_and_restart_later();
+  if (ready_ && !transaction_ && !quiescing_) begin();
 }
 
-void RawTransactionalProducer::rest() {
-  resting_ = true;
+void RawTransactionalProducer::quiesce() {
+  quiescing_ = true;
   if (process_ && options_.may_time_out && prng_.chance(1, 2)) crash();
 }
 
@@ -197,10 +197,10 @@ void RawTransactionalProducer::begin() {
     }
   }
   if (taken > 0) to_stage_ = input_ + static_cast<int64_t>(taken);
-  go_on();
+  send_next();
 }
 
-void RawTransactionalProducer::go_on() {
+void RawTransactionalProducer::send_next() {
   writing_ = false;
   if (to_stage_ && (batches_.empty() || prng_.chance(1, 4))) return stage(*std::exchange(to_stage_, std::nullopt));
   if (batches_.empty()) return end(prng_.chance(3, 4));
@@ -212,10 +212,10 @@ void RawTransactionalProducer::go_on() {
 void RawTransactionalProducer::join(const TopicPartition& partition, Then then) {
   if (options_.v2 || !joined_.insert(partition).second) return then();
   touched_ = true;
-  TransactionRequestFields asked = words();
-  asked.partition = partition;
-  ask<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>("AddPartitionsToTxn", std::move(asked),
-                                                                         kAddPartitionsOfClients, std::move(then));
+  TransactionRequestFields fields = request_fields();
+  fields.partition = partition;
+  send_request<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
+      "AddPartitionsToTxn", std::move(fields), kAddPartitionsOfClients, std::move(then));
 }
 
 std::string RawTransactionalProducer::batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
@@ -238,19 +238,19 @@ std::string RawTransactionalProducer::batch_of(const Identity& identity, const T
 }
 
 void RawTransactionalProducer::write(const Batch& batch) {
-  TransactionRequestFields asked = words();
-  asked.partition = batch.partition;
+  TransactionRequestFields fields = request_fields();
+  fields.partition = batch.partition;
   const RecordNumber first = invariants_.written_count();
   const size_t count = batch.inputs.size();
-  asked.batch = batch_of(identity_, batch.partition, count, options_.number, [&](size_t i, RecordNumber number) {
+  fields.batch = batch_of(identity_, batch.partition, count, options_.number, [&](size_t i, RecordNumber number) {
     transactions_.writes(*transaction_, number, batch.inputs[i]);
   });
   Sequence& next = identity_.sequences.try_emplace(batch.partition, 0).first->second;
   next = sequence_after(next, static_cast<int32_t>(count));
   touched_ = writing_ = true;
-  ask<wire::ProduceRequest, wire::ProduceResponse>(
-      "Produce", std::move(asked), transaction_versions(options_.v2).produce,
-      [this] { retire_last_identity(), go_on(); },
+  send_request<wire::ProduceRequest, wire::ProduceResponse>(
+      "Produce", std::move(fields), transaction_versions(options_.v2).produce,
+      [this] { retire_last_identity(), send_next(); },
       [this, first, count](const wire::ProduceResponse& response) {
         const int64_t base = response.responses[0].partition_responses[0].base_offset;
         for (size_t i = 0; i < count; ++i) {
@@ -261,22 +261,22 @@ void RawTransactionalProducer::write(const Batch& batch) {
 }
 
 void RawTransactionalProducer::stage(Offset input_end) {
-  TransactionRequestFields asked = words();
+  TransactionRequestFields fields = request_fields();
   touched_ = true;
   if (!options_.v2 && !std::exchange(group_joined_, true)) {
-    return ask<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse>(
-        "AddOffsetsToTxn", std::move(asked), kAddPartitionsOfClients, [this, input_end] { stage(input_end); });
+    return send_request<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse>(
+        "AddOffsetsToTxn", std::move(fields), kAddPartitionsOfClients, [this, input_end] { stage(input_end); });
   }
-  asked.partition = *options_.input;
-  asked.offset = input_end;
+  fields.partition = *options_.input;
+  fields.offset = input_end;
   transactions_.stages(*transaction_, input_end);
   writing_ = true;
-  ask<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>("TxnOffsetCommit", std::move(asked),
-                                                                   transaction_versions(options_.v2).commit_offsets,
-                                                                   [this] { retire_last_identity(), go_on(); });
+  send_request<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
+      "TxnOffsetCommit", std::move(fields), transaction_versions(options_.v2).commit_offsets,
+      [this] { retire_last_identity(), send_next(); });
 }
 
-// The producer does not wait any longer for an answer, and aborts. Nobody knows whether its last request was done, or
+// The producer does not wait any longer for a response, and aborts. Nobody knows whether its last request was done, or
 // still will be.
 void RawTransactionalProducer::give_up() {
   writing_ = false;
@@ -287,16 +287,16 @@ void RawTransactionalProducer::give_up() {
 }
 
 void RawTransactionalProducer::end(bool commit) {
-  TransactionRequestFields asked = words();
-  asked.commit = commit;
-  if (commit) transactions_.asks_to_commit(*transaction_);
-  ask<wire::EndTxnRequest, wire::EndTxnResponse>(
-      "EndTxn", std::move(asked), transaction_versions(options_.v2).end, [this, commit] { ended(commit); },
+  TransactionRequestFields fields = request_fields();
+  fields.commit = commit;
+  if (commit) transactions_.request_commit(*transaction_);
+  send_request<wire::EndTxnRequest, wire::EndTxnResponse>(
+      "EndTxn", std::move(fields), transaction_versions(options_.v2).end, [this, commit] { ended(commit); },
       [this](const wire::EndTxnResponse& response) {
         if (!options_.v2) return;
         retire_last_identity();
         const ProducerId before = identity_.producer.producer;
-        become({ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)});
+        adopt_identity({ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)});
         if (identity_.producer.producer != before) ++new_ids_;
       });
 }
@@ -309,14 +309,14 @@ void RawTransactionalProducer::ended(bool commit) {
     inputs_.erase(inputs_.begin(), inputs_.begin() + (end - input_));
     input_ = end;
   }
-  // Before v2 the epoch is still the same, and what was on its way could get into the next transaction. A new epoch
+  // Before v2 the epoch is still the same, and what was in flight could get into the next transaction. A new epoch
   // keeps it out. With v2 that is allowed, though nothing needs it.
   if (std::exchange(gave_up_, false) && (!options_.v2 || prng_.chance(1, 3))) {
     ready_ = false;
     return find_identity(identity_.producer, [this] { ready(); });
   }
   // Often the next transaction begins at once, while markers of this one are still written.
-  if (!resting_ && prng_.chance(1, 2)) begin();
+  if (!quiescing_ && prng_.chance(1, 2)) begin();
 }
 
 // --- Zombie requests of earlier producer ids and epochs. The broker must reject all of them
@@ -328,16 +328,18 @@ constexpr uint32_t kZombieWriters = 1000;  // added to a producer's number as a 
 }  // namespace
 
 template <class Request, class Response>
-void RawTransactionalProducer::send_late(const char* what, TransactionRequestFields words, wire::Version highest,
+void RawTransactionalProducer::send_late(const char* what, TransactionRequestFields fields, wire::Version highest,
                                          bool may_succeed) {
-  const std::string text = id_ + " as " + std::to_string(words.producer.producer.value()) + " of epoch " +
-                           std::to_string(words.producer.epoch.value()) + " came too late with " + what;
-  ClientTarget to = words.target<Request>();
+  const std::string text = id_ + " as " + std::to_string(fields.producer.producer.value()) + " of epoch " +
+                           std::to_string(fields.producer.epoch.value()) + " came too late with " + what;
+  ClientTarget to = fields.target<Request>();
   zombie_.client().admin().call<Request, Response>(
       Duration::from_s(10),
-      [words = std::move(words)](Request& request, wire::Arena& arena, wire::Version) { words.fill(request, arena); },
+      [fields = std::move(fields)](Request& request, wire::Arena& arena, wire::Version) {
+        fields.fill(request, arena);
+      },
       [this, text, may_succeed](ErrorCode error, const Response& response) {
-        if (error != ErrorCode::none) return;  // the request or its answer was lost
+        if (error != ErrorCode::none) return;  // the request or its response was lost
         ++late_;
         const ErrorCode refusal = error_of(response);
         if (is_retriable(refusal)) zombie_.client().admin().refresh_metadata();
@@ -351,27 +353,27 @@ void RawTransactionalProducer::send_zombie_request() {
   if (former_.empty()) return;
   const Identity& identity = former_[prng_.below(former_.size())];
   const TransactionVersions versions = transaction_versions(options_.v2);
-  TransactionRequestFields words{.id = id_, .producer = identity.producer, .group = id_};
-  words.partition = prng_.pick(std::span(options_.output));
+  TransactionRequestFields fields{.id = id_, .producer = identity.producer, .group = id_};
+  fields.partition = prng_.pick(std::span(options_.output));
   switch (prng_.below(5)) {
     case 0:
       return send_late<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
-          "AddPartitionsToTxn", std::move(words), kAddPartitionsOfClients);
+          "AddPartitionsToTxn", std::move(fields), kAddPartitionsOfClients);
     case 1:
       if (!options_.input) return;
-      words.partition = *options_.input;
-      words.offset = Offset(prng_.between(0, 1'000'000));
-      return send_late<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>("TxnOffsetCommit", std::move(words),
-                                                                                    versions.commit_offsets);
+      fields.partition = *options_.input;
+      fields.offset = Offset(prng_.between(0, 1'000'000));
+      return send_late<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
+          "TxnOffsetCommit", std::move(fields), versions.commit_offsets);
     case 2:
-      // With v2 a repeated EndTxn gets the answer of the first, and ends nothing.
-      words.commit = prng_.chance(1, 2);
-      return send_late<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(words), versions.end,
+      // With v2 a repeated EndTxn gets the response of the first, and ends nothing.
+      fields.commit = prng_.chance(1, 2);
+      return send_late<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(fields), versions.end,
                                                                   options_.v2);
     default:
-      words.batch = batch_of(identity, words.partition, 1 + prng_.below(3), kZombieWriters + options_.number,
-                             [&](size_t, RecordNumber number) { transactions_.writes_too_late(number); });
-      return send_late<wire::ProduceRequest, wire::ProduceResponse>("Produce", std::move(words), versions.produce);
+      fields.batch = batch_of(identity, fields.partition, 1 + prng_.below(3), kZombieWriters + options_.number,
+                              [&](size_t, RecordNumber number) { transactions_.writes_too_late(number); });
+      return send_late<wire::ProduceRequest, wire::ProduceResponse>("Produce", std::move(fields), versions.produce);
   }
 }
 

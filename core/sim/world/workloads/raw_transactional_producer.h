@@ -1,6 +1,6 @@
-// A producer that writes in transactions: a process with a transactional id. It writes to several partitions, commits
+// A transactional producer that builds its own requests. It writes to several partitions, commits
 // or aborts, crashes at any moment and starts again. A producer with an input partition reads it, writes one record for
-// each record that it read, and commits its place in the input in the same transaction.
+// each record that it read, and commits its input offset in the same transaction.
 //
 //   raw_transactional_producer.cc   the process: how it starts, what it asks, how it crashes
 //   transaction_work.cc    what it does in a transaction
@@ -8,10 +8,11 @@
 //
 // What every producer is promised: if it made no mistake, it never hears a fatal error. So it does all that a correct
 // client may do. It begins the next transaction while markers of the last one are written, aborts an empty one, gives
-// up waiting for an answer and aborts, and asks for a new epoch afterwards. Any refusal then breaks the promise, unless
-// the transaction had a short timeout.
+// up waiting for a response and aborts, and bumps its epoch afterwards. Any fatal error then violates the invariant,
+// unless the transaction had a short timeout.
 //
-// The late requests come from a client of their own. They are made to fit as well as possible, and must be refused.
+// A second client sends zombie requests, with earlier producer ids and epochs. They are as plausible as possible, and
+// the broker must reject them.
 #pragma once
 
 #include <deque>
@@ -21,8 +22,8 @@
 #include <string>
 #include <vector>
 
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/transaction_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/transaction_requests.h"
 #include "core/state_machine/coordinator_shard.h"
 
@@ -32,7 +33,7 @@ class RawTransactionalProducer {
  public:
   struct Options {
     uint32_t number = 0;
-    bool v2 = false;  // speaks v2: a write adds its partition, and every transaction has an epoch of its own
+    bool v2 = false;  // uses v2: a write adds its partition, and every transaction has an epoch of its own
     // The coordinator aborts a transaction that is open for longer. With `may_time_out` that can happen at any time.
     // Without it the timeout is so long that it never happens.
     Duration timeout = {};
@@ -44,14 +45,14 @@ class RawTransactionalProducer {
 
   RawTransactionalProducer(World& world, Invariants& invariants, TransactionInvariants& transactions, Options options);
 
-  // Requests that were answered without an error.
+  // Requests that succeeded.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
-  [[nodiscard]] uint64_t late_count() const { return late_; }       // late requests that were answered
+  [[nodiscard]] uint64_t late_count() const { return late_; }       // zombie requests that got a response
   [[nodiscard]] uint64_t empty_count() const { return empty_; }     // empty transactions that were aborted
   [[nodiscard]] uint64_t new_id_count() const { return new_ids_; }  // ends after which it had a new producer id
   // It begins no more transactions. It ends the open one, or crashes and leaves that to the timeout.
-  void rest();
-  [[nodiscard]] bool idle() const { return !process_ || (resting_ && ready_ && !transaction_); }
+  void quiesce();
+  [[nodiscard]] bool idle() const { return !process_ || (quiescing_ && ready_ && !transaction_); }
 
  private:
   // All that is needed to write as this producer would.
@@ -65,32 +66,34 @@ class RawTransactionalProducer {
   };
   using Then = std::function<void()>;
 
-  // Repeats a request until it is answered with success or a fatal error; read(response) returns the answer's error.
-  // Answers to requests of an earlier process are ignored.
+  // Repeats a request until it succeeds or gets a fatal error; read(response) returns the response's error.
+  // Responses to requests of an earlier process are ignored.
   template <class Request, class Response>
-  void ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
-           std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then);
+  void send_request(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
+                    std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then);
   template <class Request, class Response>
-  void ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
-           std::function<void(const Response&)> look = nullptr);
-  void refused(const char* what, ErrorCode error);
-  [[nodiscard]] TransactionRequestFields words() const { return {.id = id_, .producer = identity_.producer, .group = id_}; }
+  void send_request(const char* what, TransactionRequestFields fields, wire::Version highest, Then then,
+                    std::function<void(const Response&)> inspect = nullptr);
+  void on_fatal_error(const char* what, ErrorCode error);
+  [[nodiscard]] TransactionRequestFields request_fields() const {
+    return {.id = id_, .producer = identity_.producer, .group = id_};
+  }
 
   void act();
-  void look();
+  void poll();
   void start();
   void crash();
-  void crash_for_a_while();
+  void crash_and_restart_later();
   void find_coordinator(int8_t type, Then then);
   void find_identity(std::optional<ProducerIdAndEpoch> known, Then then);
-  void become(const ProducerIdAndEpoch& producer);
+  void adopt_identity(const ProducerIdAndEpoch& producer);
   void retire_last_identity();
   void find_input();
   void ready();
 
   // transaction_work.cc
   void begin();
-  void go_on();
+  void send_next();
   void join(const TopicPartition& partition, Then then);
   void write(const Batch& batch);
   void stage(Offset input_end);
@@ -105,7 +108,7 @@ class RawTransactionalProducer {
   // transaction_ghost.cc
   void send_zombie_request();
   template <class Request, class Response>
-  void send_late(const char* what, TransactionRequestFields words, wire::Version highest, bool may_succeed = false);
+  void send_late(const char* what, TransactionRequestFields fields, wire::Version highest, bool may_succeed = false);
 
   World& world_;
   Invariants& invariants_;
@@ -119,8 +122,8 @@ class RawTransactionalProducer {
 
   uint64_t process_count_ = 0;
   bool process_ = false;  // it runs, or is about to start
-  bool ready_ = false;    // it knows its identity and its place in the input
-  bool resting_ = false;
+  bool ready_ = false;    // it knows its identity and its input offset
+  bool quiescing_ = false;
   Identity identity_;
   std::optional<Identity> last_identity_;  // records of it may still be taken
   std::deque<Identity> former_;            // nothing of these may be taken any more
@@ -133,7 +136,7 @@ class RawTransactionalProducer {
   std::set<TopicPartition> joined_;
   bool group_joined_ = false;
   bool touched_ = false;  // the coordinator may have the transaction as open
-  bool writing_ = false;  // a batch or an offset is on its way
+  bool writing_ = false;  // a batch or an offset is in flight
   bool gave_up_ = false;  // a batch or an offset may still arrive after the abort
 
   uint64_t operations_ = 0;
@@ -144,8 +147,10 @@ class RawTransactionalProducer {
 };
 
 template <class Request, class Response>
-void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
-                           std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then) {
+void RawTransactionalProducer::send_request(const char* what, ClientTarget to,
+                                            std::function<void(Request&, wire::Arena&)> build,
+                                            std::function<ErrorCode(const Response&)> read, wire::Version highest,
+                                            Then then) {
   client_.client().admin().call<Request, Response>(
       Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
       [=, this, process = process_count_](ErrorCode error, const Response& response) {
@@ -155,12 +160,13 @@ void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::funct
           ++operations_;
           return then();
         }
-        if (!is_retriable(error)) return refused(what, error);
+        if (!is_retriable(error)) return on_fatal_error(what, error);
         client_.client().admin().refresh_metadata();
-        if (is_local(error) && prng_.chance(1, 4)) return crash_for_a_while();  // what cut the connection ended it too
+        if (is_local(error) && prng_.chance(1, 4))
+          return crash_and_restart_later();  // what cut the connection ended it too
         if (writing_ && prng_.chance(1, 4)) return give_up();
         world_.clock().after(Duration::from_ms(prng_.between(1, 20)), [=, this] {
-          if (process == process_count_) ask<Request, Response>(what, to, build, read, highest, then);
+          if (process == process_count_) send_request<Request, Response>(what, to, build, read, highest, then);
         });
       },
       highest, to);
@@ -168,15 +174,15 @@ void RawTransactionalProducer::ask(const char* what, ClientTarget to, std::funct
 }
 
 template <class Request, class Response>
-void RawTransactionalProducer::ask(const char* what, TransactionRequestFields words, wire::Version highest, Then then,
-                           std::function<void(const Response&)> look) {
-  ClientTarget to = words.target<Request>();
-  ask<Request, Response>(
+void RawTransactionalProducer::send_request(const char* what, TransactionRequestFields fields, wire::Version highest,
+                                            Then then, std::function<void(const Response&)> inspect) {
+  ClientTarget to = fields.target<Request>();
+  send_request<Request, Response>(
       what, std::move(to),
-      [words = std::move(words)](Request& request, wire::Arena& arena) { words.fill(request, arena); },
-      [look = std::move(look)](const Response& response) {
+      [fields = std::move(fields)](Request& request, wire::Arena& arena) { fields.fill(request, arena); },
+      [inspect = std::move(inspect)](const Response& response) {
         const ErrorCode error = error_of(response);
-        if (error == ErrorCode::none && look) look(response);
+        if (error == ErrorCode::none && inspect) inspect(response);
         return error;
       },
       highest, std::move(then));

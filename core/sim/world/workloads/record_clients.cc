@@ -20,8 +20,9 @@ void PeriodicTask::plan() {
   });
 }
 
-VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
-                         const ProducerOptions& options, Duration pause_max)
+VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uint32_t number,
+                                       std::vector<TopicPartition> partitions, const ProducerOptions& options,
+                                       Duration pause_max)
     : clock_(world.clock()),
       invariants_(invariants),
       number_(number),
@@ -31,12 +32,12 @@ VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uin
       client_(world.add_client("writer-" + std::to_string(number))),
       producer_(&client_.client().add_producer(options)),
       task_(world, prng_.fork(), Duration::from_us(200), pause_max, [this] { act(); }) {
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
 }
 
 void VerifiableProducer::act() {
-  if (groups_.size() >= kOpenMax || clock_.now() < quiet_until_) return;
-  if (prng_.chance(1, 100)) quiet_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
+  if (groups_.size() >= kOpenMax || clock_.now() < idle_until_) return;
+  if (prng_.chance(1, 100)) idle_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
   // Now and then the writer starts again, as a new producer that the broker does not know.
   if (producer_->idle() && groups_.empty() && prng_.chance(1, 8)) producer_ = &client_.client().add_producer(options_);
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
@@ -75,7 +76,7 @@ RecordNumber VerifiableProducer::append(const TopicPartition& partition, const C
   return number;
 }
 
-void VerifiableProducer::look() {
+void VerifiableProducer::poll() {
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) {
     invariants_.delivered(delivery);
@@ -90,14 +91,14 @@ void VerifiableProducer::look() {
 }
 
 VerifiableConsumer::VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
-                         const FetcherOptions& options)
+                                       const FetcherOptions& options)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
       client_(world.add_client("reader")),
       fetcher_(client_.client().add_fetcher(options)),
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(400), [this] { act(); }) {
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
   for (const TopicPartition& partition : partitions_) fetcher_.assign(partition, Offset(0));
   client_.changed();
 }
@@ -112,10 +113,10 @@ void VerifiableConsumer::act() {
   client_.changed();
 }
 
-void VerifiableConsumer::look() {
+void VerifiableConsumer::poll() {
   Fetched fetched;
   while (fetcher_.take(fetched)) {
-    const Invariants::Content content = invariants_.saw(fetched);
+    const Invariants::Content content = invariants_.observe(fetched);
     if (on_seen) on_seen(fetched.partition, content);
   }
 }
@@ -127,11 +128,11 @@ TopicLifecycleClient::TopicLifecycleClient(World& world, Invariants& invariants,
       client_(world.add_client("topics")),
       may_be_fenced_(world.machine_count() > 1),
       task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(60), [this] { act(); }) {
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
 }
 
 void TopicLifecycleClient::act() {
-  if (state_ == State::resting && !resting_) create();
+  if (state_ == State::idle && !quiescing_) create();
 }
 
 void TopicLifecycleClient::create() {
@@ -143,28 +144,28 @@ void TopicLifecycleClient::create() {
   NewTopic topic{.name = topic_, .partition_count = partition_count_, .settings = {}};
   topic.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
   client_.client().admin().create_topic(std::move(topic), Duration::from_s(10), [this](const TopicOutcome& outcome) {
-    // An earlier attempt may have created the topic although its answer said "retry": a controller whose log has
-    // trouble does not know what becomes of its records. The topic exists now, and that counts as the same promise.
+    // An earlier attempt may have created the topic although its response had a retriable error: a controller whose log
+    // fails does not know whether its records commit. The topic exists now, and that counts as an acknowledgement.
     const bool made_before = outcome.error == ErrorCode::topic_already_exists && outcome.attempts > 1;
     if (outcome.error == ErrorCode::none || made_before) {
       ++operations_;
       ++created_;
-      there_.insert(topic_);
+      existing_.insert(topic_);
       return use();
     }
     // Unless the topic was refused, nobody knows whether it exists.
-    state_ = State::resting;
+    state_ = State::idle;
     const bool all_are_fenced = may_be_fenced_ && outcome.error == ErrorCode::invalid_replication_factor;
     if (!is_retriable(outcome.error) && !is_local(outcome.error) && !all_are_fenced)
       invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
-                      outcome.message);
+                                   outcome.message);
   });
   client_.changed();
 }
 
 // Writes to every partition right after the creation, with several batches in flight.
 void TopicLifecycleClient::use() {
-  state_ = State::using_it;
+  state_ = State::producing;
   producer_ = &client_.client().add_producer({.batch_size = 400});
   for (int32_t index = 0; index < partition_count_; ++index) {
     for (int i = 0; i < 6; ++i) {
@@ -178,14 +179,14 @@ void TopicLifecycleClient::use() {
   client_.changed();
 }
 
-void TopicLifecycleClient::look() {
+void TopicLifecycleClient::poll() {
   if (producer_ == nullptr) return;
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
-  if (state_ == State::using_it && producer_->idle()) {
+  if (state_ == State::producing && producer_->idle()) {
     ++operations_;
     if (prng_.chance(1, 3)) {
-      state_ = State::resting;  // the topic stays, and is checked in the end
+      state_ = State::idle;  // the topic stays, and is checked in the end
     } else {
       remove();
     }
@@ -194,58 +195,60 @@ void TopicLifecycleClient::look() {
 
 void TopicLifecycleClient::remove() {
   state_ = State::deleting;
-  there_.erase(topic_);
+  existing_.erase(topic_);
   client_.client().metadata().forget(topic_);
   client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
-    state_ = State::resting;
+    state_ = State::idle;
     invariants_.topic_is_gone(topic_);
     if (outcome.error != ErrorCode::none) return;  // nobody knows whether it exists
     ++operations_;
-    gone_.insert(topic_);
+    deleted_.insert(topic_);
   });
   client_.changed();
 }
 
-DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk)
+DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+                                         bool reliable_disk)
     : world_(world),
       invariants_(invariants),
       partitions_(std::move(partitions)),
-      sound_disk_(sound_disk),
+      reliable_disk_(reliable_disk),
       prng_(world.prng().fork()),
       client_(world.add_client("eraser")),
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
 
 void DeleteRecordsClient::act() {
-  if (asking_) return;
+  if (in_flight_) return;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   const Offset end = invariants_.known_end(partition);
   if (end == Offset(0)) return;
-  const Offset asked(prng_.between(0, end.value()));
-  invariants_.asked_to_delete(partition, asked);
-  asking_ = true;
-  asked_in_ = invariants_.kill_count(partition);
+  const Offset target(prng_.between(0, end.value()));
+  invariants_.delete_requested(partition, target);
+  in_flight_ = true;
+  kills_at_request_ = invariants_.kill_count(partition);
   losses_ = invariants_.loss_count(partition);
   client_.client().admin().delete_records(
-      partition, asked, Duration::from_s(10),
-      [this, partition, asked](const OffsetOutcome& outcome) { answered(partition, asked, outcome); });
+      partition, target, Duration::from_s(10),
+      [this, partition, target](const OffsetOutcome& outcome) { on_response(partition, target, outcome); });
   client_.changed();
 }
 
-void DeleteRecordsClient::answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome) {
-  asking_ = false;
+void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset target, const OffsetOutcome& outcome) {
+  in_flight_ = false;
   if (outcome.error == ErrorCode::none) {
     ++deletions_;
-    if (outcome.offset < asked) invariants_.report_violation(partition.text() + ": fewer records were deleted than was asked for");
-    // The process that answered may have ended already, and the deletion with it.
-    const bool of_this_process = asked_in_ == invariants_.kill_count(partition);
-    if (sound_disk_ && of_this_process) invariants_.log_starts_at(partition, outcome.offset, world_.clock().now());
+    if (outcome.offset < target)
+      invariants_.report_violation(partition.text() + ": fewer records were deleted than requested");
+    // The process that responded may have ended already, and the deletion with it.
+    const bool of_this_process = kills_at_request_ == invariants_.kill_count(partition);
+    if (reliable_disk_ && of_this_process) invariants_.log_starts_at(partition, outcome.offset, world_.clock().now());
     return;
   }
-  // A power cut may have taken the last records since, and other records may have come before this answer.
+  // A power cut may have taken the last records since, and other records may have come before this response.
   if (outcome.error == ErrorCode::offset_out_of_range && invariants_.loss_count(partition) != losses_) return;
   if (is_retriable(outcome.error) || is_local(outcome.error)) return;
-  invariants_.report_violation(partition.text() + ": deleting up to " + std::to_string(asked.value()) + " was refused, " +
-                  std::string(error_name(outcome.error)));
+  invariants_.report_violation(partition.text() + ": deleting up to " + std::to_string(target.value()) +
+                               " was refused, " + std::string(error_name(outcome.error)));
 }
 
 WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
@@ -258,10 +261,10 @@ WholePartition read_all(World& world, SimClient& client, Invariants& invariants,
   admin.list_offset(partition, kOffsetLatest, at_most, [&](const OffsetOutcome& outcome) { last = outcome; });
   client.changed();
   world.run_until([&] { return first && last; }, at_most + Duration::from_s(30));
-  OTTLA_ASSERT(first && last);  // a client answers every call in time
+  OTTLA_ASSERT(first && last);  // the client completes every call before its deadline
   for (const auto& outcome : {*first, *last}) {
     if (outcome.error == ErrorCode::none) continue;
-    whole.trouble = "its offsets cannot be looked up: " + std::string(error_name(outcome.error));
+    whole.error = "its offsets cannot be looked up: " + std::string(error_name(outcome.error));
     return whole;
   }
   whole.start = first->offset;
@@ -271,16 +274,16 @@ WholePartition read_all(World& world, SimClient& client, Invariants& invariants,
   client.on_turn = [&] {
     Fetched fetched;
     while (fetcher.take(fetched)) {
-      if (fetched.error != ErrorCode::none) whole.trouble = error_name(fetched.error);
+      if (fetched.error != ErrorCode::none) whole.error = error_name(fetched.error);
       invariants.read(fetched, whole.content);
     }
     done |= fetcher.position(partition) >= whole.end;
   };
   fetcher.assign(partition, whole.start);
   client.changed();
-  world.run_until([&] { return done || !whole.trouble.empty(); }, at_most);
-  if (!done && whole.trouble.empty())
-    whole.trouble = "no records come from offset " + std::to_string(fetcher.position(partition)->value()) + " on";
+  world.run_until([&] { return done || !whole.error.empty(); }, at_most);
+  if (!done && whole.error.empty())
+    whole.error = "no records come from offset " + std::to_string(fetcher.position(partition)->value()) + " on";
   client.on_turn = nullptr;
   fetcher.remove(partition);
   return whole;

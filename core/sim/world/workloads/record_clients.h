@@ -1,5 +1,5 @@
-// Agents that live in a world. They write, read, create and delete topics, and delete records. Each has a client of its
-// own, acts at random moments, and reports to Promises what it was promised.
+// The clients of the record workload. They produce, consume, create and delete topics, and delete records. Each has its
+// own SimClient, acts at random moments, and reports its acknowledgements to Invariants.
 #pragma once
 
 #include <functional>
@@ -33,18 +33,19 @@ class PeriodicTask {
   EventId next_{};
 };
 
+// Produces numbered records, so that Invariants can verify what is read later.
 class VerifiableProducer {
  public:
   // Writes to one of the partitions each time, after `pause_max` at most.
   VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
-              const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
+                     const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
   // From now on the client chooses the partition of each record. All partitions must be those of one topic.
   void let_client_choose();
 
   // Groups of records that were acknowledged completely.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] bool idle() const { return producer_->idle(); }
-  void rest() { task_.stop(); }
+  void quiesce() { task_.stop(); }
   SimClient& client() { return client_; }
 
  private:
@@ -54,7 +55,7 @@ class VerifiableProducer {
     bool failed = false;
   };
   void act();
-  void look();
+  void poll();
   RecordNumber append(const TopicPartition& partition, const ClientTopic* topic);
 
   const SimClock& clock_;
@@ -63,7 +64,7 @@ class VerifiableProducer {
   std::vector<TopicPartition> partitions_;
   Prng prng_;
   ProducerOptions options_;
-  Instant quiet_until_;  // so that partitions also fail while nobody writes
+  Instant idle_until_;  // so that partitions also fail while nobody writes
   SimClient& client_;
   Producer* producer_;
   std::vector<Delivery> deliveries_;
@@ -73,12 +74,14 @@ class VerifiableProducer {
   PeriodicTask task_;
 };
 
+// Fetches partitions without a group, and has Invariants verify each record.
 class VerifiableConsumer {
  public:
-  VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, const FetcherOptions& options);
+  VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
+                     const FetcherOptions& options);
   // Called with everything that was read, in addition to Promises.
   std::function<void(const TopicPartition&, const Invariants::Content&)> on_seen;
-  void rest() { task_.stop(); }
+  void quiesce() { task_.stop(); }
   SimClient& client() { return client_; }
   [[nodiscard]] bool reads(const TopicPartition& partition) const { return fetcher_.position(partition).has_value(); }
   [[nodiscard]] bool has_read(const TopicPartition& partition, Offset end) const {
@@ -87,7 +90,7 @@ class VerifiableConsumer {
 
  private:
   void act();  // goes back to an earlier offset now and then
-  void look();
+  void poll();
 
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
@@ -103,35 +106,35 @@ class TopicLifecycleClient {
   TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
-  [[nodiscard]] bool idle() const { return state_ == State::resting; }
-  void rest() { resting_ = true; }
+  [[nodiscard]] bool idle() const { return state_ == State::idle; }
+  void quiesce() { quiescing_ = true; }
   SimClient& client() { return client_; }
   // Topics that must exist, and topics that must not.
-  [[nodiscard]] const std::set<std::string>& there() const { return there_; }
-  [[nodiscard]] const std::set<std::string>& gone() const { return gone_; }
+  [[nodiscard]] const std::set<std::string>& existing() const { return existing_; }
+  [[nodiscard]] const std::set<std::string>& deleted() const { return deleted_; }
   [[nodiscard]] uint64_t created_count() const { return created_; }
 
  private:
-  enum class State : uint8_t { resting, creating, using_it, deleting };
+  enum class State : uint8_t { idle, creating, producing, deleting };
   void act();
   void create();
   void use();
   void remove();
-  void look();
+  void poll();
 
   Invariants& invariants_;
   uint32_t number_;
   Prng prng_;
   SimClient& client_;
   bool may_be_fenced_;  // every broker of several, for a moment
-  State state_ = State::resting;
-  bool resting_ = false;
+  State state_ = State::idle;
+  bool quiescing_ = false;
   std::string topic_;
   int32_t partition_count_ = 1;
   Producer* producer_ = nullptr;
   std::vector<Delivery> deliveries_;
-  std::set<std::string> there_;
-  std::set<std::string> gone_;
+  std::set<std::string> existing_;
+  std::set<std::string> deleted_;
   uint64_t operations_ = 0;
   uint64_t created_ = 0;
   uint64_t topics_ = 0;
@@ -141,39 +144,38 @@ class TopicLifecycleClient {
 // Deletes the first records of partitions, one request at a time.
 class DeleteRecordsClient {
  public:
-  // With a sound disk an acknowledged deletion outlives the process once it has a certain age.
-  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool sound_disk);
+  // With a reliable disk an acknowledged deletion survives the process once it has a certain age.
+  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool reliable_disk);
 
   [[nodiscard]] uint64_t deletion_count() const { return deletions_; }
-  [[nodiscard]] bool idle() const { return !asking_; }
-  void rest() { task_.stop(); }
+  [[nodiscard]] bool idle() const { return !in_flight_; }
+  void quiesce() { task_.stop(); }
 
  private:
   void act();
-  void answered(const TopicPartition& partition, Offset asked, const OffsetOutcome& outcome);
+  void on_response(const TopicPartition& partition, Offset target, const OffsetOutcome& outcome);
 
   World& world_;
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
-  bool sound_disk_;
+  bool reliable_disk_;
   Prng prng_;
   SimClient& client_;
-  bool asking_ = false;
-  uint64_t asked_in_ = 0;  // the broker's process that was asked, by number
-  size_t losses_ = 0;      // of the partition, when it was asked
+  bool in_flight_ = false;
+  uint64_t kills_at_request_ = 0;  // the partition's kill count when the request was sent
+  size_t losses_ = 0;              // the partition's loss count when the request was sent
   uint64_t deletions_ = 0;
   PeriodicTask task_;
 };
 
 // A partition from its start to its high watermark.
 struct WholePartition {
-  std::string trouble;  // why it could not be read; empty if it was
+  std::string error;  // why it could not be read; empty if it was
   Offset start;
   Offset end;
   Invariants::Content content;
 };
-// With `read_committed` it is read as a reader of committed records gets it; not reaching the high watermark is trouble
-// then.
+// With `read_committed` it is read with read_committed; it is then an error not to reach the high watermark.
 WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                         Duration at_most, bool read_committed = false);
 

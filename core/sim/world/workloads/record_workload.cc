@@ -24,7 +24,7 @@ RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
         }
         return world;
       }()) {
-  upkeep_ = world_.options().machine.settings.contains(kRetentionCheck);
+  log_cleanup_ = world_.options().machine.settings.contains(kRetentionCheck);
 }
 
 uint64_t RecordWorkload::operations() const {
@@ -34,20 +34,20 @@ uint64_t RecordWorkload::operations() const {
   return sum;
 }
 
-void RecordWorkload::tell(RunOutcome& outcome) const {
+void RecordWorkload::add_counts(RunOutcome& outcome) const {
   for (const TopicLifecycleClient& topic_client : topic_clients_)
     outcome.done["topics created"] += topic_client.created_count();
   for (const DeleteRecordsClient& deleter : deleters_) outcome.done["deletions"] += deleter.deletion_count();
-  if (reassigner_.has_value()) outcome.done["moves of copies"] += reassigner_->reassignment_count();
+  if (reassigner_.has_value()) outcome.done["reassignments"] += reassigner_->reassignment_count();
 }
 
-// Every life has a topic of each durability. With upkeep there is also one that is compacted, and one whose records
+// Every run has a topic of each durability. With log cleanup there is also one that is compacted, and one whose records
 // expire. All records have timestamps within a second of the world's beginning, so closed segments expire soon.
-std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
-  std::vector<Standing> topics = {
+std::vector<RecordWorkload::PermanentTopic> RecordWorkload::permanent_topics() {
+  std::vector<PermanentTopic> topics = {
       {.name = kPersisted, .policy = {}, .settings = {{"ottla.durability", "persisted"}}},
       {.name = kReplicated, .policy = {.persisted = false}, .settings = {{"ottla.durability", "replicated"}}}};
-  if (!upkeep_) return topics;
+  if (!log_cleanup_) return topics;
   const std::string segment_ms = std::to_string(prng_.between(20, 300));
   const std::map<std::string, std::string> both = {
       {"ottla.durability", "persisted"},
@@ -63,8 +63,8 @@ std::vector<RecordWorkload::Standing> RecordWorkload::standing_topics() {
 }
 
 void RecordWorkload::begin() {
-  make_topics(standing_topics());
-  if (violation()) return;
+  make_topics(permanent_topics());
+  if (violated()) return;
   const std::vector<TopicPartition> persisted = partitions_of(kPersisted);
   const std::vector<TopicPartition> replicated = partitions_of(kReplicated);
   uint32_t number = 0;
@@ -97,28 +97,28 @@ void RecordWorkload::begin() {
   list_offsets_client_.emplace(world_, invariants_, partitions_);
   if (reassigns) {
     std::vector<TopicPartition> reassignable = partitions_;
-    // An only copy may go to a machine whose power has just ended. What that takes from a replicated one nobody can
-    // tell.
+    // A sole replica may be reassigned to a machine that has just lost power. The checker cannot know which records a
+    // `replicated` topic loses then.
     if (options_.replication_factor == 1)
       std::erase_if(reassignable, [](const auto& one) { return one.topic == kReplicated; });
     reassigner_.emplace(world_, invariants_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
   }
-  if (upkeep_) {
+  if (log_cleanup_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);
     for (const TopicPartition& partition : partitions_of(kExpiring)) kept.push_back(partition);
     writers_.emplace_back(world_, invariants_, number++, kept, plain);
     readers_.emplace_back(world_, invariants_, kept, options);
     // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
-    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_trouble_);
+    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_faults_);
   }
 }
 
-void RecordWorkload::rest() {
-  for (VerifiableProducer& writer : writers_) writer.rest();
-  for (VerifiableConsumer& reader : readers_) reader.rest();
-  for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.rest();
-  for (DeleteRecordsClient& deleter : deleters_) deleter.rest();
-  if (reassigner_.has_value()) reassigner_->rest();
+void RecordWorkload::quiesce() {
+  for (VerifiableProducer& writer : writers_) writer.quiesce();
+  for (VerifiableConsumer& reader : readers_) reader.quiesce();
+  for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.quiesce();
+  for (DeleteRecordsClient& deleter : deleters_) deleter.quiesce();
+  if (reassigner_.has_value()) reassigner_->quiesce();
   wait(
       [&] {
         const auto idle = [](const auto& each) { return each.idle(); };
@@ -127,9 +127,9 @@ void RecordWorkload::rest() {
                std::all_of(deleters_.begin(), deleters_.end(), idle) &&
                (!reassigner_.has_value() || reassigner_->idle());
       },
-      "not everything is answered");
-  // In some lives upkeep comes to an end, and deletions become old enough to outlive a kill.
-  if (upkeep_ && prng_.chance(1, 2) && !violation()) {
+      "some requests get no response");
+  // In some runs log cleanup finishes, and deletions become old enough to survive a kill.
+  if (log_cleanup_ && prng_.chance(1, 2) && !violated()) {
     world_.run(prng_.chance(1, 2) ? Invariants::kDeletionKept + Duration::from_s(1) : Duration::from_ms(300));
   }
 }
@@ -140,13 +140,13 @@ RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { retur
 
 void RecordWorkload::check() {
   SimClient& client = world_.add_client("examiner");
-  check_answers();
+  check_responses();
   check_topics(client);
   if (reassigner_.has_value()) check_reassignments();
   for (const TopicPartition& partition : invariants_.partitions()) {
-    const bool standing = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
-    if (standing || topic_clients_.front().there().contains(partition.topic)) check_partition(client, partition);
-    if (violation()) return;
+    const bool permanent = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
+    if (permanent || topic_clients_.front().existing().contains(partition.topic)) check_partition(client, partition);
+    if (violated()) return;
   }
 }
 
@@ -154,12 +154,11 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   WholePartition whole;
   // Retention may delete the first records of an expiring log while they are read.
   for (int attempt = 0; attempt < 20; ++attempt) {
-    whole = read_all(world_, client, invariants_, partition, kPatience);
-    if (whole.trouble != error_name(ErrorCode::offset_out_of_range)) break;
+    whole = read_all(world_, client, invariants_, partition, kWaitMax);
+    if (whole.error != error_name(ErrorCode::offset_out_of_range)) break;
   }
-  check_answers();
-  if (!whole.trouble.empty())
-    return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
+  check_responses();
+  if (!whole.error.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.error);
   invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
   check_replicas(partition, whole.start, whole.end);
   for (const VerifiableConsumer& reader : readers_) {
@@ -170,7 +169,7 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   }
 }
 
-// All copies are in sync, so each has everything below the high watermark. Compaction and retention work on each by
+// All replicas are in sync, so each has everything below the high watermark. Compaction and retention work on each by
 // itself.
 void RecordWorkload::check_replicas(const TopicPartition& partition, Offset start, Offset end) {
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
@@ -181,7 +180,7 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
     invariants_.report_violation(partition.text() + " at " + std::to_string(different.value()) +
-                                 ": its copies have different batches");
+                                 ": its replicas have different batches");
   }
 }
 
@@ -189,30 +188,31 @@ void RecordWorkload::check_reassignments() {
   for (const auto& [partition, replicas] : reassigner_->wanted()) {
     const PartitionImage* now = monitor_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
-    return invariants_.report_violation(partition.text() + " is not on the brokers that it was moved to");
+    return invariants_.report_violation(partition.text() + " is not on the brokers that it was reassigned to");
   }
 }
 
 // Checks that created topics exist, and deleted ones do not.
 void RecordWorkload::check_topics(SimClient& client) {
   ClientMetadata& metadata = client.client().metadata();
-  const auto& there = topic_clients_.front().there();
-  const auto& gone = topic_clients_.front().gone();
-  for (const std::string& topic : there) metadata.want(topic);
-  for (const std::string& topic : gone) metadata.want(topic);
+  const auto& existing = topic_clients_.front().existing();
+  const auto& deleted = topic_clients_.front().deleted();
+  for (const std::string& topic : existing) metadata.want(topic);
+  for (const std::string& topic : deleted) metadata.want(topic);
   client.changed();
   const auto known = [&](const std::string& topic) { return metadata.find(topic) != nullptr; };
   if (!wait(
           [&] {
-            return std::all_of(there.begin(), there.end(), known) && std::all_of(gone.begin(), gone.end(), known);
+            return std::all_of(existing.begin(), existing.end(), known) &&
+                   std::all_of(deleted.begin(), deleted.end(), known);
           },
           "the metadata of some topics does not come"))
     return;
-  for (const std::string& topic : there) {
+  for (const std::string& topic : existing) {
     if (metadata.find(topic)->error != ErrorCode::none)
       invariants_.report_violation("topic " + topic + " was created and is lost");
   }
-  for (const std::string& topic : gone) {
+  for (const std::string& topic : deleted) {
     if (metadata.find(topic)->error != ErrorCode::unknown_topic_or_partition)
       invariants_.report_violation("topic " + topic + " was deleted and still exists");
   }

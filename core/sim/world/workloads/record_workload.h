@@ -1,12 +1,11 @@
-// A life of records: with writers, readers, and clients that create topics and delete records. record_life_check.cc has
-// what is checked in the end.
+// The record workload: producers, consumers, and clients that create topics, delete records and reassign partitions.
 #pragma once
 
 #include <list>
 #include <optional>
 
-#include "core/sim/world/workloads/simulation_run.h"
 #include "core/sim/world/workloads/partition_clients.h"
+#include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
 
@@ -15,15 +14,15 @@ class RecordWorkload : public SimulationRun {
   RecordWorkload(uint64_t seed, const RunOptions& options);
 
  private:
-  [[nodiscard]] std::vector<Standing> standing_topics();
+  [[nodiscard]] std::vector<PermanentTopic> permanent_topics();
 
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
-  void rest() override;
+  void quiesce() override;
   void check() override;
-  void tell(RunOutcome& outcome) const override;
+  void add_counts(RunOutcome& outcome) const override;
 
-  // record_life_check.cc
+  // --- The final check
   void check_partition(SimClient& client, const TopicPartition& partition);
   void check_replicas(const TopicPartition& partition, Offset start, Offset end);
   void check_topics(SimClient& client);
@@ -39,7 +38,7 @@ class RecordWorkload : public SimulationRun {
   std::list<DeleteRecordsClient> deleters_;
   std::optional<ListOffsetsClient> list_offsets_client_;
   std::optional<ReassignmentClient> reassigner_;
-  bool upkeep_ = false;  // with retention, compaction and deletions of records
+  bool log_cleanup_ = false;  // with retention, compaction and deletions of records
 };
 
 }  // namespace ottla::sim

@@ -19,7 +19,7 @@ WorldOptions SimulationRun::world_options(Prng& prng) {
   options.machine.disk.history_max = 64;
   options.machine.settings["metadata.log.max.record.bytes.between.snapshots"] =
       std::to_string(1 << prng.between(10, 16));
-  // By the records' time, of which each has a millisecond. So a producer's batches under way may lie in several
+  // By the records' time, of which each has a millisecond. So a producer's batches in flight may lie in several
   // segments.
   if (prng.chance(1, 2)) {
     options.machine.settings["log.roll.ms"] =
@@ -43,7 +43,7 @@ void SimulationRun::compact_often(WorldOptions& world, Prng& prng) {
 
 namespace {
 
-// In every second life each batch of the metadata goes in a message of its own. In every third one a follower takes
+// In every second run each batch of the metadata goes in a message of its own. In every third one a follower takes
 // only a few batches at a time.
 WorldOptions with(WorldOptions world, const RunOptions& run_options, uint64_t seed) {
   world.trace = run_options.trace;
@@ -80,30 +80,31 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(replaces_disks_in_turn(seed, options)),
       machines_(world_.machine_count()) {
-  disk_trouble_ = options_.disk_trouble && prng_.chance(1, 4);
+  disk_faults_ = options_.disk_faults && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     machine.log().set_least(LogLevel::info);
     machine.on_power_lost = [this, node] {
       if (world_.machine(node).running()) power_cut(node);
     };
-    if (is_cluster()) machine.on_turn = [this, node] { look(node); };
+    if (is_cluster()) machine.on_turn = [this, node] { after_turn(node); };
   }
 }
 
 bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
-  if (violation()) return false;
+  if (violated()) return false;
   const bool came = world_.run_until(
       [&] {
         for (size_t node = 0; node < world_.machine_count(); ++node) {
-          if (world_.machine(node).running() && world_.machine(node).broker().failed().has_value()) give_up(node);
+          if (world_.machine(node).running() && world_.machine(node).broker().failed().has_value())
+            on_broker_failed(node);
         }
-        return done() || violation();
+        return done() || violated();
       },
-      kPatience);
-  check_answers();
+      kWaitMax);
+  check_responses();
   if (!came) invariants_.report_violation(std::string("stuck: ") + what);
-  return !violation();
+  return !violated();
 }
 
 bool SimulationRun::all_run() {
@@ -121,20 +122,21 @@ std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic)
   return partitions;
 }
 
-void SimulationRun::make_topics(const std::vector<Standing>& topics) {
+void SimulationRun::make_topics(const std::vector<PermanentTopic>& topics) {
   SimClient& client = world_.add_client("founder");
   size_t made = 0;
-  for (const Standing& standing : topics) {
-    invariants_.add_topic(standing.name, standing.policy);
-    NewTopic topic{.name = standing.name, .partition_count = standing.partition_count, .settings = standing.settings};
+  for (const PermanentTopic& permanent : topics) {
+    invariants_.add_topic(permanent.name, permanent.policy);
+    NewTopic topic{
+        .name = permanent.name, .partition_count = permanent.partition_count, .settings = permanent.settings};
     client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
       ++made;
       if (outcome.error != ErrorCode::none)
         invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " +
                                      outcome.message);
     });
-    for (int32_t index = 0; index < standing.partition_count; ++index) {
-      partitions_.push_back({standing.name, PartitionIndex(index)});
+    for (int32_t index = 0; index < permanent.partition_count; ++index) {
+      partitions_.push_back({permanent.name, PartitionIndex(index)});
     }
   }
   client.changed();
@@ -144,7 +146,7 @@ void SimulationRun::make_topics(const std::vector<Standing>& topics) {
 void SimulationRun::make_coordinators() {
   SimClient& client = world_.add_client("usher");
   for (const int8_t type : {int8_t{0}, int8_t{1}}) {
-    const bool found = ask_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+    const bool found = request_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
         client,
         [type](wire::FindCoordinatorRequest& request, wire::Arena& arena) {
           const auto keys = arena.array<wire::String>(1);
@@ -156,8 +158,8 @@ void SimulationRun::make_coordinators() {
         "there is no coordinator");
     if (!found) return;
   }
-  keeper_.emplace(world_, prng_.fork(), Duration::from_ms(200), Duration::from_ms(2'000), [this] {
-    for (size_t node = 0; node < world_.machine_count(); ++node) look_after_coordinators(node);
+  coordinator_watchdog_.emplace(world_, prng_.fork(), Duration::from_ms(200), Duration::from_ms(2'000), [this] {
+    for (size_t node = 0; node < world_.machine_count(); ++node) restart_if_coordinator_failed(node);
   });
 }
 
@@ -178,24 +180,24 @@ uint64_t SimulationRun::compacted_count(std::string_view topic) {
   return count;
 }
 
-void SimulationRun::befall() {
-  for (uint32_t fault = 1; fault <= options_.fault_count && !violation(); ++fault) {
+void SimulationRun::inject_faults() {
+  for (uint32_t fault = 1; fault <= options_.fault_count && !violated(); ++fault) {
     const uint64_t due = options_.acknowledged_min * fault / (options_.fault_count + 1);
     const size_t node = some_machine();
     SimMachine& machine = world_.machine(node);
     if (!wait([&] { return operations() >= due && machine.running(); }, "operations stopped")) return;
     // Some faults hit a broker that has just started.
     if (prng_.chance(1, 2)) world_.run(Duration::from_us(prng_.between(0, 20'000)));
-    if (machine.running()) suffer(static_cast<Fault>(prng_.below(4)), node);
-    if (prng_.chance(1, 4) && !violation()) {
-      world_.run_until([&] { return machine.running() || violation(); }, kPatience);
+    if (machine.running()) inject(static_cast<Fault>(prng_.below(4)), node);
+    if (prng_.chance(1, 4) && !violated()) {
+      world_.run_until([&] { return machine.running() || violated(); }, kWaitMax);
       world_.run(Duration::from_us(prng_.between(0, 5'000)));
-      if (machine.running() && !violation()) {
-        suffer(prng_.chance(1, 2) ? Fault::power_cut_in_a_change : Fault::kill, node);
+      if (machine.running() && !violated()) {
+        inject(prng_.chance(1, 2) ? Fault::power_cut_in_a_change : Fault::kill, node);
       }
     }
   }
-  if (replaces_disks_ && spares_a_disk()) {
+  if (replaces_disks_ && tolerates_disk_loss()) {
     // The other faults go on meanwhile, and may keep the ISRs from ever being full.
     const Instant end = world_.clock().now() + Duration::from_s(15);
     wait([&] { return disks_lost_ == kDisksInTurn || world_.clock().now() >= end; }, "time does not pass");
@@ -204,10 +206,10 @@ void SimulationRun::befall() {
 }
 
 // Ends all faults but the last one of run().
-void SimulationRun::calm() {
-  accidents_.reset();
-  nuisances_.reset();
-  world_.links().mend();
+void SimulationRun::stop_faults() {
+  cluster_faults_.reset();
+  minor_faults_.reset();
+  world_.links().heal_all();
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     for (size_t i = 0; i < machine.disk_count(); ++i) {
@@ -215,65 +217,66 @@ void SimulationRun::calm() {
       machine.disk(i).set_capacity(SimDiskOptions().capacity);
     }
     // A partition whose disk failed twice in a row stays offline until the process ends.
-    if (syncs_failed(node)) suffer(Fault::power_cut, node);
+    if (syncs_failed(node)) inject(Fault::power_cut, node);
   }
 }
 
 RunOutcome SimulationRun::run() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     if (!world_.machine(node).start())
-      invariants_.report_violation("the broker does not start: " + world_.machine(node).trouble());
+      invariants_.report_violation("the broker does not start: " + world_.machine(node).start_error());
   }
-  // A topic with several copies is refused until as many brokers are there.
+  // A topic with several replicas is refused until as many brokers are there.
   if (options_.replication_factor > 1)
     wait([&] { return monitor_.disagreement().empty(); }, "not all brokers are ready");
-  if (!violation()) begin();
-  if (!violation()) {
-    // Several machines have accidents in addition.
+  if (!violated()) begin();
+  if (!violated()) {
+    // Several machines get cluster faults in addition.
     const Duration longest = Duration::from_ms(is_cluster() ? 1'500 : 500);
-    nuisances_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { nuisance(); });
+    minor_faults_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { inject_minor_fault(); });
     if (is_cluster()) {
-      accidents_.emplace(world_, prng_.fork(), Duration::from_ms(5), calm_max(), [this] { accident(); });
+      cluster_faults_.emplace(world_, prng_.fork(), Duration::from_ms(5), cluster_fault_interval_max(),
+                              [this] { inject_cluster_fault(); });
     }
-    befall();
+    inject_faults();
   }
-  if (!violation()) {
-    calm();
-    rest();
+  if (!violated()) {
+    stop_faults();
+    quiesce();
   }
   // Some may have been restarted for the sake of a lost coordinator.
-  if (!violation() && wait([&] { return all_run(); }, "a broker does not run")) end_well();
+  if (!violated() && wait([&] { return all_run(); }, "a broker does not run")) inject_last_fault_and_check();
   finish();
   return outcome_;
 }
 
 // The last fault hits one machine, or all at once.
-void SimulationRun::end_well() {
+void SimulationRun::inject_last_fault_and_check() {
   const size_t victim = some_machine();
   const bool hits_all = is_cluster() && prng_.chance(1, 2);
   const uint64_t fault = prng_.below(4);
-  for (size_t node = 0; node < world_.machine_count() && !violation(); ++node) {
+  for (size_t node = 0; node < world_.machine_count() && !violated(); ++node) {
     if ((node != victim && !hits_all) || !world_.machine(node).running()) continue;
     switch (fault) {
-      case 0: suffer(Fault::power_cut, node); break;
-      case 1: suffer(Fault::kill, node); break;
-      case 2: suffer(Fault::stop, node); break;
+      case 0: inject(Fault::power_cut, node); break;
+      case 1: inject(Fault::kill, node); break;
+      case 2: inject(Fault::stop, node); break;
       default: break;
     }
   }
   std::string why;
-  bool is_well =
+  bool is_healthy =
       wait([&] { return (why = monitor_.disagreement()).empty(); }, "not all brokers are ready after the last start");
-  // The only copy of a partition may have been on a disk that is lost.
-  if (is_well && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
-    is_well = wait([&] { return (why = monitor_.unhealthy_partition()).empty(); }, "a copy does not catch up");
+  // The only replica of a partition may have been on a disk that is lost.
+  if (is_healthy && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
+    is_healthy = wait([&] { return (why = monitor_.unhealthy_partition()).empty(); }, "a replica does not catch up");
   }
-  if (is_well) {
+  if (is_healthy) {
     check();
   } else {
     outcome_.diagnostics = why + "\n";
   }
-  check_answers();
+  check_responses();
 }
 
 void SimulationRun::finish() {
@@ -281,7 +284,7 @@ void SimulationRun::finish() {
   outcome_.operations = operations();
   outcome_.records = invariants_.acknowledged_count();
   outcome_.seen = invariants_.seen_count();
-  tell(outcome_);
+  add_counts(outcome_);
   for (size_t node = 0; node < world_.machine_count(); ++node) outcome_.turns += world_.machine(node).turn_count();
   if (is_cluster()) {
     for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
@@ -292,7 +295,7 @@ void SimulationRun::finish() {
   hash.add(invariants_.seen_count());
   hash.add(outcome_.violation);
   outcome_.trace_hash = hash.value();
-  if (!violation()) return;
+  if (!violated()) return;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     if (is_cluster()) outcome_.diagnostics += "--- node " + std::to_string(node + 1) + "\n";
@@ -305,10 +308,10 @@ void SimulationRun::finish() {
   outcome_.diagnostics += outcome_.text() + "\n";
 }
 
-void SimulationRun::check_answers() {
+void SimulationRun::check_responses() {
   for (SimClient& each : world_.clients()) {
     if (each.client().network().malformed_count() > 0)
-      invariants_.report_violation("a client got an answer that it had not asked for");
+      invariants_.report_violation("a client got a response that it had not requested");
   }
 }
 
@@ -354,8 +357,8 @@ Invariants::PartitionFilter SimulationRun::on(size_t node) const {
   return [this, node](const TopicPartition& partition) { return !is_cluster() || monitor_.is_on(node, partition); };
 }
 
-// Small faults, which come all the time.
-void SimulationRun::nuisance() {
+// Minor faults, which come all the time.
+void SimulationRun::inject_minor_fault() {
   const auto client = [this]() -> SimClient& {
     auto at = world_.clients().begin();
     std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(world_.clients().size())));
@@ -363,14 +366,14 @@ void SimulationRun::nuisance() {
   };
   SimMachine& machine = world_.machine(some_machine());
   const auto some_disk = [&] { return prng_.below(machine.disk_count()); };
-  switch (prng_.below(disk_trouble_ ? 6 : 4)) {
+  switch (prng_.below(disk_faults_ ? 6 : 4)) {
     case 0: ++outcome_.drops; return client().drop_connections();
     case 1: return client().pause(Duration::from_ms(prng_.between(1, 300)));
-    case 2: return machine.wall().jump(Duration::from_ms(prng_.between(-5000, 5000)));
+    case 2: return machine.wall_clock().jump(Duration::from_ms(prng_.between(-5000, 5000)));
     case 3: return machine.disk(some_disk()).drop_cache();
     case 4: {
       ++outcome_.disk_full;
-      world_.trace().tell(machine.options().node, "has hardly any space on a disk");
+      world_.trace().record(machine.options().node, "has hardly any space on a disk");
       const size_t index = some_disk();
       SimDisk& disk = machine.disk(index);
       const auto space = disk.space();
@@ -382,7 +385,7 @@ void SimulationRun::nuisance() {
     }
     default:
       ++outcome_.failed_syncs;
-      world_.trace().tell(machine.options().node, "one of its next syncs fails");
+      world_.trace().record(machine.options().node, "one of its next syncs fails");
       return machine.disk(some_disk())
           .faults()
           .add({.operation = IoOperation::sync, .nth = 1 + prng_.below(20), .path_contains = ".log"});
@@ -391,21 +394,21 @@ void SimulationRun::nuisance() {
 
 // A coordinator whose log's disk failed twice in a row stays out of service until the broker is started again, as an
 // operator would do.
-void SimulationRun::look_after_coordinators(size_t node) {
+void SimulationRun::restart_if_coordinator_failed(size_t node) {
   SimMachine& machine = world_.machine(node);
   if (!machine.ready() || machine.stopping()) return;
-  const std::string trouble = machine.broker().coordinator_error();
-  if (trouble.empty()) return;
+  const std::string error = machine.broker().coordinator_error();
+  if (error.empty()) return;
   for (size_t i = 0; i < machine.disk_count(); ++i) {
     if (!machine.disk(i).has_power()) return;  // the machine is about to end anyway
   }
-  if (!disk_trouble_)
-    return invariants_.report_violation("a coordinator is out of service, though no disk failed: " + trouble);
+  if (!disk_faults_)
+    return invariants_.report_violation("a coordinator is out of service, though no disk failed: " + error);
   power_cut(node);
 }
 
-// The broker says that it cannot go on. A disk that refuses to sync is a good reason, and a restart helps.
-void SimulationRun::give_up(size_t node) {
+// The broker reports that it cannot go on. A disk that refuses to sync is a good reason, and a restart helps.
+void SimulationRun::on_broker_failed(size_t node) {
   if (!syncs_failed(node)) {
     return invariants_.report_violation("the broker gave up, though no sync failed: " +
                                         world_.machine(node).broker().failed()->text);
@@ -413,22 +416,22 @@ void SimulationRun::give_up(size_t node) {
   power_cut(node);
 }
 
-// Connections end too. Answers that were on their way might promise what the disk does not have.
+// Connections end too. Responses in flight might acknowledge what the disk does not have.
 void SimulationRun::power_cut(size_t node) {
   ++outcome_.power_cuts;
   ++machines_[node].power_cuts;
-  machines_[node].is_doomed = false;
+  machines_[node].power_cut_pending = false;
   note_failed_syncs(node);
   world_.machine(node).cut_power();
   if (is_cluster()) monitor_.lost_power(node);
-  const auto bears_it = [this](const TopicPartition& partition) {
-    return is_cluster() && monitor_.bears_losses(partition);
+  const auto is_tolerated = [this](const TopicPartition& partition) {
+    return is_cluster() && monitor_.tolerates_losses(partition);
   };
   const Invariants::PartitionFilter is_here = on(node);
   invariants_.process_was_killed(world_.clock().now(),
-                                 [&](const TopicPartition& one) { return is_here(one) && bears_it(one); });
+                                 [&](const TopicPartition& one) { return is_here(one) && is_tolerated(one); });
   invariants_.power_was_cut(world_.clock().now(),
-                            [&](const TopicPartition& one) { return is_here(one) && !bears_it(one); });
+                            [&](const TopicPartition& one) { return is_here(one) && !is_tolerated(one); });
   for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
   restart(node);
 }
@@ -447,21 +450,21 @@ void SimulationRun::restart(size_t node) {
   const int64_t longest_us = prng_.chance(1, 3) ? is_cluster() ? 4'000'000 : 2'000'000 : 20'000;
   world_.clock().after(Duration::from_us(prng_.between(1, longest_us)), [this, node] {
     SimMachine& machine = world_.machine(node);
-    // What a single node's file says of it has no effect on a cluster.
+    // The value in a single node's configuration file has no effect on a cluster.
     if (is_cluster()) machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
     if (!machine.running() && !machine.start())
-      invariants_.report_violation("the broker does not start: " + machine.trouble());
+      invariants_.report_violation("the broker does not start: " + machine.start_error());
   });
 }
 
-void SimulationRun::suffer(Fault fault, size_t node) {
+void SimulationRun::inject(Fault fault, size_t node) {
   SimMachine& machine = world_.machine(node);
   const uint64_t& cuts = machines_[node].power_cuts;
   const uint64_t cuts_before = cuts;
   switch (fault) {
     case Fault::power_cut: return power_cut(node);
     case Fault::power_cut_in_a_change:
-      machines_[node].is_doomed = true;
+      machines_[node].power_cut_pending = true;
       machine.cut_power_after(prng_.below(60), prng_.below(machine.disk_count()));
       world_.run_until([&] { return cuts > cuts_before; }, Duration::from_s(1));
       if (cuts == cuts_before) power_cut(node);
@@ -481,32 +484,32 @@ void SimulationRun::suffer(Fault fault, size_t node) {
 // --- Cluster faults: they hit any machine or link at any moment, and wait for nothing
 
 // Called after every turn of a node.
-void SimulationRun::look(size_t node) {
-  const bool is_new_epoch = monitor_.look(node);
-  const BrokerId leader = monitor_.take_tested_leader();
+void SimulationRun::after_turn(size_t node) {
+  const bool is_new_epoch = monitor_.observe(node);
+  const BrokerId leader = monitor_.take_new_leader();
   SimMachine& machine = world_.machine(node);
   if (machines_[node].has_new_disk && machine.ready() && !machine.broker().quorum().is_voter) {
     invariants_.report_violation("node " + std::to_string(node + 1) + " serves with a new disk before it votes again");
   }
-  if (!accidents_.has_value()) return;
+  if (!cluster_faults_.has_value()) return;
   if (replaces_disks_ && lost_disk() && node == last_wiped_) {
     world_.clock().after(Duration(), [this] { lose_next_disk(); });
   }
   const auto later = [&](size_t victim, int64_t longest_us, void (SimulationRun::*end)(size_t)) {
     world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, victim, end] {
-      const bool can_end = world_.machine(victim).running() && !machines_[victim].is_doomed;
-      if (accidents_.has_value() && can_end) (this->*end)(victim);
+      const bool can_end = world_.machine(victim).running() && !machines_[victim].power_cut_pending;
+      if (cluster_faults_.has_value() && can_end) (this->*end)(victim);
     });
   };
-  // What a node has just promised in an election is what it may forget.
+  // A node that has just voted is the most likely to forget its vote.
   if (is_new_epoch && prng_.chance(1, 4)) later(node, 2'000, &SimulationRun::power_cut);
-  // What a new leader has just got from producers, they send to the next one. And a copy that has just joined may be
-  // the next leader.
+  // Producers send again to the next leader what a new leader has just received. And a replica that has just joined the
+  // ISR may be the next leader.
   if (leader == kNoBroker || !prng_.chance(1, 40)) return;
   later(static_cast<size_t>(leader.value()) - 1, prng_.chance(1, 2) ? 1'000 : 20'000, &SimulationRun::kill);
 }
 
-void SimulationRun::accident() {
+void SimulationRun::inject_cluster_fault() {
   const size_t count = world_.machine_count();
   const size_t node = prng_.below(count);
   const size_t other = (node + 1 + prng_.below(count - 1)) % count;
@@ -514,7 +517,9 @@ void SimulationRun::accident() {
   SimLinks& links = world_.links();
   const BrokerId here = machine.options().node;
   const BrokerId there = world_.machine(other).options().node;
-  const auto can_end = [&](size_t each) { return world_.machine(each).running() && !machines_[each].is_doomed; };
+  const auto can_end = [&](size_t each) {
+    return world_.machine(each).running() && !machines_[each].power_cut_pending;
+  };
   if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
   switch (prng_.below(13)) {
     case 0:
@@ -530,23 +535,23 @@ void SimulationRun::accident() {
     case 5: return machine.running() ? machine.pause(Duration::from_ms(prng_.between(1, 3'000))) : void();
     case 6:
     case 7:
-      ++outcome_.done["one-way cuts"];
+      ++outcome_.done["one-way partitions"];
       links.cut(here, there);
-      return mend_later();
-    case 8: cut_off(node); return mend_later();
-    case 9: links.refuse(here, true); return mend_later();
+      return heal_later();
+    case 8: isolate(node); return heal_later();
+    case 9: links.refuse(here, true); return heal_later();
     case 10: ++outcome_.done["links dropped"]; return links.drop(here, there);
     case 11: return lose_first_disk(node);
-    default: return links.mend();
+    default: return links.heal_all();
   }
 }
 
-void SimulationRun::mend_later() {
-  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)), [this] { world_.links().mend(); });
+void SimulationRun::heal_later() {
+  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)), [this] { world_.links().heal_all(); });
 }
 
-void SimulationRun::cut_off(size_t node) {
-  ++outcome_.done["nodes cut off"];
+void SimulationRun::isolate(size_t node) {
+  ++outcome_.done["nodes isolated"];
   const BrokerId here = world_.machine(node).options().node;
   for (size_t other = 0; other < world_.machine_count(); ++other) {
     if (other == node) continue;
@@ -555,19 +560,20 @@ void SimulationRun::cut_off(size_t node) {
   }
 }
 
-// Not before the cluster has formed. Lives with several replicas have waited for that at their beginning.
+// Not before the cluster has formed. Runs with several replicas have waited for that at their beginning.
 void SimulationRun::lose_first_disk(size_t node) {
-  if (!spares_a_disk() || lost_disk() || machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (!tolerates_disk_loss() || lost_disk() || machines_[node].power_cut_pending || !world_.machine(node).running())
+    return;
   if (options_.replication_factor == 1 && !monitor_.disagreement().empty()) return;
   lose_disk(node);
 }
 
-// It waits only for what an operator sees: the node with the new disk answers, and its Metadata shows full ISRs.
+// It waits only for what an operator sees: the node with the new disk responds, and its Metadata shows full ISRs.
 void SimulationRun::lose_next_disk() {
   SimMachine& last = world_.machine(last_wiped_);
-  if (!accidents_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
+  if (!cluster_faults_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
-  if (machines_[node].is_doomed || !world_.machine(node).running()) return;
+  if (machines_[node].power_cut_pending || !world_.machine(node).running()) return;
   if (!ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return;
   ++outcome_.done["disks replaced in turn"];
   lose_disk(node);

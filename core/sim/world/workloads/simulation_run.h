@@ -1,6 +1,5 @@
-// What all kinds of lives share: a world of one machine or several, its faults, and the order of events. simulation_run.cc has
-// the order, life_faults.cc the faults. Each kind (record_workload.h is one) says who lives in the world, and what is
-// checked in the end.
+// What all workloads share: a world of one machine or several, its faults, and the phases of a run. Each workload
+// (record_workload.h is one) derives from this class, adds its clients, and defines the final check.
 #pragma once
 
 #include <functional>
@@ -9,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
+#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
@@ -24,10 +23,10 @@ class SimulationRun {
 
  protected:
   enum class Fault : uint8_t { power_cut, power_cut_in_a_change, kill, stop };
-  static constexpr Duration kPatience = Duration::from_s(120);  // virtual; longer than every timeout in the world
+  static constexpr Duration kWaitMax = Duration::from_s(120);  // virtual; longer than every timeout in the world
 
   // A topic that exists from the beginning to the end.
-  struct Standing {
+  struct PermanentTopic {
     std::string name;
     int32_t partition_count = 3;
     Invariants::TopicPolicy policy;
@@ -40,69 +39,69 @@ class SimulationRun {
   // Makes the broker roll segments and compact them all the time, those of the coordinators' topics included.
   static void compact_often(WorldOptions& world, Prng& prng);
 
-  // What each kind of life defines, in the order in which it is called. When begin() is called the brokers run, and
+  // What each workload defines, in the order in which it is called. When begin() is called the brokers run, and
   // nothing breaks yet.
   virtual void begin() = 0;
-  [[nodiscard]] virtual uint64_t operations() const = 0;  // acknowledged so far
-  virtual void rest() = 0;                                // stops new work, and waits for all that was begun
-  virtual void check() = 0;                               // after the last fault, when all brokers are ready
-  virtual void tell(RunOutcome& outcome) const = 0;      // adds counts of its own
-  // The longest time between two accidents of several machines.
-  [[nodiscard]] virtual Duration calm_max() const { return Duration::from_s(6); }
-  // Whether a machine of several may lose its disk, because no record has its only copy there.
-  [[nodiscard]] virtual bool spares_a_disk() const { return has_bad_disk_; }
+  [[nodiscard]] virtual uint64_t operations() const = 0;   // acknowledged so far
+  virtual void quiesce() = 0;                              // stops new work, and waits for all that was begun
+  virtual void check() = 0;                                // after the last fault, when all brokers are ready
+  virtual void add_counts(RunOutcome& outcome) const = 0;  // adds counts of its own
+  // The longest time between two cluster faults.
+  [[nodiscard]] virtual Duration cluster_fault_interval_max() const { return Duration::from_s(6); }
+  // Whether a machine of several may lose its disk, because no record has its only replica there.
+  [[nodiscard]] virtual bool tolerates_disk_loss() const { return has_bad_disk_; }
 
-  void make_topics(const std::vector<Standing>& topics);
-  // Asks for the coordinators of groups and of transactions, which makes the broker create their topics.
+  void make_topics(const std::vector<PermanentTopic>& topics);
+  // Looks up the coordinators of groups and of transactions, which makes the broker create their topics.
   void make_coordinators();
   [[nodiscard]] std::vector<TopicPartition> partitions_of(std::string_view topic) const;
-  // Runs the world until `done`. Returns whether the life goes on: waiting longer than kPatience breaks a promise.
+  // Runs the world until `done`. Returns whether the run goes on: to wait longer than kWaitMax violates liveness.
   bool wait(const std::function<bool()>& done, const char* what);
   // Repeats a request until accepts(response).
   template <class Request, class Response>
-  bool ask_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
-                 const std::function<bool(const Response&)>& accepts, const char* what,
-                 wire::Version highest = wire::kVersionLast, const ClientTarget& to = {});
-  [[nodiscard]] bool violation() const { return !invariants_.violation().empty(); }
-  void check_answers();
+  bool request_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
+                     const std::function<bool(const Response&)>& accepts, const char* what,
+                     wire::Version highest = wire::kVersionLast, const ClientTarget& to = {});
+  [[nodiscard]] bool violated() const { return !invariants_.violation().empty(); }
+  void check_responses();
   // Partitions of the topic that have been compacted, by the broker's own checkpoints.
   uint64_t compacted_count(std::string_view topic);
 
   [[nodiscard]] bool is_cluster() const { return world_.machine_count() > 1; }
   [[nodiscard]] bool lost_disk() const { return disks_lost_ > 0; }
 
-  // life_faults.cc
-  void suffer(Fault fault, size_t node);
+  // --- Faults of one machine
+  void inject(Fault fault, size_t node);
 
   RunOptions options_;
   Prng prng_;
   World world_;
   Invariants invariants_;
-  ClusterMonitor monitor_;                      // of several machines
-  std::vector<TopicPartition> partitions_;  // of standing topics
-  bool disk_trouble_ = false;
+  ClusterMonitor monitor_;                  // of several machines
+  std::vector<TopicPartition> partitions_;  // of permanent topics
+  bool disk_faults_ = false;
 
  private:
   struct Machine {
     uint64_t power_cuts = 0;
     uint64_t failed_syncs_noted = 0;
     bool has_new_disk = false;
-    bool is_doomed = false;  // its power ends with the next changes on a disk
+    bool power_cut_pending = false;  // its power ends with the next changes on a disk
   };
 
   static constexpr size_t kDisksInTurn = 4;  // so that one node of three loses two
 
-  void befall();
-  void calm();
-  void end_well();
+  void inject_faults();
+  void stop_faults();
+  void inject_last_fault_and_check();
   void finish();
   [[nodiscard]] size_t some_machine() { return is_cluster() ? prng_.below(world_.machine_count()) : 0; }
   [[nodiscard]] bool all_run();
 
-  // life_faults.cc
-  void nuisance();
-  void look_after_coordinators(size_t node);
-  void give_up(size_t node);
+  // --- Faults of one machine
+  void inject_minor_fault();
+  void restart_if_coordinator_failed(size_t node);
+  void on_broker_failed(size_t node);
   void kill(size_t node);
   void power_cut(size_t node);
   void restart(size_t node);
@@ -113,39 +112,39 @@ class SimulationRun {
   // The partitions that are on this machine.
   [[nodiscard]] Invariants::PartitionFilter on(size_t node) const;
 
-  // life_accidents.cc
-  void look(size_t node);
-  void accident();
-  void mend_later();
-  void cut_off(size_t node);
+  // --- Cluster faults
+  void after_turn(size_t node);
+  void inject_cluster_fault();
+  void heal_later();
+  void isolate(size_t node);
   void lose_first_disk(size_t node);
   void lose_next_disk();
   void lose_disk(size_t node);
 
-  // One of the first accidents takes a disk. Only in some lives, because after it a majority is harder to find.
+  // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
   const bool replaces_disks_;  // see replaces_disks_in_turn()
   RunOutcome outcome_;
   std::vector<Machine> machines_;
-  std::optional<PeriodicTask> nuisances_;
-  std::optional<PeriodicTask> accidents_;  // of several machines
-  std::optional<PeriodicTask> keeper_;     // of the coordinators
+  std::optional<PeriodicTask> minor_faults_;
+  std::optional<PeriodicTask> cluster_faults_;        // of several machines
+  std::optional<PeriodicTask> coordinator_watchdog_;  // of the coordinators
   size_t disks_lost_ = 0;
   size_t last_wiped_ = 0;  // the node
 };
 
 template <class Request, class Response>
-bool SimulationRun::ask_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
-                     const std::function<bool(const Response&)>& accepts, const char* what, wire::Version highest,
-                     const ClientTarget& to) {
+bool SimulationRun::request_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
+                                  const std::function<bool(const Response&)>& accepts, const char* what,
+                                  wire::Version highest, const ClientTarget& to) {
   bool accepted = false;
-  bool asking = false;
-  const auto ask = [&] {
-    asking = true;
+  bool in_flight = false;
+  const auto send_request = [&] {
+    in_flight = true;
     client.client().admin().call<Request, Response>(
-        kPatience, [&](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+        kWaitMax, [&](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
         [&](ErrorCode error, const Response& response) {
-          asking = false;
+          in_flight = false;
           accepted = error == ErrorCode::none && accepts(response);
           if (!accepted) client.client().admin().refresh_metadata();
         },
@@ -154,7 +153,7 @@ bool SimulationRun::ask_until(SimClient& client, const std::function<void(Reques
   };
   return wait(
       [&] {
-        if (!accepted && !asking) ask();
+        if (!accepted && !in_flight) send_request();
         return accepted;
       },
       what);

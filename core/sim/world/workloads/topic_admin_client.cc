@@ -6,7 +6,7 @@
 namespace ottla::sim {
 namespace {
 
-constexpr Duration kTimeout = Duration::from_s(20);
+constexpr Duration kTopicAdminTimeout = Duration::from_s(20);
 constexpr size_t kTopicsMax = 8;
 
 }  // namespace
@@ -19,43 +19,44 @@ TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, 
       task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}
 
 void TopicAdminClient::act() {
-  if (asking_) return;
-  if (wish_ == Wish::none) {
-    if (resting_) return;
+  if (in_flight_) return;
+  if (operation_ == Operation::none) {
+    if (quiescing_) return;
     if (topics_.size() >= kTopicsMax || (!topics_.empty() && prng_.chance(1, 3))) {
-      wish_ = Wish::deletion;
+      operation_ = Operation::deletion;
       topic_ = topics_.front();
       topics_.pop_front();
-      invariants_.asks_to_delete(topic_);
+      invariants_.delete_requested(topic_);
     } else {
-      wish_ = Wish::creation;
+      operation_ = Operation::creation;
       topic_ = name_ + "-" + std::to_string(made_++);
     }
   }
-  asking_ = true;
+  in_flight_ = true;
   connections_ = client_.connection_count();
-  const auto done = [this](const TopicOutcome& outcome) { answered(outcome.error); };
-  if (wish_ == Wish::creation) {
-    client_.client().admin().create_topic({.name = topic_, .partition_count = 1}, kTimeout, done);
+  const auto done = [this](const TopicOutcome& outcome) { on_response(outcome.error); };
+  if (operation_ == Operation::creation) {
+    client_.client().admin().create_topic({.name = topic_, .partition_count = 1}, kTopicAdminTimeout, done);
   } else {
-    client_.client().admin().delete_topic(topic_, kTimeout, done);
+    client_.client().admin().delete_topic(topic_, kTopicAdminTimeout, done);
   }
   client_.changed();
 }
 
-void TopicAdminClient::answered(ErrorCode error) {
-  asking_ = false;
-  // Nothing has happened, so it asks again. Without a live broker no topic can be created.
+void TopicAdminClient::on_response(ErrorCode error) {
+  in_flight_ = false;
+  // Nothing has happened, so it retries. Without a live broker no topic can be created.
   if (error == ErrorCode::not_controller || error == ErrorCode::invalid_replication_factor) return;
-  const Wish wish = std::exchange(wish_, Wish::none);
-  // Nobody knows what became of the request, so nothing is promised about the topic.
+  const Operation operation = std::exchange(operation_, Operation::none);
+  // Nobody knows what became of the request, so the topic is not checked.
   if (error == ErrorCode::request_timed_out || is_local(error)) return;
   if (error != ErrorCode::none) {
-    return invariants_.report_violation(std::string(wish == Wish::creation ? "the creation" : "the deletion") + " of topic " +
-                           topic_ + " was refused: " + std::string(error_name(error)));
+    return invariants_.report_violation(
+        std::string(operation == Operation::creation ? "the creation" : "the deletion") + " of topic " + topic_ +
+        " was refused: " + std::string(error_name(error)));
   }
   ++operations_;
-  if (wish == Wish::creation) {
+  if (operation == Operation::creation) {
     topics_.push_back(topic_);
     invariants_.created(topic_);
     look_up();
@@ -64,13 +65,13 @@ void TopicAdminClient::answered(ErrorCode error) {
   }
 }
 
-// The node that has answered the creation must know the topic.
+// The node that has acknowledged the creation must know the topic.
 void TopicAdminClient::look_up() {
   using Request = wire::MetadataRequest;
   using Response = wire::MetadataResponse;
-  asking_ = true;
+  in_flight_ = true;
   client_.client().admin().call<Request, Response>(
-      kTimeout,
+      kTopicAdminTimeout,
       [this](Request& request, wire::Arena& arena, wire::Version) {
         const auto topics = arena.array<Request::Topic>(1);
         topics[0].name = std::string_view(topic_);
@@ -78,12 +79,12 @@ void TopicAdminClient::look_up() {
         request.allow_auto_topic_creation = false;
       },
       [this](ErrorCode error, const Response& response) {
-        asking_ = false;
+        in_flight_ = false;
         if (error != ErrorCode::none || client_.connection_count() != connections_) return;  // it may have died since
         if (static_cast<ErrorCode>(response.topics[0].error_code) != ErrorCode::unknown_topic_or_partition) return;
         invariants_.report_violation("topic " + topic_ + " is unknown to the node that has created it");
       },
-      wire::kVersionLast, client_.asked(wire::message_of<wire::CreateTopicsRequest>().key).last);
+      wire::kVersionLast, client_.requests(wire::message_of<wire::CreateTopicsRequest>().key).last);
   client_.changed();
 }
 

@@ -1,12 +1,12 @@
-// A client that creates and deletes topics of a cluster and writes nothing to them. It asks one node as long as it can
-// reach it. It repeats a request only if it hears that nobody has carried it out.
+// A client that creates and deletes topics of a cluster and writes nothing to them. It stays with one node as long as
+// it can reach it. It retries a request only if the error guarantees that it had no effect.
 #pragma once
 
 #include <deque>
 #include <string>
 
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/cluster_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 
@@ -15,13 +15,13 @@ class TopicAdminClient {
   TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged
-  [[nodiscard]] bool idle() const { return !asking_ && wish_ == Wish::none; }
-  void rest() { resting_ = true; }
+  [[nodiscard]] bool idle() const { return !in_flight_ && operation_ == Operation::none; }
+  void quiesce() { quiescing_ = true; }
 
  private:
-  enum class Wish : uint8_t { none, creation, deletion };
+  enum class Operation : uint8_t { none, creation, deletion };
   void act();
-  void answered(ErrorCode error);
+  void on_response(ErrorCode error);
   void look_up();
 
   ClusterInvariants& invariants_;
@@ -30,10 +30,10 @@ class TopicAdminClient {
   SimClient& client_;
   std::deque<std::string> topics_;
   std::string topic_;
-  Wish wish_ = Wish::none;
-  bool asking_ = false;
-  uint64_t connections_ = 0;  // of the client, when it asked for the topic
-  bool resting_ = false;
+  Operation operation_ = Operation::none;
+  bool in_flight_ = false;
+  uint64_t connections_ = 0;  // of the client, when it sent the request
+  bool quiescing_ = false;
   uint64_t made_ = 0;
   uint64_t operations_ = 0;
   PeriodicTask task_;

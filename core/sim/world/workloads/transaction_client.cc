@@ -15,7 +15,7 @@ TransactionClient::TransactionClient(World& world, Invariants& invariants, Trans
       prng_(world.prng().fork()),
       client_(world.add_client("transaction-client-" + std::to_string(number))),
       task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(8), [this] { act(); }) {
-  client_.on_turn = [this] { look(); };
+  client_.on_turn = [this] { poll(); };
   start();
 }
 
@@ -40,12 +40,12 @@ void TransactionClient::crash() {
 void TransactionClient::act() {
   if (producer_->refusal() != ErrorCode::none) {
     return invariants_.report_violation("a client that made no mistake cannot write in transactions any more: " +
-                           std::string(error_name(producer_->refusal())));
+                                        std::string(error_name(producer_->refusal())));
   }
-  if (!resting_ && prng_.chance(1, 200)) return crash();
+  if (!quiescing_ && prng_.chance(1, 200)) return crash();
   if (ending_ || !producer_->is_ready()) return;
-  if (transaction_ && (resting_ || prng_.chance(1, 3))) return end(prng_.chance(3, 4));
-  if (!resting_) write();
+  if (transaction_ && (quiescing_ || prng_.chance(1, 3))) return end(prng_.chance(3, 4));
+  if (!quiescing_) write();
 }
 
 void TransactionClient::write() {
@@ -66,7 +66,7 @@ void TransactionClient::write() {
 
 void TransactionClient::end(bool commit) {
   ending_ = true;
-  if (commit) transactions_.asks_to_commit(*transaction_);
+  if (commit) transactions_.request_commit(*transaction_);
   producer_->end_transaction(commit, {}, Instant::never(), [this, commit, which = *transaction_](ErrorCode error) {
     if (transaction_ == which) ended(commit, error);
   });
@@ -76,12 +76,12 @@ void TransactionClient::end(bool commit) {
 void TransactionClient::ended(bool commit, ErrorCode error) {
   if (commit && error != ErrorCode::none) return end(false);  // a record was not stored in time
   ending_ = false;
-  if (error != ErrorCode::none) return;  // act() tells of it
+  if (error != ErrorCode::none) return;  // act() reports it
   transactions_.ended(*std::exchange(transaction_, std::nullopt), commit);
   ++operations_;
 }
 
-void TransactionClient::look() {
+void TransactionClient::poll() {
   producer_->take_deliveries(deliveries_);
   for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
 }

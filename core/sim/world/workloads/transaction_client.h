@@ -1,12 +1,12 @@
-// A program that writes in transactions with the client of core/client, as people use it. RawTransactionalProducer makes its
-// own requests instead, and so tries more than a correct client does.
+// A program that writes in transactions with the client of core/client, as applications use it.
+// RawTransactionalProducer makes its own requests instead, and so tries more than a correct client does.
 #pragma once
 
 #include <optional>
 #include <vector>
 
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/transaction_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 
@@ -17,12 +17,12 @@ class TransactionClient {
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
   // It ends the open transaction, and begins no more.
-  void rest() { resting_ = true; }
-  [[nodiscard]] bool idle() const { return resting_ && !transaction_; }
+  void quiesce() { quiescing_ = true; }
+  [[nodiscard]] bool idle() const { return quiescing_ && !transaction_; }
 
  private:
   void act();
-  void look();
+  void poll();
   void start();
   void crash();
   void write();
@@ -40,7 +40,7 @@ class TransactionClient {
   std::vector<Delivery> deliveries_;
   std::optional<TransactionNumber> transaction_;
   bool ending_ = false;
-  bool resting_ = false;
+  bool quiescing_ = false;
   uint64_t operations_ = 0;
   PeriodicTask task_;
 };

@@ -57,7 +57,7 @@ void TransactionRequestFields::fill(wire::EndTxnRequest& request, wire::Arena&) 
 
 namespace {
 
-// The request was about one partition, so an answer about another number of them is malformed.
+// The request was about one partition, so a response about another number of them is malformed.
 template <class Topics, class Partitions, class Error>
 ErrorCode only_error(const Topics& topics, Partitions partitions, Error error) {
   if (topics.size() != 1 || (topics[0].*partitions).size() != 1) return ErrorCode::malformed;

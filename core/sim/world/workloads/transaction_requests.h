@@ -1,4 +1,4 @@
-// Fills in requests about transactions, each for one partition or group, and reads the error out of their answers.
+// Fills in requests about transactions, each for one partition or group, and reads the error out of their responses.
 #pragma once
 
 #include <string>
@@ -16,7 +16,7 @@
 
 namespace ottla::sim {
 
-// The highest versions that a producer uses: they decide whether it speaks transactions v2.
+// The highest versions that a producer uses: they decide whether it uses transactions v2.
 struct TransactionVersions {
   wire::Version produce;
   wire::Version commit_offsets;

@@ -23,14 +23,15 @@ constexpr const char* kAdministrator = "__admin_client";  // the client id that 
 
 TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
-           [seed] {
-             Prng prng(seed ^ 0x7a15);
-             WorldOptions world = world_options(prng);
-             world.machine.settings["transaction.state.log.num.partitions"] = std::to_string(prng.between(1, 3));
-             world.machine.settings["offsets.topic.num.partitions"] = std::to_string(prng.between(1, 3));
-             if (prng.chance(2, 3)) compact_often(world, prng);
-             return world;
-           }()),
+                    [seed] {
+                      Prng prng(seed ^ 0x7a15);
+                      WorldOptions world = world_options(prng);
+                      world.machine.settings["transaction.state.log.num.partitions"] =
+                          std::to_string(prng.between(1, 3));
+                      world.machine.settings["offsets.topic.num.partitions"] = std::to_string(prng.between(1, 3));
+                      if (prng.chance(2, 3)) compact_often(world, prng);
+                      return world;
+                    }()),
       administrator_(world_.add_client(kAdministrator)),
       transactions_(invariants_) {}
 
@@ -41,7 +42,7 @@ uint64_t TransactionWorkload::operations() const {
   return sum;
 }
 
-void TransactionWorkload::tell(RunOutcome& outcome) const {
+void TransactionWorkload::add_counts(RunOutcome& outcome) const {
   outcome.done["transactions committed"] = transactions_.committed_count();
   outcome.done["aborted"] = transactions_.aborted_count();
   for (const TransactionClient& client : clients_) {
@@ -56,7 +57,7 @@ void TransactionWorkload::tell(RunOutcome& outcome) const {
 }
 
 void TransactionWorkload::choose_version(int16_t version) {
-  ask_until<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
+  request_until<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
       administrator_,
       [version](wire::UpdateFeaturesRequest& request, wire::Arena& arena) {
         const auto update = arena.array<wire::UpdateFeaturesRequest::FeatureUpdate>(1);
@@ -73,29 +74,29 @@ void TransactionWorkload::choose_version(int16_t version) {
 void TransactionWorkload::use_up_epochs(const std::string& id) {
   Transaction last{.timeout = Duration::from_s(60)};
   last.epoch = ProducerEpoch(static_cast<int16_t>(INT16_MAX - 1 - prng_.between(1, 20)));
-  ask_until<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+  request_until<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       administrator_, [](wire::InitProducerIdRequest& request, wire::Arena&) { request.transactional_id = wire::null; },
       [&](const wire::InitProducerIdResponse& response) {
         last.producer = ProducerId(response.producer_id);
         return response.error_code == 0;
       },
       "there is no producer id");
-  if (violation()) return;
+  if (violated()) return;
   CoordinatorRecords records;
   add_transaction(records, id, last, 0);
   BatchBuilder builder;
   BytesBuffer out;
   builder.start({}, out);
-  const Timestamp now = world_.machine().wall().at(world_.clock().now());
+  const Timestamp now = world_.machine().wall_clock().at(world_.clock().now());
   builder.append({.timestamp = now, .key = records[0].key, .value = records[0].value});
   const size_t partition_count = world_.machine().broker().image()->find_topic(kTransactionsTopic)->partitions.size();
-  TransactionRequestFields words;
-  words.partition = {std::string(kTransactionsTopic), coordinating_partition(id, partition_count)};
-  words.batch = builder.finish().text();
-  ask_until<wire::ProduceRequest, wire::ProduceResponse>(
-      administrator_, [&](wire::ProduceRequest& request, wire::Arena& arena) { words.fill(request, arena); },
+  TransactionRequestFields fields;
+  fields.partition = {std::string(kTransactionsTopic), coordinating_partition(id, partition_count)};
+  fields.batch = builder.finish().text();
+  request_until<wire::ProduceRequest, wire::ProduceResponse>(
+      administrator_, [&](wire::ProduceRequest& request, wire::Arena& arena) { fields.fill(request, arena); },
       [](const wire::ProduceResponse& response) { return error_of(response) == ErrorCode::none; },
-      "__transaction_state takes no record", transaction_versions(false).produce, words.partition);
+      "__transaction_state takes no record", transaction_versions(false).produce, fields.partition);
 }
 
 void TransactionWorkload::begin() {
@@ -105,14 +106,14 @@ void TransactionWorkload::begin() {
                {.name = kOutput, .partition_count = 3, .policy = marked, .settings = settings},
                {.name = kOther, .partition_count = 1, .policy = marked, .settings = settings}});
   const bool v2 = prng_.chance(2, 3);
-  if (v2 && !violation()) choose_version(kTransactionsV2);
-  if (!violation()) make_coordinators();
-  // Producers go by the version that they were told, so every node has to know it.
+  if (v2 && !violated()) choose_version(kTransactionsV2);
+  if (!violated()) make_coordinators();
+  // Producers go by the version that brokers advertise, so every node has to know it.
   if (is_cluster()) wait([&] { return monitor_.disagreement().empty(); }, "the nodes do not agree");
-  for (uint32_t number = 1; number <= kProducerCount && !violation(); ++number) {
+  for (uint32_t number = 1; number <= kProducerCount && !violated(); ++number) {
     if (prng_.chance(1, 2)) use_up_epochs(RawTransactionalProducer::transactional_id(number));
   }
-  if (violation()) return;
+  if (violated()) return;
   writers_.emplace_back(world_, invariants_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
                         Duration::from_ms(40));
   add_producers(v2);
@@ -120,7 +121,7 @@ void TransactionWorkload::begin() {
 }
 
 // The first producers process an input, and every second one has a short timeout. Where the cluster knows v2, some
-// producers still speak the older version.
+// producers still use the older version.
 void TransactionWorkload::add_producers(bool v2) {
   std::vector<TopicPartition> output = partitions_of(kOutput);
   output.push_back(partitions_of(kOther).front());
@@ -139,23 +140,23 @@ void TransactionWorkload::add_producers(bool v2) {
 void TransactionWorkload::add_readers() {
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
-  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen = [this](const TopicPartition& partition,
-                                                                                  const Invariants::Content& content) {
-    transactions_.saw(partition, content);
-  };
+  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
+      [this](const TopicPartition& partition, const Invariants::Content& content) {
+        transactions_.observe(partition, content);
+      };
   options.read_committed = true;
   options.sessions = prng_.chance(2, 3);
-  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen = [this](const TopicPartition& partition,
-                                                                                  const Invariants::Content& content) {
-    transactions_.saw_committed(partition, content);
-  };
+  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
+      [this](const TopicPartition& partition, const Invariants::Content& content) {
+        transactions_.observe_committed(partition, content);
+      };
 }
 
-void TransactionWorkload::rest() {
-  for (VerifiableProducer& writer : writers_) writer.rest();
-  for (VerifiableConsumer& reader : readers_) reader.rest();
-  for (RawTransactionalProducer& producer : producers_) producer.rest();
-  for (TransactionClient& client : clients_) client.rest();
+void TransactionWorkload::quiesce() {
+  for (VerifiableProducer& writer : writers_) writer.quiesce();
+  for (VerifiableConsumer& reader : readers_) reader.quiesce();
+  for (RawTransactionalProducer& producer : producers_) producer.quiesce();
+  for (TransactionClient& client : clients_) client.quiesce();
   const auto idle = [](const auto& each) { return each.idle(); };
   wait(
       [&] {
@@ -172,14 +173,14 @@ void TransactionWorkload::check() {
   for (const TopicPartition& partition : partitions_) {
     // Readers of committed records reach the end once no transaction is open. That may take the timeout of a producer
     // that crashed.
-    const WholePartition committed = read_all(world_, client, invariants_, partition, kPatience, true);
-    if (!committed.trouble.empty())
-      return invariants_.report_violation("a reader of committed records does not reach the end of " + partition.text() + ": " +
-                             committed.trouble);
+    const WholePartition committed = read_all(world_, client, invariants_, partition, kWaitMax, true);
+    if (!committed.error.empty())
+      return invariants_.report_violation("a reader of committed records does not reach the end of " +
+                                          partition.text() + ": " + committed.error);
     transactions_.check_at_the_end(partition, committed.content);
-    const WholePartition whole = read_all(world_, client, invariants_, partition, kPatience);
-    if (!whole.trouble.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.trouble);
-    transactions_.saw(partition, whole.content);
+    const WholePartition whole = read_all(world_, client, invariants_, partition, kWaitMax);
+    if (!whole.error.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.error);
+    transactions_.observe(partition, whole.content);
     invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
     for (const VerifiableConsumer& reader : readers_) {
       const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +

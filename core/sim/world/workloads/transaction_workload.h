@@ -1,10 +1,11 @@
-// A life of transactions: producers of both versions of the protocol, and readers of all records and of committed ones.
+// The transaction workload: producers of both versions of the protocol, and consumers with read_uncommitted and
+// read_committed.
 #pragma once
 
 #include <list>
 
-#include "core/sim/world/workloads/simulation_run.h"
 #include "core/sim/world/workloads/raw_transactional_producer.h"
+#include "core/sim/world/workloads/simulation_run.h"
 #include "core/sim/world/workloads/transaction_client.h"
 
 namespace ottla::sim {
@@ -16,9 +17,9 @@ class TransactionWorkload : public SimulationRun {
  private:
   void begin() override;
   [[nodiscard]] uint64_t operations() const override;
-  void rest() override;
+  void quiesce() override;
   void check() override;
-  void tell(RunOutcome& outcome) const override;
+  void add_counts(RunOutcome& outcome) const override;
 
   void choose_version(int16_t version);
   void use_up_epochs(const std::string& id);

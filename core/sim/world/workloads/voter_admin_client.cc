@@ -8,7 +8,7 @@
 namespace ottla::sim {
 namespace {
 
-constexpr Duration kTimeout = Duration::from_s(20);
+constexpr Duration kVoterAdminTimeout = Duration::from_s(20);
 constexpr Duration kQuiet = Duration::from_s(10);
 constexpr size_t kVotersMin = 2;
 
@@ -23,8 +23,8 @@ VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
 
 void VoterAdminClient::act() {
   client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
-  if (asking_ || resting_ || world_.clock().now() < quiet_until_) return;
-  look([this] {
+  if (in_flight_ || quiescing_ || world_.clock().now() < idle_until_) return;
+  describe_quorum([this] {
     const bool may_remove = voters_.size() > kVotersMin;
     const bool adds = !observers_.empty() && (!may_remove || prng_.chance(1, 2));
     if (!adds && !may_remove) return;
@@ -33,13 +33,13 @@ void VoterAdminClient::act() {
   });
 }
 
-// Asks who votes, and calls `then` if there was an answer.
-void VoterAdminClient::look(const std::function<void()>& then) {
+// Sends DescribeQuorum, and calls `then` if there was a response.
+void VoterAdminClient::describe_quorum(const std::function<void()>& then) {
   using Request = wire::DescribeQuorumRequest;
   using Response = wire::DescribeQuorumResponse;
-  asking_ = true;
+  in_flight_ = true;
   client_.client().admin().call<Request, Response>(
-      kTimeout,
+      kVoterAdminTimeout,
       [](Request& request, wire::Arena& arena, wire::Version) {
         const auto topics = arena.array<Request::Topic>(1);
         topics[0].topic_name = std::string_view(kMetadataTopic);
@@ -47,7 +47,7 @@ void VoterAdminClient::look(const std::function<void()>& then) {
         request.topics = topics;
       },
       [this, then](ErrorCode error, const Response& response) {
-        asking_ = false;
+        in_flight_ = false;
         if (error != ErrorCode::none || response.error_code != 0) return;
         const auto& quorum = response.topics[0].partitions[0];
         const auto list = [](const auto& states) {
@@ -65,7 +65,7 @@ void VoterAdminClient::look(const std::function<void()>& then) {
 }
 
 void VoterAdminClient::change(const Voter& voter, bool adds) {
-  asking_ = true;
+  in_flight_ = true;
   acknowledged_.erase(voter.id);
   const auto build = [voter](auto& request, wire::Arena&, wire::Version) {
     request.cluster_id = wire::null;
@@ -73,48 +73,49 @@ void VoterAdminClient::change(const Voter& voter, bool adds) {
     request.voter_directory_id = voter.directory;
   };
   const auto done = [this, voter, adds](ErrorCode error, const auto& response) {
-    asking_ = false;
-    answered(voter, adds, error == ErrorCode::none ? error_from_wire(response.error_code) : error);
+    in_flight_ = false;
+    on_response(voter, adds, error == ErrorCode::none ? error_from_wire(response.error_code) : error);
   };
   ClientAdmin& admin = client_.client().admin();
   if (adds) {
     admin.call<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>(
-        kTimeout,
+        kVoterAdminTimeout,
         [build](wire::AddRaftVoterRequest& request, wire::Arena& arena, wire::Version version) {
           build(request, arena, version);
-          request.timeout_ms = static_cast<int32_t>(kTimeout.ms());
+          request.timeout_ms = static_cast<int32_t>(kVoterAdminTimeout.ms());
         },
         done);
   } else {
-    admin.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kTimeout, build, done);
+    admin.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kVoterAdminTimeout, build, done);
   }
   client_.changed();
 }
 
-void VoterAdminClient::answered(const Voter& voter, bool adds, ErrorCode error) {
+void VoterAdminClient::on_response(const Voter& voter, bool adds, ErrorCode error) {
   if (error == ErrorCode::none) {
     ++changes_;
     acknowledged_[voter.id] = adds;
     return;
   }
   if (error == ErrorCode::not_controller) return;  // nothing has happened
-  quiet_until_ = world_.clock().now() + kQuiet;
+  idle_until_ = world_.clock().now() + kQuiet;
   if (error == ErrorCode::request_timed_out || is_local(error)) return;
-  // The answer about who votes may have come from a leader that was replaced already.
+  // The DescribeQuorum response may have come from a leader that was replaced already.
   if (error == ErrorCode::duplicate_voter || error == ErrorCode::voter_not_found) return;
-  invariants_.report_violation("node " + std::to_string(voter.id.value()) + " could not be " + (adds ? "added to" : "removed from") +
-                  " the voters: " + std::string(error_name(error)));
+  invariants_.report_violation("node " + std::to_string(voter.id.value()) + " could not be " +
+                               (adds ? "added to" : "removed from") + " the voters: " + std::string(error_name(error)));
 }
 
 bool VoterAdminClient::check() {
-  if (asking_ || checked_) return checked_;
-  look([this] {
+  if (in_flight_ || checked_) return checked_;
+  describe_quorum([this] {
     checked_ = true;
     for (const auto& [id, votes] : acknowledged_) {
       const bool found = std::ranges::any_of(voters_, [&, node = id](const Voter& voter) { return voter.id == node; });
       if (found == votes) continue;
-      invariants_.report_violation("node " + std::to_string(id.value()) + (votes ? " was added to" : " was removed from") +
-                      " the voters, and that does not hold");
+      invariants_.report_violation("node " + std::to_string(id.value()) +
+                                   (votes ? " was added to" : " was removed from") +
+                                   " the voters, and that does not hold");
     }
   });
   return false;

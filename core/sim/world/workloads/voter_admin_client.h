@@ -1,13 +1,13 @@
 // A client that removes voters of a cluster's metadata quorum and adds them again, through any node. An acknowledged
-// change must hold: no leader makes a node a voter again that people have removed.
+// change must hold: no leader makes a node a voter again that an administrator has removed.
 #pragma once
 
 #include <map>
 #include <vector>
 
 #include "core/raft/voters.h"
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/invariants/cluster_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 
@@ -16,25 +16,25 @@ class VoterAdminClient {
   VoterAdminClient(World& world, ClusterInvariants& invariants);
 
   [[nodiscard]] uint64_t change_count() const { return changes_; }  // acknowledged
-  [[nodiscard]] bool idle() const { return !asking_; }
-  void rest() { resting_ = true; }
-  // To be called when it rests and the nodes agree: looks whether all changes hold. Returns true when that is done.
+  [[nodiscard]] bool idle() const { return !in_flight_; }
+  void quiesce() { quiescing_ = true; }
+  // To be called after quiesce(), when the nodes agree: checks that all changes hold. Returns true when that is done.
   bool check();
 
  private:
   void act();
-  void look(const std::function<void()>& then);
+  void describe_quorum(const std::function<void()>& then);
   void change(const Voter& voter, bool adds);
-  void answered(const Voter& voter, bool adds, ErrorCode error);
+  void on_response(const Voter& voter, bool adds, ErrorCode error);
 
   World& world_;
   ClusterInvariants& invariants_;
   Prng prng_;
   SimClient& client_;
-  bool asking_ = false;
-  bool resting_ = false;
+  bool in_flight_ = false;
+  bool quiescing_ = false;
   bool checked_ = false;
-  Instant quiet_until_;  // an earlier request may still be carried out
+  Instant idle_until_;  // an earlier request may still be carried out
   std::vector<Voter> voters_;
   std::vector<Voter> observers_;
   std::map<BrokerId, bool> acknowledged_;  // who must vote, and who must not

@@ -1,9 +1,9 @@
-// Random lives of one broker or several, and their clients, each a function of its seed. Faults come while the clients
-// work, until enough operations were acknowledged. Then the faults end, all work is finished, and perhaps a last fault
-// comes. In the end everything is read and compared with what was promised.
+// Simulation runs: a workload on one broker or several, each run a function of its seed. Faults are injected while the
+// clients work, until enough operations were acknowledged. Then the faults end, all work is finished, and perhaps a
+// last fault comes. In the end everything is read and compared with what was acknowledged.
 //
-//   safety      no promise is broken, whatever happens
-//   liveness    once the faults have ended, everything that was begun is answered
+//   safety      no invariant is violated, whatever happens
+//   liveness    once the faults have ended, every request gets a response
 #pragma once
 
 #include <cstdint>
@@ -18,22 +18,22 @@
 namespace ottla::sim {
 
 struct RunOptions {
-  size_t machine_count = 0;    // 0: one, and three or five in a life of a cluster
+  size_t machine_count = 0;    // 0: one, and three or five in the cluster workload
   int replication_factor = 1;  // of each partition. With several, min.insync.replicas is 2
   uint64_t acknowledged_min = 500;
   uint32_t fault_count = 3;   // power cuts, kills and stops; faults of networks and disks come in addition
-  bool disk_trouble = true;   // full disks and failing syncs, in some lives
+  bool disk_faults = true;    // full disks and failing syncs, in some runs
   PrintLine trace = nullptr;  // gets one line an event (sim_trace.h)
   std::map<std::string, std::string> settings{};  // of the nodes, in place of those that the seed has chosen
 };
 
 struct RunOutcome {
-  std::string violation;    // the first broken promise, in words; empty if all were kept
-  std::string diagnostics;  // if one was broken: the broker's last log lines and the disks' last operations
+  std::string violation;    // the first violated invariant, in words; empty if all held
+  std::string diagnostics;  // after a violation: the broker's last log lines and the disks' last operations
   uint64_t operations = 0;  // acknowledged
   uint64_t records = 0;     // acknowledged
   uint64_t seen = 0;        // records that readers got
-  std::map<std::string, uint64_t> done{};  // further counts of this kind of life, by what was done
+  std::map<std::string, uint64_t> done{};  // further counts of this workload, by name
   uint64_t power_cuts = 0;
   uint64_t kills = 0;
   uint64_t stops = 0;
@@ -61,6 +61,7 @@ RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options = {
 // With several nodes that share their metadata.
 RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options = {});
 
+// The workloads by name, so that a run can be repeated from the command line.
 using RunFunction = RunOutcome (*)(uint64_t seed, const RunOptions& options);
 
 struct Workload {
@@ -71,7 +72,7 @@ std::span<const Workload> all_workloads();
 // Null if there is none.
 RunFunction find_workload(std::string_view name);
 
-// How many copies partitions have in a life on so many machines, unless somebody says something else.
+// The replication factor of a run on so many machines, unless the options set another.
 constexpr int default_replication_factor(size_t machine_count) { return machine_count > 1 ? 3 : 1; }
 
 }  // namespace ottla::sim
