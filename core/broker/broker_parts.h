@@ -7,32 +7,32 @@
 #include <string>
 #include <vector>
 
-#include "core/access/denial_log.h"
 #include "core/access/authorizer.h"
-#include "core/broker/produce/batch_validator.h"
+#include "core/access/denial_log.h"
+#include "core/broker/api/served.h"
+#include "core/broker/auth/password_checks.h"
 #include "core/broker/broker.h"
-#include "core/broker/fetch/cold_reads.h"
 #include "core/broker/connection/connections.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/coordinators/markers.h"
+#include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/job_queue.h"
-#include "core/broker/peers/lost_nodes.h"
-#include "core/broker/coordinators/markers.h"
 #include "core/broker/metrics.h"
 #include "core/broker/parking_lot.h"
-#include "core/broker/auth/password_checks.h"
-#include "core/broker/peers/controller_route.h"
 #include "core/broker/peers/alter_partition_manager.h"
+#include "core/broker/peers/controller_route.h"
+#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/peers/quorum_requests.h"
-#include "core/broker/peers/transaction_route.h"
-#include "core/broker/coordinators/producer_ids.h"
-#include "core/broker/produce/refused_batches.h"
 #include "core/broker/peers/registration.h"
-#include "core/broker/api/served.h"
+#include "core/broker/peers/transaction_route.h"
+#include "core/broker/produce/batch_validator.h"
+#include "core/broker/produce/refused_batches.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
-#include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/controller/controller_runtime.h"
 #include "core/log/marks.h"
 #include "core/raft/quorum.h"
@@ -53,7 +53,7 @@ struct Broker::Parts final : RequestSink {
 
   // --- RequestSink
   [[nodiscard]] const ServedApi* find(int16_t key) const override { return find_served(key); }
-  void begin(const ServedApi& api, RequestPtr request) override { api.handle(services, std::move(request)); }
+  void begin(const ServedApi& api, RequestContextPtr context) override { api.handle(services, std::move(context)); }
 
   // broker_start.cc
   void open(OpenDirectories opened);

@@ -9,9 +9,9 @@
 namespace ottla {
 namespace {
 
-class Page {
+class PrometheusPage {
  public:
-  explicit Page(std::string& text) : text_(text) {}
+  explicit PrometheusPage(std::string& text) : text_(text) {}
 
   void describe(std::string_view name, std::string_view type, std::string_view help) {
     add({"# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n"});
@@ -71,7 +71,7 @@ std::string label(std::string_view name, std::string_view value) {
   return std::string(name).append("=\"").append(value).append("\"");
 }
 
-void write_requests(Page& page, const Metrics& metrics) {
+void write_requests(PrometheusPage& page, const Metrics& metrics) {
   const auto each = [&](std::string_view name, std::string_view type, std::string_view help, auto write) {
     page.describe(name, type, help);
     for (const wire::ApiRow& row : wire::apis()) {
@@ -89,7 +89,7 @@ void write_requests(Page& page, const Metrics& metrics) {
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.histogram(name, labels, api.time); });
 }
 
-void write_connections(Page& page, const Metrics& metrics) {
+void write_connections(PrometheusPage& page, const Metrics& metrics) {
   page.one("ottla_connections", "gauge", "Connections of clients.", metrics.connections());
   page.one("ottla_connections_opened_total", "counter", "Connections that clients made.", metrics.connections_opened());
   page.one("ottla_connections_closed_idle_total", "counter", "Connections closed for being idle.",
@@ -98,7 +98,7 @@ void write_connections(Page& page, const Metrics& metrics) {
            metrics.frames_refused());
 }
 
-void write_topics(Page& page, const Metrics& metrics) {
+void write_topics(PrometheusPage& page, const Metrics& metrics) {
   const auto each = [&](std::string_view name, std::string_view help, uint64_t TopicMetrics::*number) {
     page.describe(name, "counter", help);
     for (const auto& [topic, counts] : metrics.topics()) page.value(name, label("topic", topic), counts.*number);
@@ -112,14 +112,14 @@ void write_topics(Page& page, const Metrics& metrics) {
        &TopicMetrics::failed_fetches);
 }
 
-void write_metadata(Page& page, const MetadataImage& image) {
+void write_metadata(PrometheusPage& page, const MetadataImage& image) {
   page.one("ottla_metadata_end_offset", "gauge", "End offset of the metadata in use.",
            static_cast<uint64_t>(image.end().value()));
   page.one("ottla_topics", "gauge", "Topics of the cluster.", image.topic_count());
   page.one("ottla_partitions", "gauge", "Partitions of the cluster.", image.partition_count());
 }
 
-void write_logs(Page& page, const MetadataImage& image, const ReplicaManager& replicas) {
+void write_logs(PrometheusPage& page, const MetadataImage& image, const ReplicaManager& replicas) {
   const auto each = [&](const std::function<void(const std::string& labels, const Log& log)>& visit) {
     image.for_each_topic([&](const TopicImage& topic) {
       for (size_t at = 0; at < topic.partitions.size(); ++at) {
@@ -155,7 +155,7 @@ void write_logs(Page& page, const MetadataImage& image, const ReplicaManager& re
 
 void write_metrics_page(std::string& text, const Metrics& metrics, const MetadataImage* image,
                         const ReplicaManager* replicas) {
-  Page page(text);
+  PrometheusPage page(text);
   write_requests(page, metrics);
   write_connections(page, metrics);
   page.describe("ottla_sync_round_seconds", "histogram",
@@ -169,7 +169,7 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
 }
 
 void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now) {
-  Page page(text);
+  PrometheusPage page(text);
   const bool leads = quorum.leading().has_value();
   page.one("ottla_quorum_leads", "gauge", "Whether this node is the controller. Exactly one should be.", leads ? 1 : 0);
   page.one("ottla_quorum_leader_id", "gauge", "The node that is the controller; -1 if this one knows none.",

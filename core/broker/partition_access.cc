@@ -21,8 +21,9 @@ PartitionAccess access_copy(Services& services, const TopicImage* topic, Partiti
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }
 
-LeaderHint leader_hint(const Services& services, const TopicImage& topic, PartitionIndex index, ListenerId listener) {
-  LeaderHint hint;
+CurrentLeader find_current_leader(const Services& services, const TopicImage& topic, PartitionIndex index,
+                                  ListenerId listener) {
+  CurrentLeader hint;
   const PartitionImage* partition = topic.find(index);
   if (partition == nullptr) return hint;
   hint.leader_id = partition->leader.value();

@@ -25,13 +25,14 @@ PartitionAccess access_leader(Services& services, const TopicImage* topic, Parti
 PartitionAccess access_copy(Services& services, const TopicImage* topic, PartitionIndex index, LeaderEpoch claimed);
 
 // The leader of a partition, for answers that send clients there.
-struct LeaderHint {
+struct CurrentLeader {
   int32_t leader_id = -1;
   int32_t leader_epoch = -1;
   const ListenerImage* endpoint = nullptr;
   const std::string* rack = nullptr;
 };
-LeaderHint leader_hint(const Services& services, const TopicImage& topic, PartitionIndex index, ListenerId listener);
+CurrentLeader find_current_leader(const Services& services, const TopicImage& topic, PartitionIndex index,
+                                  ListenerId listener);
 
 // Collects the addresses of the leaders that an answer names, each once. They lie in the request's arena.
 template <class NodeEndpoint>
@@ -40,7 +41,7 @@ class LeaderEndpoints {
   LeaderEndpoints(const MetadataImage& image, wire::Arena& arena)
       : arena_(arena), all_(arena.array<NodeEndpoint>(image.brokers().size())) {}
 
-  void add(const LeaderHint& hint) {
+  void add(const CurrentLeader& hint) {
     const auto told = all_.first(count_);
     if (hint.endpoint == nullptr ||
         std::any_of(told.begin(), told.end(), [&](const NodeEndpoint& one) { return one.node_id == hint.leader_id; })) {

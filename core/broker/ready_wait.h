@@ -6,8 +6,8 @@
 #include <span>
 #include <utility>
 
-#include "core/broker/parking.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/parking.h"
 #include "core/broker/services.h"
 #include "core/replica/replica_manager.h"
 
@@ -16,24 +16,24 @@ namespace ottla {
 // Long enough to recover a large partition. After that the client is told to ask again.
 inline constexpr Duration kReadyWaitMax = Duration::from_s(30);
 
-// Calls the handler again. With `last` it has to answer, even if a log is not ready.
+// Calls the handler again. With `last_attempt` it has to answer, even if a log is not ready.
 template <class M>
-using HandleAgain = void (*)(Services&, RequestPtr, const M&, bool last);
+using HandleAgain = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
 
 template <class M>
 class WaitingForReady final : public Parked {
  public:
   // Waits until all of `logs` are ready. They lie in the request's arena.
-  WaitingForReady(Services& services, RequestPtr request, const M& asked, HandleAgain<M> again,
+  WaitingForReady(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again,
                   std::span<const LogNumber> logs = {})
-      : services_(services), request_(std::move(request)), asked_(asked), again_(again), logs_(logs) {}
+      : services_(services), context_(std::move(context)), request_(request), again_(again), logs_(logs) {}
 
   bool wake(Wake why, LogNumber) override {
     if (why == Wake::noticed) {
       while (!logs_.empty() && !is_loading(logs_.front())) logs_ = logs_.subspan(1);
       if (!logs_.empty()) return false;
     }
-    again_(services_, std::move(request_), asked_, why == Wake::deadline || why == Wake::stopping);
+    again_(services_, std::move(context_), request_, why == Wake::deadline || why == Wake::stopping);
     return true;
   }
 
@@ -44,19 +44,19 @@ class WaitingForReady final : public Parked {
   }
 
   Services& services_;
-  RequestPtr request_;
-  const M& asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const M& request_;  // in the request's arena
   HandleAgain<M> again_;
   std::span<const LogNumber> logs_;  // those that may still be loading
 };
 
 template <class M>
-void wait_until_ready(Services& services, RequestPtr request, const M& asked, std::span<const LogNumber> logs,
+void wait_until_ready(Services& services, RequestContextPtr context, const M& request, std::span<const LogNumber> logs,
                       HandleAgain<M> again) {
-  const Instant deadline = request->received() + kReadyWaitMax;
-  const std::span<LogNumber> kept = request->arena().template array<LogNumber>(logs.size());
+  const Instant deadline = context->received() + kReadyWaitMax;
+  const std::span<LogNumber> kept = context->arena().template array<LogNumber>(logs.size());
   std::copy(logs.begin(), logs.end(), kept.begin());
-  services.parking->park(std::make_unique<WaitingForReady<M>>(services, std::move(request), asked, again, kept),
+  services.parking->park(std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again, kept),
                          deadline, kept);
 }
 

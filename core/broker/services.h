@@ -8,8 +8,8 @@
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
 #include "core/broker/broker.h"
-#include "core/broker/parking.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/parking.h"
 #include "core/metadata/image.h"
 #include "core/model/settings_values.h"
 
@@ -72,8 +72,8 @@ struct Services {
   TransactionRoute* transaction_route = nullptr;  // to other nodes; null if this one is alone
 
   // Where the request came in.
-  [[nodiscard]] const BrokerListener& listener_of(const Request& request) const {
-    return (*listeners)[request.listener().value()];
+  [[nodiscard]] const BrokerListener& listener_of(const RequestContext& context) const {
+    return (*listeners)[context.listener().value()];
   }
   // A topic's settings, which fall back to the node's. Valid until the image or the node's settings change.
   [[nodiscard]] const SettingValues& topic_settings(const TopicImage& topic) const;

@@ -6,7 +6,7 @@
 #include "core/metadata/records.h"
 #include "core/wire/records/metadata_security.h"
 
-namespace ottla {
+namespace ottla::authorizer_test {
 namespace {
 
 using enum AclOperation;
@@ -168,4 +168,4 @@ TEST_F(RulesTest, tell_what_a_client_may_do) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::authorizer_test

@@ -10,29 +10,155 @@
 //
 // A transaction's first batch in a partition needs the consent of the transaction's coordinator (transaction_check.h):
 // up to version 11 the producer has added the partition there, from version 12 on the broker adds it (KIP-890).
-
 #include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/api/produce_work.h"
+#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/metrics.h"
+#include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
+#include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/refused_batches.h"
+#include "core/broker/ready_wait.h"
+#include "core/broker/services.h"
+#include "core/model/limits.h"
+#include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
+#include "core/replica/replica.h"
+#include "core/replica/replica_manager.h"
+#include "core/wire/messages/00_produce.h"
 
-namespace ottla {
+namespace ottla::api::produce {
+namespace {
 
-ProduceWork::ProduceWork(Services& services, RequestPtr request, const wire::ProduceRequest& asked)
-    : services_(&services), request_(std::move(request)), asked_(&asked) {
+// A Produce request on its way to its answer: each of its partitions goes through the stages below, and the request is
+// answered when all are done. A partition may wait for its log, for the transaction's coordinator, for a job that
+// checks its batch, and for the disk or the in-sync set.
+class ProduceWork {
+ public:
+  static constexpr int16_t kAcksAll = -1;
+
+  ProduceWork(Services& services, RequestContextPtr context, const wire::ProduceRequest& request);
+
+  // Goes on as far as it can; true when the request is answered. With a log, only that log's partitions are looked at.
+  bool advance();
+  bool advance(LogNumber log);
+  // Parks the request until there is more to do.
+  static void wait(ProduceWork&& work);
+  // Answers now, with `error` for each partition that is not done.
+  void give_up(ErrorCode error);
+  // Takes the results of the job that checked the large batches.
+  void take_checked(std::span<const Result<LeaderAppend, BatchProblem>> results);
+  // Whether the request has to be parked anew: because a job must start, or because the coordinator was asked and its
+  // answer has no parked request to go to yet. Never while a job runs.
+  [[nodiscard]] bool must_park_anew() const {
+    return !has(Stage::in_job) && (has(Stage::for_job) || (check_ != nullptr && !check_->waiting.has_value()));
+  }
+
+ private:
+  enum class Stage : uint8_t {
+    to_append,  // its log may still be loading
+    to_check,   // the transaction's coordinator has to agree first
+    in_check,   // the coordinator was asked
+    for_job,    // the batch is too large to be checked on the loop
+    in_job,
+    to_commit,  // appended, and not as safe yet as `acks` asks
+    done,
+  };
+  static constexpr size_t kStageCount = 7;
+  static constexpr int64_t kNoOffset = -1;
+  static constexpr wire::Version kZstdSince = 7;
+  static constexpr wire::Version kTopicIdsSince = 13;
+
+  // One partition of the request. Lies in the request's arena.
+  struct Part {
+    const wire::ProduceRequest::Partition* request = nullptr;
+    wire::ProduceResponse::Partition* answer = nullptr;
+    uint32_t topic = 0;  // index into the topics of the request and of the answer
+    Stage stage = Stage::to_append;
+    LogNumber log{0};
+    VerificationGuard guard{0};          // of a transaction that begins here
+    bool checked = false;                // the coordinator has agreed
+    bool unchecked = false;              // the coordinator need not be asked
+    LeaderEpoch epoch = kNoLeaderEpoch;  // in which the batch was appended
+    Offset end{0};                       // after its last record; 0: not appended
+  };
+  struct Watched {
+    LogNumber log{0};
+    uint32_t part = 0;
+    friend auto operator<=>(const Watched&, const Watched&) = default;
+  };
+  // The question to the coordinator. Its answer finds nothing here when the request has gone meanwhile.
+  struct Check {
+    std::optional<TransactionCheckResult> verdict;  // on the parts in_check, in their order
+    std::optional<ParkedId> waiting;
+  };
+
+  [[nodiscard]] FoundTopic find_topic(const Rights& rights, Right right, const Part& part) const;
+  [[nodiscard]] FoundTopic find_again(const Part& part) const;
+  [[nodiscard]] ErrorCode why_not_here(const FoundTopic& topic, ErrorCode error) const;
+  [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
+  [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
+  void enter(Part& part, Stage stage) {
+    --counts_[static_cast<size_t>(part.stage)];
+    ++counts_[static_cast<size_t>(stage)];
+    part.stage = stage;
+  }
+
+  bool finish();
+  void append(Part& part);
+  void append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch);
+  void look_at_ends(Part& part);
+  [[nodiscard]] static bool committed(int16_t acks, const Replica& replica, Offset end);
+
+  bool may_begin(Part& part, Replica& replica);
+  void ask_coordinator();
+  void take_checks();
+  void refuse_checked(Part& part, ErrorCode error);
+  void drop_guard(const Part& part);
+
+  std::vector<BatchToTake> take_batches_for_job();
+  std::span<const LogNumber> watch_logs();
+
+  void fail(Part& part, ErrorCode error, std::string_view sentence = {});
+  void fail(Part& part, const BatchProblem& problem);
+  void note_refused(const Part& part, ErrorCode why);
+  void answer();
+  void add_leader_hints();
+
+  Services* services_;
+  RequestContextPtr context_;
+  const wire::ProduceRequest* request_;
+  std::span<wire::ProduceResponse::Topic> topics_;
+  std::span<Part> parts_;
+  std::array<size_t, kStageCount> counts_{};  // of parts, by stage
+  std::span<Watched> watched_;                // while parked: which part waits for which log, ordered by log
+  wire::ProduceResponse response_;
+  std::shared_ptr<Check> check_;  // while the coordinator is asked
+  size_t record_errors_ = 0;      // listed so far, of all partitions
+  bool failed_ = false;
+};
+
+ProduceWork::ProduceWork(Services& services, RequestContextPtr context, const wire::ProduceRequest& request)
+    : services_(&services), context_(std::move(context)), request_(&request) {
   size_t count = 0;
-  for (const auto& topic : asked.topic_data) count += topic.partition_data.size();
-  wire::Arena& arena = request_->arena();
-  topics_ = arena.array<wire::ProduceResponse::Topic>(asked.topic_data.size());
+  for (const auto& topic : request.topic_data) count += topic.partition_data.size();
+  wire::Arena& arena = context_->arena();
+  topics_ = arena.array<wire::ProduceResponse::Topic>(request.topic_data.size());
   parts_ = std::span(static_cast<Part*>(arena.take(count * sizeof(Part))), count);
   size_t at = 0;
   for (uint32_t i = 0; i < topics_.size(); ++i) {
-    const auto& topic = asked.topic_data[i];
+    const auto& topic = request.topic_data[i];
     const auto answers = arena.array<wire::ProduceResponse::Partition>(topic.partition_data.size());
     topics_[i].name = topic.name;
     topics_[i].topic_id = topic.topic_id;
@@ -40,7 +166,7 @@ ProduceWork::ProduceWork(Services& services, RequestPtr request, const wire::Pro
     for (size_t j = 0; j < answers.size(); ++j) {
       answers[j].index = topic.partition_data[j].index;
       answers[j].base_offset = kNoOffset;
-      parts_[at++] = Part{.asked = &topic.partition_data[j], .answer = &answers[j], .topic = i};
+      parts_[at++] = Part{.request = &topic.partition_data[j], .answer = &answers[j], .topic = i};
     }
   }
   counts_[static_cast<size_t>(Stage::to_append)] = count;
@@ -48,20 +174,20 @@ ProduceWork::ProduceWork(Services& services, RequestPtr request, const wire::Pro
 }
 
 FoundTopic ProduceWork::find_topic(const Rights& rights, Right right, const Part& part) const {
-  const auto& asked = asked_->topic_data[part.topic];
-  return request_->version() >= kTopicIdsSince ? rights.find_topic(right, asked.topic_id)
-                                               : rights.find_topic(right, asked.name.view());
+  const auto& topic = request_->topic_data[part.topic];
+  return context_->version() >= kTopicIdsSince ? rights.find_topic(right, topic.topic_id)
+                                               : rights.find_topic(right, topic.name.view());
 }
 
 // The topic may have been deleted since the first look, or the right taken away.
 FoundTopic ProduceWork::find_again(const Part& part) const {
-  return find_topic(Rights(*services_, *request_).quiet(), AclOperation::write, part);
+  return find_topic(Rights(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
 // Clients that name topics by id are told that the id is unknown.
 ErrorCode ProduceWork::why_not_here(const FoundTopic& topic, ErrorCode error) const {
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
-  return topic.image == nullptr && request_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
+  return topic.image == nullptr && context_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
 }
 
 bool ProduceWork::advance() {
@@ -92,9 +218,9 @@ bool ProduceWork::advance(LogNumber log) {
 bool ProduceWork::finish() {
   const size_t done = count(Stage::done);
   if (done + count(Stage::to_commit) == parts_.size()) {
-    request_->let_connection_go();
+    context_->let_connection_go();
   } else {
-    request_->hold_connection();
+    context_->hold_connection();
   }
   if (done < parts_.size()) return false;
   answer();
@@ -105,28 +231,28 @@ bool ProduceWork::finish() {
 
 void ProduceWork::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
-  const FoundTopic found = find_topic(Rights(*services_, *request_), AclOperation::write, part);
+  const FoundTopic found = find_topic(Rights(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
-  const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.asked->index));
+  const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
   part.log = access.number;
   if (access.error != ErrorCode::none) return fail(part, why_not_here(found, access.error));
-  if (is_internal_topic(topic->name) && request_->client_id() != kAdminClientId) {
+  if (is_internal_topic(topic->name) && context_->client_id() != kAdminClientId) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }
-  if (asked_->acks == kAcksAll && !access.replica->has_min_isr()) {
+  if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
   }
   if (!access.replica->ready()) return;  // the log's notice wakes the request
-  if (part.asked->records.is_null()) {
+  if (part.request->records.is_null()) {
     return fail(part, ErrorCode::invalid_record, "A partition of a Produce request must have exactly one batch.");
   }
 
   if (!may_begin(part, *access.replica)) return;
-  const BytesView records = part.asked->records->view();
-  const auto taken = services_->intake->take({.batch = request_->frame().slice_of(records),
+  const BytesView records = part.request->records->view();
+  const auto taken = services_->intake->take({.batch = context_->frame().slice_of(records),
                                               .rules = services_->topic_rules(*topic),
                                               .now = services_->wall,
-                                              .zstd_allowed = request_->version() >= kZstdSince},
+                                              .zstd_allowed = context_->version() >= kZstdSince},
                                              BatchIntake::Where::on_the_loop);
   if (taken.ok()) return append(part, *access.replica, *topic, *taken);
   if (taken.error().too_large_for_the_loop) return enter(part, Stage::for_job);
@@ -159,7 +285,7 @@ void ProduceWork::append(Part& part, Replica& replica, const TopicImage& topic, 
   }
   part.epoch = replica.leader_epoch();
   part.end = appended->last_offset + 1;
-  enter(part, asked_->acks == 0 ? Stage::done : Stage::to_commit);
+  enter(part, request_->acks == 0 ? Stage::done : Stage::to_commit);
 }
 
 // --- Committed
@@ -172,9 +298,9 @@ void ProduceWork::look_at_ends(Part& part) {
   if (replica->leader_epoch() != part.epoch || !replica->leads()) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
-  if (committed(asked_->acks, *replica, part.end)) {
+  if (committed(request_->acks, *replica, part.end)) {
     enter(part, Stage::done);
-    if (asked_->acks == kAcksAll && !replica->has_min_isr()) {
+    if (request_->acks == kAcksAll && !replica->has_min_isr()) {
       fail(part, ErrorCode::not_enough_replicas_after_append);
     }
     return;
@@ -187,13 +313,312 @@ bool ProduceWork::committed(int16_t acks, const Replica& replica, Offset end) {
   return (acks == kAcksAll ? replica.high_watermark() : replica.durable_end()) >= end;
 }
 
-void handle_produce(Services& services, RequestPtr request, const wire::ProduceRequest& asked) {
-  const std::string_view id = asked.transactional_id.or_empty().view();
-  const bool may = id.empty() || Rights(services, *request).transactional_id(AclOperation::write, id);
-  ProduceWork work(services, std::move(request), asked);
-  if (asked.acks < ProduceWork::kAcksAll || asked.acks > 1) return work.give_up(ErrorCode::invalid_required_acks);
+// --- Transactions: the coordinator verifies or adds the partition before its first batch
+
+constexpr wire::Version kAbortableSince = 11;
+constexpr wire::Version kAddsPartitionsSince = 12;
+
+BatchView batch_in(const wire::ProduceRequest::Partition& partition) {
+  const auto batch = BatchView::only(partition.records->view());
+  OTTLA_ASSERT(batch.ok());
+  return *batch;
+}
+
+// False: the batch was refused, or its coordinator is to be asked first. A malformed batch may go on: the check of the
+// format refuses it, with a better reason.
+bool ProduceWork::may_begin(Part& part, Replica& replica) {
+  const auto batch = BatchView::only(part.request->records->view());
+  if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
+  if (request_->transactional_id.or_empty().empty()) {
+    fail(part, ErrorCode::transactional_id_authorization_failed,
+         "The batch is transactional, and the request names no transactional id.");
+    return false;
+  }
+  const bool adds = context_->version() >= kAddsPartitionsSince;
+  part.unchecked = !adds && !services_->settings->get(settings::kTransactionPartitionVerificationEnable);
+  if (part.unchecked) return true;
+  part.guard = replica.log().start_verification(batch->producer_id(), batch->producer_epoch());
+  // No guard: the transaction is open here already, or the producer's epoch is an old one, and the log will refuse it.
+  if (part.guard == VerificationGuard(0)) return true;
+  // Every transaction has an epoch of its own here, so its first batch has sequence 0. Any other batch has overtaken
+  // the first one. (A producer without a transaction may begin anywhere: the log may have forgotten it.)
+  if (adds && batch->base_sequence() != Sequence(0) && !replica.log().producers().find(batch->producer_id())) {
+    drop_guard(part);
+    fail(part, ErrorCode::out_of_order_sequence_number);
+    return false;
+  }
+  enter(part, Stage::to_check);
+  return false;
+}
+
+void ProduceWork::ask_coordinator() {
+  TransactionCheck check{.id = std::string(request_->transactional_id->view()),
+                         .producer = {},
+                         .adds = context_->version() >= kAddsPartitionsSince,
+                         .partitions = {}};
+  for (Part& part : parts_) {
+    if (part.stage != Stage::to_check) continue;
+    const FoundTopic topic = find_again(part);
+    if (topic.image == nullptr) {  // it was deleted, or the right was taken away, since the first look
+      fail(part, why_not_here(topic, ErrorCode::unknown_topic_or_partition));
+      continue;
+    }
+    const BatchView batch = batch_in(*part.request);
+    const ProducerIdAndEpoch producer{batch.producer_id(), batch.producer_epoch()};
+    if (check.partitions.empty()) check.producer = producer;
+    if (producer != check.producer) {
+      fail(part, ErrorCode::invalid_producer_id_mapping,
+           "All transactional batches of a request must be of one producer.");
+      continue;
+    }
+    enter(part, Stage::in_check);
+    check.partitions.push_back({topic.image->name, PartitionIndex(part.request->index)});
+  }
+  if (check.partitions.empty()) return;
+  check_ = std::make_shared<Check>();
+  check_transaction(*services_, std::move(check),
+                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& verdict) {
+                      const std::shared_ptr<Check> question = out.lock();
+                      if (question == nullptr) return;  // the request was answered meanwhile
+                      question->verdict = verdict;
+                      if (question->waiting) services.parking->wake(*question->waiting, Parked::Wake::answered);
+                    });
+  take_checks();
+}
+
+void ProduceWork::take_checks() {
+  if (check_ == nullptr || !check_->verdict) return;
+  const TransactionCheckResult verdict = *std::exchange(check_, nullptr)->verdict;
+  size_t at = 0;
+  for (Part& part : parts_) {
+    if (part.stage != Stage::in_check) continue;
+    Replica* replica = services_->replicas->find(part.log);
+    const BatchView batch = batch_in(*part.request);
+    const ErrorCode error = replica == nullptr ? verdict.errors[at]
+                                               : worth_of(verdict, at, replica->log().producers(), batch.producer_id());
+    ++at;
+    if (error != ErrorCode::none) {
+      refuse_checked(part, error);
+      continue;
+    }
+    part.checked = true;
+    enter(part, Stage::to_append);
+    // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
+    // transaction cannot have ended too, since its marker would have raised the epoch.
+    if (replica != nullptr && context_->version() >= kAddsPartitionsSince) {
+      part.guard = replica->log().start_verification(batch.producer_id(), batch.producer_epoch());
+    }
+    append(part);
+  }
+}
+
+void ProduceWork::refuse_checked(Part& part, ErrorCode error) {
+  const ErrorCode told =
+      told_to_producer(error, context_->version() >= kAbortableSince, ErrorCode::not_enough_replicas);
+  drop_guard(part);
+  fail(part, told, "The transaction's coordinator refused the batch.");
+}
+
+// The coordinator refused, or the request no longer waits for it.
+void ProduceWork::drop_guard(const Part& part) {
+  Replica* replica = services_->replicas->find(part.log);
+  if (replica != nullptr) replica->log().drop_verification(batch_in(*part.request).producer_id(), part.guard);
+}
+
+// --- Waiting: for logs to advance, for the coordinator's response, or for the job that validates batches
+
+class WaitingProduce final : public Parked {
+ public:
+  explicit WaitingProduce(ProduceWork&& work) : work_(std::move(work)) {}
+
+  bool wake(Wake why, LogNumber log) override {
+    switch (why) {
+      case Wake::noticed: return work_.advance(log) || was_parked_anew();
+      case Wake::answered: return work_.advance() || was_parked_anew();
+      case Wake::deadline: work_.give_up(ErrorCode::request_timed_out); return true;
+      case Wake::stopping: work_.give_up(ErrorCode::not_leader_or_follower); return true;
+    }
+    OTTLA_UNREACHABLE("a reason to wake");
+  }
+  bool job_ended(const Job& job) override {
+    work_.take_checked(finished<BatchIntakeJob>(job).results());
+    if (!work_.advance()) ProduceWork::wait(std::move(work_));
+    return true;
+  }
+
+ private:
+  bool was_parked_anew() {
+    if (!work_.must_park_anew()) return false;
+    ProduceWork::wait(std::move(work_));
+    return true;
+  }
+
+  ProduceWork work_;
+};
+
+void ProduceWork::wait(ProduceWork&& work) {
+  Services& services = *work.services_;
+  // The request's timeout is meant for replication. With other acks the client always hears what became of its batch.
+  const Duration asked_wait = Duration::from_ms(std::max<int64_t>(work.request_->timeout_ms, 0));
+  const Duration wait_max = work.request_->acks == kAcksAll ? asked_wait : std::max(asked_wait, kReadyWaitMax);
+  const Instant deadline = work.context_->received() + wait_max;
+  const std::shared_ptr<Check> check = work.check_;
+  ParkedId id{0};
+  if (std::vector<BatchToTake> batches = work.take_batches_for_job(); !batches.empty()) {
+    auto parked = std::make_unique<WaitingProduce>(std::move(work));
+    const JobId job = services.jobs->start(std::make_unique<BatchIntakeJob>(std::move(batches)));
+    id = services.parking->await_job(job, std::move(parked), deadline);
+  } else {
+    const std::span<const LogNumber> logs = work.watch_logs();
+    std::unique_ptr<Parked> parked(new (services.parking->memory()) WaitingProduce(std::move(work)));
+    id = services.parking->park(std::move(parked), deadline, logs);
+  }
+  if (check != nullptr) check->waiting = id;
+}
+
+std::vector<BatchToTake> ProduceWork::take_batches_for_job() {
+  std::vector<BatchToTake> batches;
+  if (!has(Stage::for_job)) return batches;
+  for (Part& part : parts_) {
+    if (part.stage != Stage::for_job) continue;
+    enter(part, Stage::in_job);
+    const TopicImage* topic = find_again(part).image;
+    batches.push_back({.batch = context_->frame().slice_of(part.request->records->view()),
+                       .rules = topic != nullptr ? services_->topic_rules(*topic) : TopicRules(),
+                       .now = services_->wall,
+                       .zstd_allowed = context_->version() >= kZstdSince});
+  }
+  return batches;
+}
+
+// The logs of all parts that are not done, each once: a request may name a partition twice.
+std::span<const LogNumber> ProduceWork::watch_logs() {
+  const size_t waiting = parts_.size() - count(Stage::done);
+  watched_ = context_->arena().array<Watched>(waiting);
+  size_t count = 0;
+  for (uint32_t at = 0; at < parts_.size(); ++at) {
+    if (parts_[at].stage != Stage::done) watched_[count++] = {.log = parts_[at].log, .part = at};
+  }
+  std::sort(watched_.begin(), watched_.end());
+  const std::span<LogNumber> logs = context_->arena().array<LogNumber>(waiting);
+  count = 0;
+  for (const Watched& one : watched_) {
+    if (count == 0 || logs[count - 1] != one.log) logs[count++] = one.log;
+  }
+  return logs.first(count);
+}
+
+void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem>> results) {
+  size_t at = 0;
+  for (Part& part : parts_) {
+    if (part.stage != Stage::in_job) continue;
+    const auto& result = results[at++];
+    const FoundTopic topic = find_again(part);
+    const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
+    if (access.error != ErrorCode::none) {
+      fail(part, why_not_here(topic, access.error));
+    } else if (!result.ok()) {
+      fail(part, result.error());
+    } else if (!access.replica->ready()) {
+      fail(part, ErrorCode::not_leader_or_follower);  // the log was ready when the job began, and is being repaired now
+    } else {
+      append(part, *access.replica, *topic.image, *result);
+    }
+  }
+}
+
+// --- The response
+
+void ProduceWork::fail(Part& part, ErrorCode error, std::string_view sentence) {
+  OTTLA_ASSERT(error != ErrorCode::unknown_server_error && error != ErrorCode::none, error);
+  wire::ProduceResponse::Partition& answer = *part.answer;
+  answer.error_code = static_cast<int16_t>(error);
+  answer.base_offset = kNoOffset;
+  answer.log_append_time_ms = Timestamp::none().ms();
+  answer.log_start_offset = kNoOffset;
+  if (!sentence.empty()) answer.error_message = sentence;
+  if (part.end == Offset(0) && is_retriable(error)) note_refused(part, error);
+  enter(part, Stage::done);
+  failed_ = true;
+  if (const TopicImage* topic = find_again(part).image; topic != nullptr) {
+    ++services_->metrics->topic(topic->name).failed_produces;
+  }
+}
+
+// Clients fail the records that are listed, and may send the others again.
+void ProduceWork::fail(Part& part, const BatchProblem& problem) {
+  fail(part, problem.code, problem.sentence);
+  const size_t count = std::min(problem.records.size(), limits::kRecordErrorsMax - record_errors_);
+  if (count == 0) return;
+  record_errors_ += count;
+  wire::Arena& arena = context_->arena();
+  // Kafka's words, which people look for.
+  std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
+  if (const TopicImage* topic = find_again(part).image) no_key += topic->name;
+  const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
+  const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
+  for (size_t i = 0; i < count; ++i) {
+    const BatchRefusal& record = problem.records[i];
+    errors[i].batch_index = record.record_index;
+    errors[i].batch_index_error_message =
+        record.flaw == BatchFlaw::key_missing ? no_key_text : wire::String(flaw_sentence(record.flaw));
+  }
+  part.answer->record_errors = errors;
+}
+
+// The producer sends this batch again, and the ones behind it must not begin in its place.
+void ProduceWork::note_refused(const Part& part, ErrorCode why) {
+  const Replica* replica = services_->replicas->find(part.log);
+  if (replica == nullptr || part.request->records.is_null()) return;
+  const auto batch = BatchView::only(part.request->records->view());
+  if (batch.ok()) services_->refused_batches->refused(replica->log(), *batch, why);
+}
+
+void ProduceWork::give_up(ErrorCode error) {
+  for (Part& part : parts_) {
+    if (part.stage == Stage::in_check) drop_guard(part);
+    if (part.stage != Stage::done) fail(part, error);
+  }
+  answer();
+}
+
+void ProduceWork::answer() {
+  constexpr wire::Version kLeaderHintsSince = 10;
+  if (request_->acks == 0) {
+    if (failed_) {
+      context_->close_connection("an error in a Produce request that wants no answer");
+    } else {
+      context_->answer_nothing();
+    }
+    return;
+  }
+  if (failed_ && context_->version() >= kLeaderHintsSince) add_leader_hints();
+  context_->respond(response_);
+}
+
+void ProduceWork::add_leader_hints() {
+  LeaderEndpoints<wire::ProduceResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
+  for (const Part& part : parts_) {
+    if (part.answer->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
+    const TopicImage* topic = find_again(part).image;
+    if (topic == nullptr) continue;
+    const CurrentLeader hint =
+        find_current_leader(*services_, *topic, PartitionIndex(part.request->index), context_->listener());
+    part.answer->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
+    endpoints.add(hint);
+  }
+  response_.node_endpoints = endpoints.told();
+}
+
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::ProduceRequest& request) {
+  const std::string_view id = request.transactional_id.or_empty().view();
+  const bool may = id.empty() || Rights(services, *context).transactional_id(AclOperation::write, id);
+  ProduceWork work(services, std::move(context), request);
+  if (request.acks < ProduceWork::kAcksAll || request.acks > 1) return work.give_up(ErrorCode::invalid_required_acks);
   if (!may) return work.give_up(ErrorCode::transactional_id_authorization_failed);
   if (!work.advance()) ProduceWork::wait(std::move(work));
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::produce

@@ -15,33 +15,217 @@
 // A consumer that tells its rack is sent to a replica there, if replica.selector.class says so.
 //
 // Not supported: fetching as a follower (replica_id >= 0 is told NOT_LEADER_OR_FOLLOWER), and quotas.
-
 #include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <span>
 #include <utility>
+#include <vector>
 
-#include "core/broker/api/fetch_work.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/fetch/fetch_read.h"
+#include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/metrics.h"
+#include "core/broker/parking.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/services.h"
 #include "core/model/limits.h"
+#include "core/wire/messages/01_fetch.h"
 
-namespace ottla {
+namespace ottla::api::fetch {
+namespace {
+
+// A Fetch request on its way to its answer. An attempt looks at the partitions; what they have is the answer when it is
+// enough, and otherwise the request waits for more.
+class FetchWork {
+ public:
+  // What an attempt may go on waiting for, instead of answering. Records that have to be read from the disk first are
+  // worth more time than the client gave: if it were answered without them, its next fetch would meet the same wait.
+  enum class MayWait : uint8_t { for_records, for_disk, for_nothing };
+
+  FetchWork(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
+      : services_(&services), context_(std::move(context)), request_(&request) {}
+
+  // Finds out what is asked for. False: the request was answered with an error.
+  bool read_request();
+  // Looks at the partitions, and answers if they have enough or if it may not wait. True: answered.
+  bool attempt(MayWait may_wait);
+  // Looks again at the partition of a log that moved, and leaves the others alone. True: an attempt would answer now.
+  bool look_again(LogNumber log, MayWait may_wait);
+  // Parks the request until there is more to find. In `overtime` the client's time no longer counts: the request
+  // waits only for the disk or for a confirmation, and is answered when that wait ends.
+  static void wait(FetchWork&& work, bool overtime);
+
+  // --- For the request while it is parked
+  [[nodiscard]] bool is_unsure() const { return unsure_count_ > 0; }
+  [[nodiscard]] bool abandoned() const { return !context_->open(); }
+  [[nodiscard]] bool late() const { return services_->now >= deadline(); }
+  FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
+
+ private:
+  // A partition's part of the answer. Lies in the request's arena; the slice with its records lies in the scratch.
+  struct Part {
+    FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
+    wire::FetchResponse::Partition answer;
+    int64_t size = 0;  // of the records
+  };
+  struct Watched {
+    LogNumber log{0};
+    uint32_t item = 0;
+  };
+
+  [[nodiscard]] bool by_id() const { return context_->version() >= kFetchByIdSince; }
+  [[nodiscard]] Instant deadline() const;
+
+  [[nodiscard]] std::span<FetchItem> read_items();
+  bool go_on_with_session();
+  void forget_partitions(FetchSession& session);
+  void answer_waiting_fetch(int32_t session_id);
+
+  [[nodiscard]] FetchLimits whole_limits() const;
+  [[nodiscard]] bool may_answer(MayWait may_wait) const;
+  FetchRead look(FetchItem& item, FetchLimits& limits);
+  bool add(FetchItem& item, FetchLimits& limits, bool always);
+  void look_again(FetchItem& item);
+
+  bool watch_logs(std::span<LogNumber>& logs);
+
+  void answer();
+  void answer_error(ErrorCode error);
+  void copy_small_slices(std::span<Part> parts);
+  [[nodiscard]] const TopicImage* find_again(const Part& part) const;
+  void count_metrics(std::span<const Part> parts);
+  [[nodiscard]] int32_t tell_session(std::span<const Part> parts);
+  std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const Part> parts);
+  std::span<wire::FetchResponse::NodeEndpoint> add_leader_hints(std::span<Part> parts);
+
+  Services* services_;
+  RequestContextPtr context_;
+  const wire::FetchRequest* request_;
+  std::span<FetchItem> items_;  // what the request names: everything, unless it goes on with a session
+  int32_t session_id_ = 0;      // of the session it goes on with; 0: none
+  bool begins_session_ = false;
+
+  // The attempt's parts of the answer.
+  std::span<Part> parts_;
+  size_t part_count_ = 0;
+
+  // Sums over all partitions, each as it was when it was last looked at (FetchTally).
+  int64_t found_ = 0;
+  int64_t cold_count_ = 0;
+  int64_t hopeful_count_ = 0;  // counts only without a session
+  int64_t unsure_count_ = 0;
+  bool refused_ = false;
+
+  std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log
+};
+
+// --- The request. Session epoch 0 creates a session, -1 closes it or asks for none, and any other continues it
+
+bool FetchWork::read_request() {
+  constexpr int32_t kFirstEpoch = 0;
+  constexpr int32_t kFinalEpoch = -1;
+  items_ = read_items();
+  if (request_->session_epoch != kFirstEpoch && request_->session_epoch != kFinalEpoch) return go_on_with_session();
+  if (request_->session_id != 0) {
+    answer_waiting_fetch(request_->session_id);
+    services_->fetch_sessions->remove(request_->session_id);
+  }
+  begins_session_ = request_->session_epoch == kFirstEpoch;
+  return true;
+}
+
+std::span<FetchItem> FetchWork::read_items() {
+  size_t count = 0;
+  for (const auto& topic : request_->topics) count += topic.partitions.size();
+  const std::span<FetchItem> items(static_cast<FetchItem*>(context_->arena().take(count * sizeof(FetchItem))), count);
+  size_t at = 0;
+  for (const auto& topic : request_->topics) {
+    for (const auto& partition : topic.partitions) {
+      FetchItem item;
+      if (by_id()) {
+        item.topic_id = topic.topic_id;
+      } else {
+        item.name = topic.topic.view();
+      }
+      item.index = partition.partition;
+      item.size_max = partition.partition_max_bytes;
+      item.offset = Offset(partition.fetch_offset);
+      item.claimed = LeaderEpoch(partition.current_leader_epoch);
+      item.last_fetched = LeaderEpoch(partition.last_fetched_epoch);
+      items[at++] = item;
+    }
+  }
+  return items;
+}
+
+// A session serves one fetch at a time, and without its session a fetch would wait in vain. So one that still waits is
+// answered now. The session may be gone afterwards.
+void FetchWork::answer_waiting_fetch(int32_t session_id) {
+  const FetchSession* its_session = services_->fetch_sessions->find(session_id);
+  if (its_session == nullptr || its_session->parked == ParkedId(0)) return;
+  services_->parking->wake(its_session->parked, Parked::Wake::answered);
+}
+
+bool FetchWork::go_on_with_session() {
+  FetchSessions& sessions = *services_->fetch_sessions;
+  answer_waiting_fetch(request_->session_id);
+  FetchSession* its_session = sessions.find(request_->session_id);
+  const auto refuse = [&](ErrorCode error) {
+    answer_error(error);
+    return false;
+  };
+  if (its_session == nullptr) return refuse(ErrorCode::fetch_session_id_not_found);
+  if (its_session->by_id != by_id()) return refuse(ErrorCode::fetch_session_topic_id_error);
+  if (its_session->epoch != request_->session_epoch) return refuse(ErrorCode::invalid_fetch_session_epoch);
+  its_session->begin_fetch(services_->now);
+  session_id_ = its_session->id;
+  for (const FetchItem& item : items_) {
+    if (sessions.want(*its_session, item)) continue;
+    sessions.remove(session_id_);
+    return refuse(ErrorCode::fetch_session_id_not_found);
+  }
+  forget_partitions(*its_session);
+  if (its_session->size() == 0) {
+    sessions.remove(session_id_);
+    session_id_ = 0;
+  }
+  return true;
+}
+
+void FetchWork::forget_partitions(FetchSession& session) {
+  for (const auto& topic : request_->forgotten_topics_data) {
+    for (const int32_t index : topic.partitions) {
+      FetchSession::Key key{.topic_id = {}, .name = {}, .index = index};
+      if (session.by_id) {
+        key.topic_id = topic.topic_id;
+      } else {
+        key.name = topic.topic.view();
+      }
+      services_->fetch_sessions->forget(session, key);
+    }
+  }
+}
+
+// --- Attempts
 
 FetchLimits FetchWork::whole_limits() const {
   constexpr wire::Version kReplicaStateSince = 15;
   const int32_t replica_id =
-      request_->version() >= kReplicaStateSince ? asked_->replica_state.replica_id : asked_->replica_id;
-  return {.rights = Rights(*services_, *request_),
-          .isolation = asked_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
-          .version = request_->version(),
+      context_->version() >= kReplicaStateSince ? request_->replica_state.replica_id : request_->replica_id;
+  return {.rights = Rights(*services_, *context_),
+          .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
+          .version = context_->version(),
           .from_follower = replica_id >= 0,
-          .rack = services_->serves_closest_copy ? asked_->rack_id.view() : std::string_view(),
-          .size_left = std::min({int64_t{std::max(asked_->max_bytes, 0)}, services_->fetch_size_max,
+          .rack = services_->serves_closest_copy ? request_->rack_id.view() : std::string_view(),
+          .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
                                  static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
 // Judges by the sums, so nothing has to be read again.
 bool FetchWork::may_answer(MayWait may_wait) const {
-  const bool enough = found_ >= std::max(asked_->min_bytes, 0) || found_ >= whole_limits().size_left;
+  const bool enough = found_ >= std::max(request_->min_bytes, 0) || found_ >= whole_limits().size_left;
   const bool only_cold = cold_count_ > 0 && found_ == 0;
   // In a session any partition may get records, also those that this fetch has not looked at.
   const bool hopeful = session_id_ != 0 || hopeful_count_ > 0;
@@ -62,7 +246,7 @@ bool FetchWork::attempt(MayWait may_wait) {
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
     const size_t count = its_session != nullptr ? its_session->size() : items_.size();
-    parts_ = std::span(static_cast<Part*>(request_->arena().take(count * sizeof(Part))), count);
+    parts_ = std::span(static_cast<Part*>(context_->arena().take(count * sizeof(Part))), count);
   }
   if (its_session != nullptr) {
     its_session->keep_dirty([&](FetchItem& item) {
@@ -145,12 +329,220 @@ void FetchWork::look_again(FetchItem& item) {
   if (!item.tally.cold) item.cold_started = cold_started;
 }
 
-void handle_fetch(Services& services, RequestPtr request, const wire::FetchRequest& asked) {
+// --- Waiting for records
+
+// The session knows the fetch that is parked. So a log that moves can wake it, and so can the session's next fetch.
+class WaitingFetch final : public Parked {
+ public:
   using MayWait = FetchWork::MayWait;
-  FetchWork work(services, std::move(request), asked);
+
+  WaitingFetch(FetchWork&& work, bool overtime) : work_(std::move(work)), overtime_(overtime) {}
+  ~WaitingFetch() override { leave_session(); }
+
+  void parked_as(ParkedId id) {
+    id_ = id;
+    enter_session();
+  }
+
+  bool wake(Wake why, LogNumber log) override {
+    leave_session();
+    switch (why) {
+      case Wake::noticed: {
+        if (work_.abandoned()) return true;
+        const MayWait may_wait = work_.late() ? MayWait::for_disk : MayWait::for_records;
+        const bool was_unsure = work_.is_unsure();
+        // The sums say that there is enough, so the attempt answers even if it finds a little less: partitions give
+        // whole batches, and together they may fit worse than one by one.
+        if (work_.look_again(log, may_wait) && work_.attempt(MayWait::for_disk)) return true;
+        if (work_.is_unsure() && !was_unsure) {
+          FetchWork::wait(std::move(work_), true);  // with another deadline
+          return true;
+        }
+        enter_session();
+        return false;
+      }
+      case Wake::deadline:
+        if (!work_.attempt(overtime_ ? MayWait::for_nothing : MayWait::for_disk)) {
+          FetchWork::wait(std::move(work_), true);
+        }
+        return true;
+      case Wake::answered:  // the next fetch of the session is here
+      case Wake::stopping: work_.attempt(MayWait::for_nothing); return true;
+    }
+    OTTLA_UNREACHABLE("a reason to wake");
+  }
+  [[nodiscard]] bool only_reads() const override { return true; }
+  [[nodiscard]] bool abandoned() const override { return work_.abandoned(); }
+
+ private:
+  void enter_session() {
+    if (FetchSession* session = work_.session(); session != nullptr) session->parked = id_;
+  }
+  void leave_session() {
+    if (FetchSession* session = work_.session(); session != nullptr && session->parked == id_) {
+      session->parked = ParkedId(0);
+    }
+  }
+
+  FetchWork work_;
+  ParkedId id_{0};
+  bool overtime_;
+};
+
+Instant FetchWork::deadline() const {
+  return context_->received() + Duration::from_ms(std::max(request_->max_wait_ms, 0));
+}
+
+void FetchWork::wait(FetchWork&& work, bool overtime) {
+  constexpr Duration kDiskWaitMax = Duration::from_s(30);
+  // Short, because a copy that has to confirm may be down for long, and the consumer's other partitions wait, too.
+  constexpr Duration kUnsureWaitMax = Duration::from_ms(250);
+  overtime |= work.is_unsure();
+  std::span<LogNumber> logs;
+  if (work.session_id_ == 0 && !work.watch_logs(logs)) {
+    work.attempt(MayWait::for_nothing);
+    return;
+  }
+  Instant until = overtime ? work.context_->received() + kDiskWaitMax : work.deadline();
+  if (work.is_unsure()) until = work.services_->now + kUnsureWaitMax;
+  Parking& parking = *work.services_->parking;
+  auto* waiting = new (parking.memory()) WaitingFetch(std::move(work), overtime);
+  waiting->parked_as(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
+}
+
+// Lists the logs that a parked request watches; a session watches its logs by itself. Returns false if the request
+// names a partition twice. No real client does that, and each append would have to look at the partition as often as it
+// is named. So such a request does not wait.
+bool FetchWork::watch_logs(std::span<LogNumber>& logs) {
+  watched_ = context_->arena().array<Watched>(items_.size());
+  size_t count = 0;
+  for (uint32_t at = 0; at < items_.size(); ++at) {
+    if (items_[at].log != LogNumber(0)) watched_[count++] = {.log = items_[at].log, .item = at};
+  }
+  watched_ = watched_.first(count);
+  std::sort(watched_.begin(), watched_.end(), [](const Watched& a, const Watched& b) { return a.log < b.log; });
+  logs = context_->arena().array<LogNumber>(count);
+  for (size_t at = 0; at < count; ++at) logs[at] = watched_[at].log;
+  return std::adjacent_find(logs.begin(), logs.end()) == logs.end();
+}
+
+// --- The response
+
+void FetchWork::answer_error(ErrorCode error) {
+  wire::FetchResponse answer;
+  answer.error_code = static_cast<int16_t>(error);
+  context_->respond(answer);
+}
+
+void FetchWork::answer() {
+  constexpr wire::Version kLeaderHintsSince = 16;
+  const std::span<Part> parts = parts_.first(part_count_);
+  copy_small_slices(parts);
+  count_metrics(parts);
+  wire::FetchResponse answer;
+  answer.session_id = tell_session(parts);
+  if (refused_ && context_->version() >= kLeaderHintsSince) answer.node_endpoints = add_leader_hints(parts);
+  answer.responses = group_by_topic(parts);
+  context_->respond(answer, services_->fetch_scratch->slices);
+  services_->fetch_scratch->clear();
+}
+
+// Small records are copied into the answer, since a system call for each slice costs more than the copy. That works
+// where the bytes are in memory, as fresh ones are; the host reads the others.
+void FetchWork::copy_small_slices(std::span<Part> parts) {
+  std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
+  auto next = slices.begin();
+  for (Part& part : parts) {
+    if (part.size == 0) continue;
+    FileSlice& slice = *next++;
+    const auto size = static_cast<size_t>(part.size);
+    if (size >= limits::kSliceSizeMin) continue;
+    const std::span<uint8_t> bytes(static_cast<uint8_t*>(context_->arena().take(size)), size);
+    const auto read = slice.file->read_cached(slice.position, bytes);
+    if (!read.ok() || *read != size) continue;
+    part.answer.records = wire::Records(BytesView(bytes.data(), size));
+    slice = {};
+  }
+  std::erase_if(slices, [](const FileSlice& slice) { return slice.file == nullptr; });
+}
+
+const TopicImage* FetchWork::find_again(const Part& part) const {
+  FetchLimits limits = whole_limits();
+  limits.rights = limits.rights.quiet();
+  return find_fetched_topic(limits, *part.item).image;
+}
+
+void FetchWork::count_metrics(std::span<const Part> parts) {
+  for (const Part& part : parts) {
+    if (part.size == 0 && part.answer.error_code == 0) continue;
+    const TopicImage* topic = find_again(part);
+    if (topic == nullptr) continue;
+    TopicMetrics& counts = services_->metrics->topic(topic->name);
+    counts.bytes_out += static_cast<uint64_t>(part.size);
+    if (part.answer.error_code != 0) ++counts.failed_fetches;
+  }
+}
+
+// The session remembers what this answer says, so that the next one need not repeat it. Returns the session's id, or 0
+// when there is none.
+int32_t FetchWork::tell_session(std::span<const Part> parts) {
+  for (const Part& part : parts) {
+    FetchItem& item = *part.item;
+    item.told_high_watermark = part.answer.high_watermark;
+    item.told_log_start = part.answer.log_start_offset;
+    item.gave = part.size > 0;
+    item.failed = part.answer.error_code != 0;
+  }
+  FetchSession* its_session =
+      begins_session_ ? services_->fetch_sessions->create(items_, by_id(), services_->now) : session();
+  if (its_session == nullptr) return 0;
+  its_session->answered();
+  return its_session->id;
+}
+
+std::span<wire::FetchResponse::Topic> FetchWork::group_by_topic(std::span<const Part> parts) {
+  wire::Arena& arena = context_->arena();
+  const auto partitions = arena.array<wire::FetchResponse::Partition>(parts.size());
+  const auto topics = arena.array<wire::FetchResponse::Topic>(parts.size());
+  size_t count = 0;
+  size_t begin = 0;
+  for (size_t i = 0; i < parts.size(); ++i) {
+    partitions[i] = parts[i].answer;
+    const bool last = i + 1 == parts.size() || parts[i + 1].item->name != parts[i].item->name ||
+                      parts[i + 1].item->topic_id != parts[i].item->topic_id;
+    if (!last) continue;
+    topics[count].topic = parts[i].item->name;
+    topics[count].topic_id = parts[i].item->topic_id;
+    topics[count].partitions = partitions.subspan(begin, i + 1 - begin);
+    ++count;
+    begin = i + 1;
+  }
+  return topics.first(count);
+}
+
+std::span<wire::FetchResponse::NodeEndpoint> FetchWork::add_leader_hints(std::span<Part> parts) {
+  LeaderEndpoints<wire::FetchResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
+  for (Part& part : parts) {
+    const auto error = static_cast<ErrorCode>(part.answer.error_code);
+    if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) continue;
+    const TopicImage* topic = find_again(part);
+    if (topic == nullptr) continue;
+    const CurrentLeader hint =
+        find_current_leader(*services_, *topic, PartitionIndex(part.item->index), context_->listener());
+    part.answer.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
+    endpoints.add(hint);
+  }
+  return endpoints.told();
+}
+
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::FetchRequest& request) {
+  using MayWait = FetchWork::MayWait;
+  FetchWork work(services, std::move(context), request);
   if (!work.read_request()) return;
-  const bool at_once = asked.max_wait_ms <= 0;
+  const bool at_once = request.max_wait_ms <= 0;
   if (!work.attempt(at_once ? MayWait::for_disk : MayWait::for_records)) FetchWork::wait(std::move(work), at_once);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::fetch

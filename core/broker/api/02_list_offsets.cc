@@ -30,11 +30,11 @@
 #include "core/log/offset_for_time.h"
 #include "core/wire/messages/02_list_offsets.h"
 
-namespace ottla {
+namespace ottla::api::list_offsets {
 namespace {
 
-using Asked = wire::ListOffsetsRequest;
-using Answered = wire::ListOffsetsResponse;
+using Request = wire::ListOffsetsRequest;
+using Response = wire::ListOffsetsResponse;
 
 constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
@@ -62,7 +62,7 @@ bool knows(wire::Version version, int64_t timestamp) {
 
 // One partition whose answer needs a search.
 struct Search {
-  Answered::Partition* answer;
+  Response::Partition* answer;
   LogNumber log;
   std::optional<Timestamp> timestamp;  // nothing: the record with the largest timestamp
   Offset end;                          // a record at or above it counts as not found
@@ -70,8 +70,8 @@ struct Search {
 
 struct Work {
   Services* services;
-  RequestPtr request;
-  Answered response;
+  RequestContextPtr context;
+  Response response;
   std::span<Search> searches;  // those that are left
 };
 
@@ -85,7 +85,7 @@ class WaitingSearch final : public Parked {
     for (Search& search : work_.searches) {
       search.answer->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
     }
-    work_.request->answer(work_.response);
+    work_.context->respond(work_.response);
     return true;
   }
   bool job_ended(const Job& job) override {
@@ -100,11 +100,11 @@ class WaitingSearch final : public Parked {
     return true;
   }
   [[nodiscard]] bool only_reads() const override { return true; }
-  [[nodiscard]] bool abandoned() const override { return !work_.request->open(); }
+  [[nodiscard]] bool abandoned() const override { return !work_.context->open(); }
 
  private:
   void take(const OffsetForTime& search) {
-    Answered::Partition& answer = *work_.searches[0].answer;
+    Response::Partition& answer = *work_.searches[0].answer;
     if (search.error().has_value() || search.damage().has_value()) {
       answer.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
     } else if (search.found().has_value() && search.found()->offset < work_.searches[0].end) {
@@ -139,17 +139,17 @@ void go_on(Work&& work) {
         static_cast<int16_t>(replica == nullptr ? ErrorCode::not_leader_or_follower : ErrorCode::kafka_storage_error);
     work.searches = work.searches.subspan(1);
   }
-  work.request->answer(work.response);
+  work.context->respond(work.response);
 }
 
-void answer_place(Answered::Partition& answer, Offset offset, LeaderEpoch epoch) {
+void answer_place(Response::Partition& answer, Offset offset, LeaderEpoch epoch) {
   answer.offset = offset.value();
   answer.leader_epoch = epoch.value();
 }
 
 // Version 0.
 void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
-                   Answered::Partition& answer) {
+                   Response::Partition& answer) {
   std::vector<std::pair<Offset, int64_t>> places;
   for (size_t i = 0; i < log.segment_count(); ++i) {
     const Segment& segment = log.segment(i);
@@ -171,18 +171,18 @@ void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset 
 
 class Looker {
  public:
-  Looker(const Asked& asked, Request& request) : asked_(asked), request_(request) {}
+  Looker(const Request& request, RequestContext& context) : request_(request), context_(context) {}
 
   // Answers a named place, and returns the search that a time needs.
-  std::optional<Search> look(const Asked::Partition& partition, const Replica& replica, Answered::Partition& answer) {
+  std::optional<Search> look(const Request::Partition& partition, const Replica& replica, Response::Partition& answer) {
     const Log& log = replica.log();
     const int64_t at = partition.timestamp;
     const Offset end = replica.readable_end(isolation());
-    if (request_.version() == 0) {
-      list_segments(log, at, partition.max_num_offsets, end, request_.arena(), answer);
+    if (context_.version() == 0) {
+      list_segments(log, at, partition.max_num_offsets, end, context_.arena(), answer);
       return std::nullopt;
     }
-    if (!knows(request_.version(), at)) return fail(answer, ErrorCode::unsupported_version);
+    if (!knows(context_.version(), at)) return fail(answer, ErrorCode::unsupported_version);
     switch (at) {
       case kEarliest:
       case kEarliestLocal: answer_place(answer, log.log_start(), log.epochs().at(log.log_start())); return std::nullopt;
@@ -191,7 +191,7 @@ class Looker {
       default: break;
     }
     if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
-      return fail(answer, request_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
+      return fail(answer, context_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
                                                                          : ErrorCode::leader_not_available);
     }
     if (at == kLatest) {
@@ -203,70 +203,70 @@ class Looker {
     return search;
   }
 
-  static std::optional<Search> fail(Answered::Partition& answer, ErrorCode error) {
+  static std::optional<Search> fail(Response::Partition& answer, ErrorCode error) {
     answer.error_code = static_cast<int16_t>(error);
     return std::nullopt;
   }
 
  private:
   [[nodiscard]] Isolation isolation() const {
-    if (asked_.replica_id == kDebuggingReplica) return Isolation::log_end;
-    return asked_.isolation_level == 1 ? Isolation::committed : Isolation::uncommitted;
+    if (request_.replica_id == kDebuggingReplica) return Isolation::log_end;
+    return request_.isolation_level == 1 ? Isolation::committed : Isolation::uncommitted;
   }
 
-  const Asked& asked_;
-  Request& request_;
+  const Request& request_;
+  RequestContext& context_;
 };
 
 // Kafka refuses partitions that are named twice.
-bool named_twice(const Asked& asked, const Asked::Topic& topic, const Asked::Partition& partition) {
+bool named_twice(const Request& request, const Request::Topic& topic, const Request::Partition& partition) {
   size_t count = 0;
-  for (const Asked::Topic& one : asked.topics) {
+  for (const Request::Topic& one : request.topics) {
     if (one.name != topic.name) continue;
     count += static_cast<size_t>(std::count_if(
         one.partitions.begin(), one.partitions.end(),
-        [&](const Asked::Partition& other) { return other.partition_index == partition.partition_index; }));
+        [&](const Request::Partition& other) { return other.partition_index == partition.partition_index; }));
   }
   return count > 1;
 }
 
-void list_offsets(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  wire::Arena& arena = request->arena();
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  wire::Arena& arena = context->arena();
   size_t count = 0;
-  for (const Asked::Topic& topic : asked.topics) count += topic.partitions.size();
+  for (const Request::Topic& topic : request.topics) count += topic.partitions.size();
   const std::span<Search> searches(static_cast<Search*>(arena.take(count * sizeof(Search))), count);
   const std::span<LogNumber> waits(static_cast<LogNumber*>(arena.take(count * sizeof(LogNumber))), count);
   size_t search_count = 0;
   size_t wait_count = 0;
-  Looker looker(asked, *request);
-  const Rights rights(services, *request);
+  Looker looker(request, *context);
+  const Rights rights(services, *context);
   const bool check_twice = count <= 1000;  // the time for it grows with the square of the count
 
-  const auto topics = arena.array<Answered::Topic>(asked.topics.size());
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    const Asked::Topic& topic = asked.topics[i];
-    const auto answers = arena.array<Answered::Partition>(topic.partitions.size());
+    const Request::Topic& topic = request.topics[i];
+    const auto answers = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
     topics[i].partitions = answers;
     const auto [may, image] = rights.find_topic(AclOperation::describe, topic.name.view());
     for (size_t j = 0; j < answers.size(); ++j) {
-      const Asked::Partition& partition = topic.partitions[j];
-      Answered::Partition& answer = answers[j];
+      const Request::Partition& partition = topic.partitions[j];
+      Response::Partition& answer = answers[j];
       answer.partition_index = partition.partition_index;
       if (!may) {
         Looker::fail(answer, ErrorCode::topic_authorization_failed);
         continue;
       }
-      if (check_twice && named_twice(asked, topic, partition)) {
+      if (check_twice && named_twice(request, topic, partition)) {
         Looker::fail(answer, ErrorCode::invalid_request);
         continue;
       }
-      const auto find = asked.replica_id == kDebuggingReplica ? access_copy : access_leader;
+      const auto find = request.replica_id == kDebuggingReplica ? access_copy : access_leader;
       const PartitionAccess access =
           find(services, image, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
       if (access.error != ErrorCode::none) {
         Looker::fail(answer, access.error);
-      } else if (asked.replica_id >= 0 || (!access.replica->ready() && last)) {
+      } else if (request.replica_id >= 0 || (!access.replica->ready() && last_attempt)) {
         Looker::fail(answer, ErrorCode::not_leader_or_follower);
       } else if (!access.replica->ready()) {
         waits[wait_count++] = access.number;
@@ -276,18 +276,18 @@ void list_offsets(Services& services, RequestPtr request, const Asked& asked, bo
     }
   }
   if (wait_count > 0) {
-    return wait_until_ready(services, std::move(request), asked, waits.first(wait_count), &list_offsets);
+    return wait_until_ready(services, std::move(context), request, waits.first(wait_count), &try_handle);
   }
   Work work{
-      .services = &services, .request = std::move(request), .response = {}, .searches = searches.first(search_count)};
+      .services = &services, .context = std::move(context), .response = {}, .searches = searches.first(search_count)};
   work.response.topics = topics;
   go_on(std::move(work));
 }
 
 }  // namespace
 
-void handle_list_offsets(Services& services, RequestPtr request, const wire::ListOffsetsRequest& asked) {
-  list_offsets(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::ListOffsetsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::list_offsets

@@ -26,10 +26,10 @@
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/19_create_topics.h"
 
-namespace ottla {
+namespace ottla::api::metadata {
 namespace {
 
-using Asked = wire::MetadataRequest;
+using Request = wire::MetadataRequest;
 using Response = wire::MetadataResponse;
 using Created = wire::CreateTopicsResponse;
 
@@ -38,8 +38,8 @@ constexpr wire::Version kListenerErrorSince = 6;
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
 
-bool asks_for_all(const Asked& asked, wire::Version version) {
-  return asked.topics.is_null() || (version == 0 && asked.topics->empty());
+bool asks_for_all(const Request& request, wire::Version version) {
+  return request.topics.is_null() || (version == 0 && request.topics->empty());
 }
 
 // The names or ids of a request for some topics, each once.
@@ -48,12 +48,12 @@ struct Wanted {
   std::span<Uuid> ids;  // if there are any, names are ignored
   bool nameless = false;
 
-  Wanted(const Asked& asked, wire::Arena& arena) {
-    names = arena.array<wire::String>(asked.topics->size());
-    ids = arena.array<Uuid>(asked.topics->size());
+  Wanted(const Request& request, wire::Arena& arena) {
+    names = arena.array<wire::String>(request.topics->size());
+    ids = arena.array<Uuid>(request.topics->size());
     size_t name_count = 0;
     size_t id_count = 0;
-    for (const Asked::Topic& topic : *asked.topics) {
+    for (const Request::Topic& topic : *request.topics) {
       if (!topic.topic_id.is_zero()) {
         ids[id_count++] = topic.topic_id;
       } else if (topic.name) {
@@ -70,27 +70,27 @@ struct Wanted {
 class MetadataAnswer {
  public:
   // `created`: the controller's answer for the topics that were missing; null if it was not asked.
-  MetadataAnswer(Services& services, Request& request, const Asked& asked, const Created* created)
+  MetadataAnswer(Services& services, RequestContext& context, const Request& request, const Created* created)
       : services_(services),
+        context_(context),
         request_(request),
-        asked_(asked),
         created_(created),
-        view_(ClusterView::of(services, request)),
-        rights_(services, request),
-        arena_(request.arena()) {}
+        view_(ClusterView::of(services, context)),
+        rights_(services, context),
+        arena_(context.arena()) {}
 
   void send() {
     add_brokers();
-    if (asks_for_all(asked_, request_.version())) {
+    if (asks_for_all(request_, context_.version())) {
       add_all();
     } else {
       add_wanted();
     }
     response_.cluster_id = std::string_view(services_.cluster_id);
     response_.controller_id = view_.controller(services_.self).value();
-    if (asked_.include_cluster_authorized_operations)
+    if (request_.include_cluster_authorized_operations)
       response_.cluster_authorized_operations = cluster_operations(rights_);
-    request_.answer(response_);
+    context_.respond(response_);
   }
 
  private:
@@ -118,7 +118,7 @@ class MetadataAnswer {
   }
 
   void add_wanted() {
-    const Wanted wanted(asked_, arena_);
+    const Wanted wanted(request_, arena_);
     if (!wanted.ids.empty()) {
       const auto topics = arena_.array<Response::Topic>(wanted.ids.size());
       for (size_t i = 0; i < topics.size(); ++i) tell(wanted.ids[i], topics[i]);
@@ -180,7 +180,7 @@ class MetadataAnswer {
   }
 
   void tell_operations(std::string_view topic, Response::Topic& told) const {
-    if (asked_.include_topic_authorized_operations)
+    if (request_.include_topic_authorized_operations)
       told.topic_authorized_operations = rights_.operations(ResourceType::topic, topic);
   }
 
@@ -192,9 +192,9 @@ class MetadataAnswer {
     told.offline_replicas = view_.offline_replicas(partition, arena_);
     ErrorCode error = ErrorCode::none;
     if (told.leader_id == kNoBroker.value()) {
-      error = view_.why_no_leader(partition, request_.version() >= kListenerErrorSince);
+      error = view_.why_no_leader(partition, context_.version() >= kListenerErrorSince);
     }
-    if (request_.version() == 0) {
+    if (context_.version() == 0) {
       const size_t known = told.replica_nodes.size() + told.isr_nodes.size();
       told.replica_nodes = view_.reachable(partition.replicas(), arena_);
       told.isr_nodes = view_.reachable(partition.isr(), arena_);
@@ -206,8 +206,8 @@ class MetadataAnswer {
   }
 
   Services& services_;
-  Request& request_;
-  const Asked& asked_;
+  RequestContext& context_;
+  const Request& request_;
   const Created* created_;
   ClusterView view_;
   Rights rights_;
@@ -219,38 +219,38 @@ class MetadataAnswer {
 // dead node's partitions have new leaders.
 class WaitingMetadata final : public Parked {
  public:
-  WaitingMetadata(Services& services, RequestPtr request, const Asked& asked)
-      : services_(services), request_(std::move(request)), asked_(asked) {}
+  WaitingMetadata(Services& services, RequestContextPtr context, const Request& request)
+      : services_(services), context_(std::move(context)), request_(request) {}
 
   bool wake(Wake why, LogNumber) override {
     if (why == Wake::noticed && services_.lost_nodes->await_news(*services_.image, services_.now)) return false;
-    MetadataAnswer(services_, *request_, asked_, nullptr).send();
+    MetadataAnswer(services_, *context_, request_, nullptr).send();
     return true;
   }
 
   bool answered(const ControllerResponse& answer) override {
     Created created;
     const bool readable =
-        answer.error == ErrorCode::none && wire::decode(answer.body, kCreateVersion, request_->arena(), created).ok();
-    MetadataAnswer(services_, *request_, asked_, readable ? &created : nullptr).send();
+        answer.error == ErrorCode::none && wire::decode(answer.body, kCreateVersion, context_->arena(), created).ok();
+    MetadataAnswer(services_, *context_, request_, readable ? &created : nullptr).send();
     return true;
   }
 
  private:
   Services& services_;
-  RequestPtr request_;
-  const Asked& asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const Request& request_;  // in the request's arena
 };
 
 // The request to the controller for the missing topics that may be created. Nothing if there are none.
-std::optional<Bytes> creation_of_missing(const Services& services, Request& request, const Asked& asked) {
-  wire::Arena& arena = request.arena();
-  const Wanted wanted(asked, arena);
+std::optional<Bytes> creation_of_missing(const Services& services, RequestContext& context, const Request& request) {
+  wire::Arena& arena = context.arena();
+  const Wanted wanted(request, arena);
   if (!wanted.ids.empty()) return std::nullopt;
   const auto topics = arena.array<wire::CreateTopicsRequest::Topic>(wanted.names.size());
   size_t count = 0;
   for (const wire::String name : wanted.names) {
-    const FoundTopic found = Rights(services, request).quiet().find_topic(AclOperation::describe, name.view());
+    const FoundTopic found = Rights(services, context).quiet().find_topic(AclOperation::describe, name.view());
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
     if (topic_name_fault(name) || is_internal_topic(name)) continue;
@@ -271,49 +271,49 @@ std::optional<Bytes> creation_of_missing(const Services& services, Request& requ
 }
 
 // Versions 10 and 11 have topic ids in their format, but may not ask by them.
-void refuse(Request& request, const Asked& asked) {
-  const auto topics = request.arena().array<Response::Topic>(asked.topics->size());
+void refuse(RequestContext& context, const Request& request) {
+  const auto topics = context.arena().array<Response::Topic>(request.topics->size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    topics[i].name = (*asked.topics)[i].name.or_empty();
-    topics[i].topic_id = (*asked.topics)[i].topic_id;
+    topics[i].name = (*request.topics)[i].name.or_empty();
+    topics[i].topic_id = (*request.topics)[i].topic_id;
     topics[i].error_code = static_cast<int16_t>(ErrorCode::invalid_request);
   }
   Response response;
   response.topics = topics;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_metadata(Services& services, RequestPtr request, const wire::MetadataRequest& asked) {
-  const bool all = asks_for_all(asked, request->version());
-  if (!all && request->version() < kIdsSince) {
-    for (const Asked::Topic& topic : *asked.topics) {
-      if (topic.name.is_null() || !topic.topic_id.is_zero()) return refuse(*request, asked);
+void handle(Services& services, RequestContextPtr context, const wire::MetadataRequest& request) {
+  const bool all = asks_for_all(request, context->version());
+  if (!all && context->version() < kIdsSince) {
+    for (const Request::Topic& topic : *request.topics) {
+      if (topic.name.is_null() || !topic.topic_id.is_zero()) return refuse(*context, request);
     }
   }
-  if (!all && asked.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
-    if (std::optional<Bytes> body = creation_of_missing(services, *request, asked)) {
+  if (!all && request.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
+    if (std::optional<Bytes> body = creation_of_missing(services, *context, request)) {
       ForwardedRequest creation;
       creation.api_key = wire::CreateTopicsRequest::kApi.key;
       creation.api_version = kCreateVersion;
       creation.body = std::move(*body);
-      creation.principal = request->principal();
-      creation.client_id = request->client_id();
-      creation.client_host = request->client_host();
+      creation.principal = context->principal();
+      creation.client_id = context->client_id();
+      creation.client_host = context->client_host();
       creation.timeout_ms = kCreationWait.ms();
       services.parking->ask_controller({std::move(creation)},
-                                       std::make_unique<WaitingMetadata>(services, std::move(request), asked),
+                                       std::make_unique<WaitingMetadata>(services, std::move(context), request),
                                        services.now + kCreationWait);
       return;
     }
   }
   if (services.lost_nodes->await_news(*services.image, services.now)) {
-    services.parking->park(std::make_unique<WaitingMetadata>(services, std::move(request), asked),
+    services.parking->park(std::make_unique<WaitingMetadata>(services, std::move(context), request),
                            services.now + LostNodes::kUnsureMax, {&kClusterNews, 1});
     return;
   }
-  MetadataAnswer(services, *request, asked, nullptr).send();
+  MetadataAnswer(services, *context, request, nullptr).send();
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::metadata

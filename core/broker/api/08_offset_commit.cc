@@ -4,24 +4,24 @@
 #include "core/broker/api/handlers.h"
 #include "core/group/offsets_answer.h"
 
-namespace ottla {
+namespace ottla::api::offset_commit {
 namespace {
 
-using Asked = wire::OffsetCommitRequest;
+using Request = wire::OffsetCommitRequest;
 using Response = wire::OffsetCommitResponse;
 
-void refuse(Request& request, const Asked& asked, ErrorCode error) {
-  request.answer(make_offset_commit_response<Response>(request.arena(), asked, [&](size_t) { return error; }));
+void refuse(RequestContext& context, const Request& request, ErrorCode error) {
+  context.respond(make_offset_commit_response<Response>(context.arena(), request, [&](size_t) { return error; }));
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request&, GroupReplyPtr reply) {
-  coordinator.commit_offsets(asked, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+  coordinator.commit_offsets(request, std::move(reply));
 }
 
 }  // namespace
 
-void handle_offset_commit(Services& services, RequestPtr request, const wire::OffsetCommitRequest& asked) {
-  OneGroup<Asked>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::OffsetCommitRequest& request) {
+  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::offset_commit

@@ -15,10 +15,10 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/confirmation_wait.h"
 
-namespace ottla {
+namespace ottla::api::offset_fetch {
 namespace {
 
-using Asked = wire::OffsetFetchRequest;
+using Request = wire::OffsetFetchRequest;
 using Response = wire::OffsetFetchResponse;
 
 constexpr wire::Version kManySince = 8;
@@ -26,18 +26,18 @@ constexpr wire::Version kTopErrorSince = 2;
 constexpr wire::Version kIdsSince = 10;
 
 // Early versions have no error for the whole group, so each partition carries it.
-void refuse_partitions(const Asked::Group& asked, ErrorCode error, wire::Arena& arena, Response::Group& told) {
-  if (!asked.topics) return;
-  const auto topics = arena.array<Response::Topic>(asked.topics->size());
+void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& told) {
+  if (!group.topics) return;
+  const auto topics = arena.array<Response::Topic>(group.topics->size());
   for (size_t t = 0; t < topics.size(); ++t) {
-    const auto& indexes = (*asked.topics)[t].partition_indexes;
+    const auto& indexes = (*group.topics)[t].partition_indexes;
     const auto partitions = arena.array<Response::Partition>(indexes.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
       partitions[p].partition_index = indexes[p];
       partitions[p].committed_offset = -1;
       partitions[p].error_code = static_cast<int16_t>(error);
     }
-    topics[t].name = (*asked.topics)[t].name;
+    topics[t].name = (*group.topics)[t].name;
     topics[t].partitions = partitions;
   }
   told.topics = topics;
@@ -75,23 +75,24 @@ void hide_topics(const Rights& rights, bool all, wire::Arena& arena, Response::G
   told.topics = kept.first(count);
 }
 
-std::span<const Asked::Group> groups_of(const Request& request, const Asked& asked, Asked::Group& alone) {
-  if (request.version() >= kManySince) return {asked.groups.begin(), asked.groups.size()};
-  alone.group_id = asked.group_id;
-  alone.topics = asked.topics;
+std::span<const Request::Group> groups_of(const RequestContext& context, const Request& request,
+                                          Request::Group& alone) {
+  if (context.version() >= kManySince) return {request.groups.begin(), request.groups.size()};
+  alone.group_id = request.group_id;
+  alone.topics = request.topics;
   return {&alone, 1};
 }
 
 // `is_unsure`: nobody has confirmed in time that this broker still coordinates the groups.
-void answer(Services& services, RequestPtr request, const Asked& asked, bool is_unsure) {
-  wire::Arena& arena = request->arena();
-  const Rights rights(services, *request);
-  Asked::Group alone;
-  const std::span<const Asked::Group> groups = groups_of(*request, asked, alone);
+void answer(Services& services, RequestContextPtr context, const Request& request, bool is_unsure) {
+  wire::Arena& arena = context->arena();
+  const Rights rights(services, *context);
+  Request::Group alone;
+  const std::span<const Request::Group> groups = groups_of(*context, request, alone);
   const auto told = arena.array<Response::Group>(groups.size());
   size_t count = 0;
   std::set<std::string_view> named;
-  for (const Asked::Group& group : groups) {
+  for (const Request::Group& group : groups) {
     if (!named.insert(group.group_id.view()).second) continue;
     Response::Group& its = told[count++];
     const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
@@ -99,46 +100,47 @@ void answer(Services& services, RequestPtr request, const Asked& asked, bool is_
         access.error == ErrorCode::none && is_unsure ? ErrorCode::coordinator_not_available : access.error;
     its.group_id = group.group_id;
     if (error == ErrorCode::none) {
-      access.coordinator->fetch_offsets(group, asked.require_stable, arena, its);
-      if (request->version() >= kIdsSince && !group.topics) drop_nameless(its, arena);
+      access.coordinator->fetch_offsets(group, request.require_stable, arena, its);
+      if (context->version() >= kIdsSince && !group.topics) drop_nameless(its, arena);
       hide_topics(rights, !group.topics, arena, its);
     } else {
       its.error_code = static_cast<int16_t>(error);
-      if (request->version() < kTopErrorSince) refuse_partitions(group, error, arena, its);
+      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, its);
     }
   }
   Response response;
-  if (request->version() >= kManySince) {
+  if (context->version() >= kManySince) {
     response.groups = told.first(count);
   } else {
     response.topics = told[0].topics;
     response.error_code = told[0].error_code;
   }
-  request->answer(response);
+  context->respond(response);
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  Asked::Group alone;
-  const Rights rights = Rights(services, *request).quiet();
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  Request::Group alone;
+  const Rights rights = Rights(services, *context).quiet();
   std::vector<LeadershipQuestion> questions;
-  for (const Asked::Group& group : groups_of(*request, asked, alone)) {
+  for (const Request::Group& group : groups_of(*context, request, alone)) {
     const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
-    if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
+    if (access.loading && !last_attempt)
+      return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();
     if (question == 0) continue;
     questions.push_back({access.log, replica->leader_epoch(), question});
   }
   answer_when_confirmed(services, std::move(questions), kConfirmationWait, true,
-                        [&services, request = std::move(request), &asked](std::span<const StillLeads> heard) mutable {
-                          answer(services, std::move(request), asked, !all_confirmed(heard));
+                        [&services, context = std::move(context), &request](std::span<const StillLeads> heard) mutable {
+                          answer(services, std::move(context), request, !all_confirmed(heard));
                         });
 }
 
 }  // namespace
 
-void handle_offset_fetch(Services& services, RequestPtr request, const wire::OffsetFetchRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::OffsetFetchRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::offset_fetch

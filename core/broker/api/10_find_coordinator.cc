@@ -8,15 +8,15 @@
 #include <algorithm>
 
 #include "core/broker/api/cluster_view.h"
+#include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/api/handlers.h"
 #include "core/model/topic_name.h"
 
-namespace ottla {
+namespace ottla::api::find_coordinator {
 namespace {
 
-using Asked = wire::FindCoordinatorRequest;
+using Request = wire::FindCoordinatorRequest;
 using Response = wire::FindCoordinatorResponse;
 
 constexpr wire::Version kManyKeysSince = 4;
@@ -39,7 +39,8 @@ ErrorCode judge(const Rights& rights, int8_t key_type, std::string_view key) {
   return ErrorCode::none;
 }
 
-Response::Coordinator find(const Services& services, const Request& request, const Asked& asked, wire::String key) {
+Response::Coordinator find(const Services& services, const RequestContext& context, const Request& request,
+                           wire::String key) {
   Response::Coordinator told;
   told.key = key;
   told.node_id = -1;
@@ -50,14 +51,14 @@ Response::Coordinator find(const Services& services, const Request& request, con
     told.error_message = may_ask ? kNone : error_info(error).meaning;
     return told;
   };
-  const bool known = asked.key_type >= 0 &&
-                     (asked.key_type < kShare || (asked.key_type == kShare && request.version() >= kSharesSince));
+  const bool known = request.key_type >= 0 &&
+                     (request.key_type < kShare || (request.key_type == kShare && context.version() >= kSharesSince));
   if (!known) return refuse(ErrorCode::invalid_request);
-  const ErrorCode error = judge(Rights(services, request), asked.key_type, key.view());
+  const ErrorCode error = judge(Rights(services, context), request.key_type, key.view());
   if (error != ErrorCode::none) return refuse(error);
-  const TopicImage* topic = find_internal_topic(services, topic_of(asked.key_type));
+  const TopicImage* topic = find_internal_topic(services, topic_of(request.key_type));
   if (topic == nullptr) return refuse(ErrorCode::coordinator_not_available);
-  const ClusterView view = ClusterView::of(services, request);
+  const ClusterView view = ClusterView::of(services, context);
   const PartitionImage& partition = *topic->find(coordinating_partition(key.view(), topic->partitions.size()));
   const ListenerImage* endpoint = view.endpoint(partition.leader);
   if (endpoint == nullptr) return refuse(ErrorCode::coordinator_not_available);
@@ -68,46 +69,46 @@ Response::Coordinator find(const Services& services, const Request& request, con
   return told;
 }
 
-void answer(const Services& services, Request& request, const Asked& asked) {
+void answer(const Services& services, RequestContext& context, const Request& request) {
   Response response;
-  if (request.version() < kManyKeysSince) {
-    const Response::Coordinator told = find(services, request, asked, asked.key);
+  if (context.version() < kManyKeysSince) {
+    const Response::Coordinator told = find(services, context, request, request.key);
     response.error_code = told.error_code;
     response.error_message = told.error_message;
     response.node_id = told.node_id;
     response.host = told.host;
     response.port = told.port;
   } else {
-    const auto coordinators = request.arena().array<Response::Coordinator>(asked.coordinator_keys.size());
+    const auto coordinators = context.arena().array<Response::Coordinator>(request.coordinator_keys.size());
     for (size_t i = 0; i < coordinators.size(); ++i) {
-      coordinators[i] = find(services, request, asked, asked.coordinator_keys[i]);
+      coordinators[i] = find(services, context, request, request.coordinator_keys[i]);
     }
     response.coordinators = coordinators;
   }
-  request.answer(response);
+  context.respond(response);
 }
 
 // Whether the client may use any coordinator that it asks for.
-bool may_find_one(const Rights& rights, wire::Version version, const Asked& asked) {
+bool may_find_one(const Rights& rights, wire::Version version, const Request& request) {
   const auto may = [&](const wire::String& key) {
-    return judge(rights, asked.key_type, key.view()) == ErrorCode::none;
+    return judge(rights, request.key_type, key.view()) == ErrorCode::none;
   };
-  return version < kManyKeysSince ? may(asked.key) : std::ranges::any_of(asked.coordinator_keys, may);
+  return version < kManyKeysSince ? may(request.key) : std::ranges::any_of(request.coordinator_keys, may);
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const std::string_view topic = topic_of(asked.key_type);
-  if (!last && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
-      may_find_one(Rights(services, *request), request->version(), asked)) {
-    return make_internal_topic<Asked>(services, topic, std::move(request), asked, &handle);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const std::string_view topic = topic_of(request.key_type);
+  if (!last_attempt && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
+      may_find_one(Rights(services, *context), context->version(), request)) {
+    return make_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
   }
-  answer(services, *request, asked);
+  answer(services, *context, request);
 }
 
 }  // namespace
 
-void handle_find_coordinator(Services& services, RequestPtr request, const wire::FindCoordinatorRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::FindCoordinatorRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::find_coordinator

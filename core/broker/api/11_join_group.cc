@@ -3,29 +3,29 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::join_group {
 namespace {
 
-using Asked = wire::JoinGroupRequest;
+using Request = wire::JoinGroupRequest;
 using Response = wire::JoinGroupResponse;
 
-void refuse(Request& request, const Asked& asked, ErrorCode error) {
+void refuse(RequestContext& context, const Request& request, ErrorCode error) {
   constexpr wire::Version kNullProtocolSince = 7;
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  response.member_id = asked.member_id;
-  if (request.version() >= kNullProtocolSince) response.protocol_name = wire::null;
-  request.answer(response);
+  response.member_id = request.member_id;
+  if (context.version() >= kNullProtocolSince) response.protocol_name = wire::null;
+  context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request& request, GroupReplyPtr reply) {
-  coordinator.join(asked, {request.client_id(), request.client_host()}, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
+  coordinator.join(request, {context.client_id(), context.client_host()}, std::move(reply));
 }
 
 }  // namespace
 
-void handle_join_group(Services& services, RequestPtr request, const wire::JoinGroupRequest& asked) {
-  OneGroup<Asked>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::JoinGroupRequest& request) {
+  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::join_group

@@ -3,26 +3,26 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::heartbeat {
 namespace {
 
-using Asked = wire::HeartbeatRequest;
+using Request = wire::HeartbeatRequest;
 using Response = wire::HeartbeatResponse;
 
-void refuse(Request& request, const Asked&, ErrorCode error) {
+void refuse(RequestContext& context, const Request&, ErrorCode error) {
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  request.answer(response);
+  context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request&, GroupReplyPtr reply) {
-  coordinator.heartbeat(asked, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+  coordinator.heartbeat(request, std::move(reply));
 }
 
 }  // namespace
 
-void handle_heartbeat(Services& services, RequestPtr request, const wire::HeartbeatRequest& asked) {
-  OneGroup<Asked>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::HeartbeatRequest& request) {
+  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::heartbeat

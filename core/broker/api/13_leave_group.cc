@@ -3,26 +3,26 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::leave_group {
 namespace {
 
-using Asked = wire::LeaveGroupRequest;
+using Request = wire::LeaveGroupRequest;
 using Response = wire::LeaveGroupResponse;
 
-void refuse(Request& request, const Asked&, ErrorCode error) {
+void refuse(RequestContext& context, const Request&, ErrorCode error) {
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  request.answer(response);
+  context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request&, GroupReplyPtr reply) {
-  coordinator.leave(asked, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+  coordinator.leave(request, std::move(reply));
 }
 
 }  // namespace
 
-void handle_leave_group(Services& services, RequestPtr request, const wire::LeaveGroupRequest& asked) {
-  OneGroup<Asked>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::LeaveGroupRequest& request) {
+  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::leave_group

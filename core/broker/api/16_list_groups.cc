@@ -7,10 +7,10 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::list_groups {
 namespace {
 
-using Asked = wire::ListGroupsRequest;
+using Request = wire::ListGroupsRequest;
 using Response = wire::ListGroupsResponse;
 
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
@@ -23,15 +23,15 @@ bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
          });
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
   const bool loading =
       std::any_of(coordinators.begin(), coordinators.end(), [](const auto& one) { return one.loading; });
-  if (loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-  wire::Arena& arena = request->arena();
+  if (loading && !last_attempt) return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  wire::Arena& arena = context->arena();
   Response response;
   std::vector<Response::Group> groups;
-  const Rights rights(services, *request);
+  const Rights rights(services, *context);
   const bool sees_all = rights.sees_cluster();
   for (const GroupCoordinators::Access& access : coordinators) {
     if (access.error != ErrorCode::none) {
@@ -39,7 +39,7 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
       continue;
     }
     for (const ListedGroup& group : access.coordinator->list()) {
-      if (!passes(asked.states_filter, group.state) || !passes(asked.types_filter, group.type)) continue;
+      if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
       if (!sees_all && !rights.sees(ResourceType::group, group.id)) continue;
       Response::Group& told = groups.emplace_back();
       told.group_id = arena.copy(group.id);
@@ -49,13 +49,13 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     }
   }
   response.groups = groups;
-  request->answer(response);
+  context->respond(response);
 }
 
 }  // namespace
 
-void handle_list_groups(Services& services, RequestPtr request, const wire::ListGroupsRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::ListGroupsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::list_groups

@@ -6,18 +6,17 @@
 
 #include "core/access/bearer.h"
 #include "core/access/credentials.h"
-#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/services.h"
 
-namespace ottla {
+namespace ottla::api::sasl_handshake {
 namespace {
 
 constexpr wire::Version kHeadersSince = 1;
 
 // The settings allow no mechanism but these.
-std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener& listener,
-                                        std::string_view mechanism) {
+std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener& listener, std::string_view mechanism) {
   const auto find = [&services](ScramMechanism kind, std::string_view user) {
     return find_credential(*services.image, kind, user);
   };
@@ -38,27 +37,27 @@ std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener&
 
 }  // namespace
 
-void handle_sasl_handshake(Services& services, RequestPtr request, const wire::SaslHandshakeRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::SaslHandshakeRequest& request) {
   wire::SaslHandshakeResponse response;
-  SaslAuthenticator* login = request->login();
+  SaslAuthenticator* login = context->login();
   if (login == nullptr || login->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
-    return request->answer(response);
+    return context->respond(response);
   }
-  const std::vector<std::string>& served = services.listener_of(*request).mechanisms;
-  const auto mechanisms = request->arena().array<wire::String>(served.size());
+  const std::vector<std::string>& served = services.listener_of(*context).mechanisms;
+  const auto mechanisms = context->arena().array<wire::String>(served.size());
   std::transform(served.begin(), served.end(), mechanisms.begin(),
                  [](const std::string& name) { return std::string_view(name); });
   response.mechanisms = mechanisms;
-  if (std::ranges::find(served, asked.mechanism.view()) == served.end()) {
+  if (std::ranges::find(served, request.mechanism.view()) == served.end()) {
     response.error_code = static_cast<int16_t>(ErrorCode::unsupported_sasl_mechanism);
-    request->answer(response);
-    return request->end_login(SaslStep::refuse("this listener does not offer the mechanism"));
+    context->respond(response);
+    return context->end_login(SaslStep::refuse("this listener does not offer the mechanism"));
   }
-  login->begin(std::string(asked.mechanism.view()),
-               make_login(services, services.listener_of(*request), asked.mechanism.view()), *services.password_checks,
-               request->version() < kHeadersSince);
-  request->answer(response);
+  login->begin(std::string(request.mechanism.view()),
+               make_login(services, services.listener_of(*context), request.mechanism.view()),
+               *services.password_checks, context->version() < kHeadersSince);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::sasl_handshake

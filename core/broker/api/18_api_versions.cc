@@ -20,7 +20,7 @@
 #include "core/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/wire/messages/72_push_telemetry.h"
 
-namespace ottla {
+namespace ottla::api::api_versions {
 namespace {
 
 using Response = wire::ApiVersionsResponse;
@@ -41,31 +41,31 @@ bool is_declined(int16_t key) {
   return key == wire::GetTelemetrySubscriptionsRequest::kApi.key || key == wire::PushTelemetryRequest::kApi.key;
 }
 
-ErrorCode check(const Services& services, wire::Version version, const wire::ApiVersionsRequest& asked) {
+ErrorCode check(const Services& services, wire::Version version, const wire::ApiVersionsRequest& request) {
   if (version >= 3 &&
-      !(is_software_name(asked.client_software_name) && is_software_name(asked.client_software_version))) {
+      !(is_software_name(request.client_software_name) && is_software_name(request.client_software_version))) {
     return ErrorCode::invalid_request;
   }
-  if (asked.cluster_id.is_null()) return ErrorCode::none;
-  const bool here = asked.cluster_id->view() == services.cluster_id && asked.node_id == services.self.value();
+  if (request.cluster_id.is_null()) return ErrorCode::none;
+  const bool here = request.cluster_id->view() == services.cluster_id && request.node_id == services.self.value();
   return here ? ErrorCode::none : ErrorCode::rebootstrap_required;
 }
 
 }  // namespace
 
-void handle_api_versions(Services& services, RequestPtr request, const wire::ApiVersionsRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::ApiVersionsRequest& request) {
   Response response;
-  const ErrorCode refusal = check(services, request->version(), asked);
+  const ErrorCode refusal = check(services, context->version(), request);
   if (refusal != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal);
-    return request->answer(response);
+    return context->respond(response);
   }
 
-  wire::Arena& arena = request->arena();
+  wire::Arena& arena = context->arena();
   const auto served = served_apis();
   const auto apis = arena.array<Response::ApiVersion>(served.size());
   size_t count = 0;
-  const bool at_controller = services.listener_of(*request).is_controllers;
+  const bool at_controller = services.listener_of(*context).is_controllers;
   for (const ServedApi& row : served) {
     if (!is_declined(row.key) && (!at_controller || is_for_controllers(row.key))) apis[count++] = told(row.api());
   }
@@ -74,7 +74,7 @@ void handle_api_versions(Services& services, RequestPtr request, const wire::Api
   const auto supported = arena.array<Response::SupportedFeature>(std::size(kSupportedFeatures));
   count = 0;
   for (const SupportedFeature& feature : kSupportedFeatures) {
-    if (feature.first == 0 && request->version() < 4) continue;  // older clients take 0 for an error
+    if (feature.first == 0 && context->version() < 4) continue;  // older clients take 0 for an error
     supported[count++] = {feature.name, feature.first, feature.last};
   }
   response.supported_features = supported.first(count);
@@ -86,16 +86,16 @@ void handle_api_versions(Services& services, RequestPtr request, const wire::Api
   });
   response.finalized_features = finalized;
   response.finalized_features_epoch = services.image->end().value() - 1;
-  request->answer(response);
+  context->respond(response);
 }
 
-void handle_unknown_api_versions(Services&, RequestPtr request) {
-  const Response::ApiVersion own[] = {told(*wire::find_api(request->header().api_key))};
-  request->set_answer_version(0);
+void handle_unknown_version(Services&, RequestContextPtr context) {
+  const Response::ApiVersion own[] = {told(*wire::find_api(context->header().api_key))};
+  context->set_answer_version(0);
   Response response;
   response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
   response.api_keys = own;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::api_versions

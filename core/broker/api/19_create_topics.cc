@@ -4,26 +4,26 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::create_topics {
 namespace {
 
-void refuse(Request& request, const wire::CreateTopicsRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::CreateTopicsRequest& request, ErrorCode error, std::string_view why) {
   using Response = wire::CreateTopicsResponse;
-  const auto topics = request.arena().array<Response::Topic>(asked.topics.size());
+  const auto topics = context.arena().array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    topics[i].name = asked.topics[i].name;
+    topics[i].name = request.topics[i].name;
     topics[i].error_code = static_cast<int16_t>(error);
     topics[i].error_message = why;
   }
   Response response;
   response.topics = topics;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_create_topics(Services& services, RequestPtr request, const wire::CreateTopicsRequest& asked) {
-  forward<wire::CreateTopicsRequest, refuse>(services, std::move(request), asked, asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::CreateTopicsRequest& request) {
+  forward<wire::CreateTopicsRequest, refuse>(services, std::move(context), request, request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::create_topics

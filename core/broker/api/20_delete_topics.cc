@@ -5,32 +5,33 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::delete_topics {
 namespace {
 
-void refuse(Request& request, const wire::DeleteTopicsRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::DeleteTopicsRequest& request, ErrorCode error, std::string_view why) {
   using Response = wire::DeleteTopicsResponse;
-  const bool by_topic = request.version() >= 6;
-  const auto topics = request.arena().array<Response::Topic>(by_topic ? asked.topics.size() : asked.topic_names.size());
+  const bool by_topic = context.version() >= 6;
+  const auto topics =
+      context.arena().array<Response::Topic>(by_topic ? request.topics.size() : request.topic_names.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     if (by_topic) {
-      topics[i].name = asked.topics[i].name;
-      topics[i].topic_id = asked.topics[i].topic_id;
+      topics[i].name = request.topics[i].name;
+      topics[i].topic_id = request.topics[i].topic_id;
     } else {
-      topics[i].name = asked.topic_names[i];
+      topics[i].name = request.topic_names[i];
     }
     topics[i].error_code = static_cast<int16_t>(error);
     topics[i].error_message = why;
   }
   Response response;
   response.responses = topics;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_delete_topics(Services& services, RequestPtr request, const wire::DeleteTopicsRequest& asked) {
-  forward<wire::DeleteTopicsRequest, refuse>(services, std::move(request), asked, asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::DeleteTopicsRequest& request) {
+  forward<wire::DeleteTopicsRequest, refuse>(services, std::move(context), request, request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::delete_topics

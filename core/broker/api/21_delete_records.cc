@@ -14,21 +14,21 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/confirmation_wait.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/confirmation_wait.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/21_delete_records.h"
 
-namespace ottla {
+namespace ottla::api::delete_records {
 namespace {
 
-using Asked = wire::DeleteRecordsRequest;
-using Answered = wire::DeleteRecordsResponse;
+using Request = wire::DeleteRecordsRequest;
+using Response = wire::DeleteRecordsResponse;
 
 ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
   if (is_internal_topic(topic.name)) return ErrorCode::invalid_topic_exception;
@@ -39,32 +39,33 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
   return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  wire::Arena& arena = request->arena();
-  const Rights rights(services, *request);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  wire::Arena& arena = context->arena();
+  const Rights rights(services, *context);
   std::vector<LogNumber> waits;
-  for (const Asked::Topic& topic : asked.topics) {
+  for (const Request::Topic& topic : request.topics) {
     const TopicImage* image = rights.quiet().find_topic(AclOperation::remove, topic.name.view()).image;
-    for (const Asked::Partition& partition : topic.partitions) {
+    for (const Request::Partition& partition : topic.partitions) {
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
       if (access.replica != nullptr && !access.replica->ready()) waits.push_back(access.number);
     }
   }
-  if (!waits.empty() && !last) return wait_until_ready(services, std::move(request), asked, waits, &handle);
+  if (!waits.empty() && !last_attempt)
+    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
 
-  Answered answer;
+  Response answer;
   // Followers that confirm a question have heard of the new start, which comes to them with it.
   std::vector<LeadershipQuestion> questions;
-  std::vector<Answered::Partition*> unconfirmed;  // in the request's arena, one for each question
-  const auto topics = arena.array<Answered::Topic>(asked.topics.size());
+  std::vector<Response::Partition*> unconfirmed;  // in the request's arena, one for each question
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    const Asked::Topic& topic = asked.topics[i];
-    const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
+    const Request::Topic& topic = request.topics[i];
+    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
     topics[i].partitions = partitions;
     const auto [may, image] = rights.find_topic(AclOperation::remove, topic.name.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
-      const Asked::Partition& partition = topic.partitions[j];
+      const Request::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
       ErrorCode error = may ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none) {
@@ -82,25 +83,25 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     }
   }
   answer.topics = topics;
-  const Duration timeout = Duration::from_ms(std::max(asked.timeout_ms, 0));
+  const Duration timeout = Duration::from_ms(std::max(request.timeout_ms, 0));
   const ErrorCode unsure =
       timeout > kConfirmationWait ? ErrorCode::not_leader_or_follower : ErrorCode::request_timed_out;
-  const auto finish = [unsure](Answered::Partition& told, StillLeads heard) {
+  const auto finish = [unsure](Response::Partition& told, StillLeads heard) {
     if (heard == StillLeads::yes) return;
     told.error_code = static_cast<int16_t>(heard == StillLeads::no ? ErrorCode::not_leader_or_follower : unsure);
     told.low_watermark = -1;
   };
   answer_when_confirmed(services, std::move(questions), std::min(timeout, kConfirmationWait), false,
-                        [=, request = std::move(request)](std::span<const StillLeads> heard) {
+                        [=, context = std::move(context)](std::span<const StillLeads> heard) {
                           for (size_t i = 0; i < heard.size(); ++i) finish(*unconfirmed[i], heard[i]);
-                          request->answer(answer);
+                          context->respond(answer);
                         });
 }
 
 }  // namespace
 
-void handle_delete_records(Services& services, RequestPtr request, const wire::DeleteRecordsRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::DeleteRecordsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::delete_records

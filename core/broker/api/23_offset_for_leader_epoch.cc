@@ -6,34 +6,34 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/23_offset_for_leader_epoch.h"
 
-namespace ottla {
+namespace ottla::api::offset_for_leader_epoch {
 namespace {
 
-using Asked = wire::OffsetForLeaderEpochRequest;
-using Answered = wire::OffsetForLeaderEpochResponse;
+using Request = wire::OffsetForLeaderEpochRequest;
+using Response = wire::OffsetForLeaderEpochResponse;
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  wire::Arena& arena = request->arena();
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  wire::Arena& arena = context->arena();
   std::vector<LogNumber> waits;
-  const Rights rights(services, *request);
+  const Rights rights(services, *context);
   const bool sees_all = rights.can(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
   const Right right = sees_all ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
-  Answered answer;
-  const auto topics = arena.array<Answered::Topic>(asked.topics.size());
+  Response answer;
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    const Asked::Topic& topic = asked.topics[i];
-    const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
+    const Request::Topic& topic = request.topics[i];
+    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].topic = topic.topic;
     topics[i].partitions = partitions;
     const auto [may, image] = rights.find_topic(right, topic.topic.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
-      const Asked::Partition& partition = topic.partitions[j];
+      const Request::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition),
                                                    LeaderEpoch(partition.current_leader_epoch));
       partitions[j].partition = partition.partition;
@@ -49,16 +49,16 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
       partitions[j].end_offset = end.end_offset.value();
     }
   }
-  if (!waits.empty() && !last) return wait_until_ready(services, std::move(request), asked, waits, &handle);
+  if (!waits.empty() && !last_attempt)
+    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
   answer.topics = topics;
-  request->answer(answer);
+  context->respond(answer);
 }
 
 }  // namespace
 
-void handle_offset_for_leader_epoch(Services& services, RequestPtr request,
-                                    const wire::OffsetForLeaderEpochRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::OffsetForLeaderEpochRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::offset_for_leader_epoch

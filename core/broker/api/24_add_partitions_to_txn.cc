@@ -5,15 +5,15 @@
 
 #include <algorithm>
 
-#include "core/broker/api/transaction_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/transaction_requests.h"
 #include "core/broker/coordinators/transaction_check.h"
 #include "core/model/topic_name.h"
 
-namespace ottla {
+namespace ottla::api::add_partitions_to_txn {
 namespace {
 
-using Asked = wire::AddPartitionsToTxnRequest;
+using Request = wire::AddPartitionsToTxnRequest;
 using Response = wire::AddPartitionsToTxnResponse;
 
 constexpr wire::Version kFencedSince = 2;
@@ -21,45 +21,45 @@ constexpr wire::Version kOfBrokersSince = 4;
 constexpr wire::Version kAbortableSince = 5;
 
 // Old versions carry one transaction, which is returned in the form of the newer ones.
-std::span<const Asked::Transaction> transactions_of(Request& request, const Asked& asked) {
-  if (request.version() >= kOfBrokersSince) return {asked.transactions.begin(), asked.transactions.size()};
-  const auto one = request.arena().array<Asked::Transaction>(1);
-  one[0].transactional_id = asked.v3_and_below_transactional_id;
-  one[0].producer_id = asked.v3_and_below_producer_id;
-  one[0].producer_epoch = asked.v3_and_below_producer_epoch;
-  one[0].topics = asked.v3_and_below_topics;
+std::span<const Request::Transaction> transactions_of(RequestContext& context, const Request& request) {
+  if (context.version() >= kOfBrokersSince) return {request.transactions.begin(), request.transactions.size()};
+  const auto one = context.arena().array<Request::Transaction>(1);
+  one[0].transactional_id = request.v3_and_below_transactional_id;
+  one[0].producer_id = request.v3_and_below_producer_id;
+  one[0].producer_epoch = request.v3_and_below_producer_epoch;
+  one[0].topics = request.v3_and_below_topics;
   return one;
 }
 
 // The answer, shared by the replies for all transactions. It is sent when the last reply is destroyed.
 class Whole {
  public:
-  Whole(RequestPtr request, std::span<const Asked::Transaction> transactions)
-      : request_(std::move(request)),
+  Whole(RequestContextPtr context, std::span<const Request::Transaction> transactions)
+      : context_(std::move(context)),
         results_(arena().array<Response::TransactionResult>(transactions.size())),
         topics_(transactions.size()) {
     for (size_t i = 0; i < results_.size(); ++i) {
       results_[i].transactional_id = transactions[i].transactional_id;
       const auto topics = arena().array<Response::TopicResult>(transactions[i].topics.size());
       for (size_t t = 0; t < topics.size(); ++t) {
-        const auto& asked = transactions[i].topics[t];
-        const auto partitions = arena().array<Response::PartitionResult>(asked.partitions.size());
-        for (size_t p = 0; p < partitions.size(); ++p) partitions[p].partition_index = asked.partitions[p];
-        topics[t].name = asked.name;
+        const auto& topic = transactions[i].topics[t];
+        const auto partitions = arena().array<Response::PartitionResult>(topic.partitions.size());
+        for (size_t p = 0; p < partitions.size(); ++p) partitions[p].partition_index = topic.partitions[p];
+        topics[t].name = topic.name;
         topics[t].results_by_partition = partitions;
-        topics_[i].push_back({asked.name.view(), partitions});
+        topics_[i].push_back({topic.name.view(), partitions});
       }
       results_[i].topic_results = topics;
     }
   }
   ~Whole() {
     Response response;
-    if (request_->version() >= kOfBrokersSince) {
+    if (context_->version() >= kOfBrokersSince) {
       response.results_by_transaction = results_;
     } else {
       response.results_by_topic_v3_and_below = results_[0].topic_results;
     }
-    request_->answer(response);
+    context_->respond(response);
   }
   Whole(const Whole&) = delete;
   Whole& operator=(const Whole&) = delete;
@@ -84,13 +84,13 @@ class Whole {
     std::span<Response::PartitionResult> partitions;
   };
 
-  wire::Arena& arena() { return request_->arena(); }
+  wire::Arena& arena() { return context_->arena(); }
   [[nodiscard]] int16_t wire_error(ErrorCode error) const {
-    const bool newer = error == ErrorCode::transaction_abortable && request_->version() < kAbortableSince;
-    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state : error_for(*request_, error, kFencedSince));
+    const bool newer = error == ErrorCode::transaction_abortable && context_->version() < kAbortableSince;
+    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state : error_for(*context_, error, kFencedSince));
   }
 
-  RequestPtr request_;
+  RequestContextPtr context_;
   std::span<Response::TransactionResult> results_;
   std::vector<std::vector<Topic>> topics_;  // of each transaction
 };
@@ -129,13 +129,13 @@ ErrorCode check(const Rights& rights, const TopicPartition& partition, bool of_b
   return there ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
-void act(Services& services, const Rights& rights, const Asked::Transaction& asked, bool of_broker,
+void act(Services& services, const Rights& rights, const Request::Transaction& transaction, bool of_broker,
          const std::shared_ptr<Whole>& whole, size_t place) {
-  const auto access = rights.find_transaction(right_of(of_broker), asked.transactional_id.view());
+  const auto access = rights.find_transaction(right_of(of_broker), transaction.transactional_id.view());
   if (access.error != ErrorCode::none) return whole->tell_all(place, access.error);
   std::vector<TopicPartition> partitions;
   bool all_there = true;
-  for (const auto& topic : asked.topics) {
+  for (const auto& topic : transaction.topics) {
     for (const int32_t index : topic.partitions) {
       partitions.push_back({std::string(topic.name.view()), PartitionIndex(index)});
       all_there &= check(rights, partitions.back(), of_broker) == ErrorCode::none;
@@ -147,44 +147,45 @@ void act(Services& services, const Rights& rights, const Asked::Transaction& ask
       return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
     });
   }
-  const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
-  if (asked.verify_only) {
+  const ProducerIdAndEpoch producer{ProducerId(transaction.producer_id), ProducerEpoch(transaction.producer_epoch)};
+  if (transaction.verify_only) {
     const auto tell = [whole, place](const TransactionCheckResult& verdict) {
       whole->tell(place, [at = verdict.errors.begin()](const TopicPartition&) mutable { return *at++; });
     };
-    return check_transaction_here(
-        services,
-        {.id = std::string(asked.transactional_id.view()), .producer = producer, .partitions = std::move(partitions)},
-        tell);
+    return check_transaction_here(services,
+                                  {.id = std::string(transaction.transactional_id.view()),
+                                   .producer = producer,
+                                   .partitions = std::move(partitions)},
+                                  tell);
   }
-  access.coordinator->add_partitions(asked.transactional_id.view(), producer, partitions,
+  access.coordinator->add_partitions(transaction.transactional_id.view(), producer, partitions,
                                      of_broker ? kTransactionsV2 : int16_t{0},
                                      std::make_unique<OneAdded>(services, access.log, whole, place));
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const bool of_broker = request->version() >= kOfBrokersSince;
-  const Rights rights(services, *request);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const bool of_broker = context->version() >= kOfBrokersSince;
+  const Rights rights(services, *context);
   // Brokers ask for many transactions at once, and for those of others.
   if (of_broker && !rights.cluster(AclOperation::cluster_action)) {
     wire::AddPartitionsToTxnResponse refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return request->answer(refusal);
+    return context->respond(refusal);
   }
-  const auto transactions = transactions_of(*request, asked);
-  const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Asked::Transaction& one) {
+  const auto transactions = transactions_of(*context, request);
+  const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Request::Transaction& one) {
     return rights.quiet().find_transaction(right_of(of_broker), one.transactional_id.view()).loading;
   });
-  if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
-  const auto whole = std::make_shared<Whole>(std::move(request), transactions);
+  if (loading && !last_attempt)
+    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
+  const auto whole = std::make_shared<Whole>(std::move(context), transactions);
   for (size_t i = 0; i < transactions.size(); ++i) act(services, rights, transactions[i], of_broker, whole, i);
 }
 
 }  // namespace
 
-void handle_add_partitions_to_txn(Services& services, RequestPtr request,
-                                  const wire::AddPartitionsToTxnRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::AddPartitionsToTxnRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::add_partitions_to_txn

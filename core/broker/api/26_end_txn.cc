@@ -4,39 +4,40 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
 
-namespace ottla {
+namespace ottla::api::end_txn {
 namespace {
 
-using Asked = wire::EndTxnRequest;
+using Request = wire::EndTxnRequest;
 
 constexpr wire::Version kFencedSince = 2;
 constexpr wire::Version kV2Since = 5;
 
-void say(Request& request, const Asked&, const TransactionResult& told) {
+void say(RequestContext& context, const Request&, const TransactionResult& told) {
   wire::EndTxnResponse answer;
-  answer.error_code = static_cast<int16_t>(error_for(request, told.error, kFencedSince));
-  if (request.version() >= kV2Since) {
+  answer.error_code = static_cast<int16_t>(error_for(context, told.error, kFencedSince));
+  if (context.version() >= kV2Since) {
     answer.producer_id = told.producer.producer.value();
     answer.producer_epoch = told.producer.epoch.value();
   }
-  request.answer(answer);
+  context.respond(answer);
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const std::string_view id = asked.transactional_id.view();
-  const auto access = find_coordinator<Asked>(services, id, request, asked, &say, &handle, last);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const std::string_view id = request.transactional_id.view();
+  const auto access =
+      find_transaction_coordinator<Request>(services, id, context, request, &say, &try_handle, last_attempt);
   if (access.coordinator == nullptr) return;
-  const int16_t client_version = request->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
-  const ProducerIdAndEpoch producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  const int16_t client_version = context->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
+  const ProducerIdAndEpoch producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->end(
-      id, producer, asked.committed, client_version,
-      std::make_unique<TransactionRequest<Asked>>(services, access.log, std::move(request), asked, &say));
+      id, producer, request.committed, client_version,
+      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &say));
 }
 
 }  // namespace
 
-void handle_end_txn(Services& services, RequestPtr request, const wire::EndTxnRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::EndTxnRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::end_txn

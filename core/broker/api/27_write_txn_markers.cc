@@ -8,55 +8,55 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/coordinators/markers.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/coordinators/markers.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/27_write_txn_markers.h"
 
-namespace ottla {
+namespace ottla::api::write_txn_markers {
 namespace {
 
-using Asked = wire::WriteTxnMarkersRequest;
-using Answered = wire::WriteTxnMarkersResponse;
+using Request = wire::WriteTxnMarkersRequest;
+using Response = wire::WriteTxnMarkersResponse;
 
 struct Writing {
-  RequestPtr request;
-  Answered response;  // in the request's arena
+  RequestContextPtr context;
+  Response response;  // in the request's arena
   size_t left = 1;    // markers that are not done, and one for the handler while it begins them
 
   void one_less() {
-    if (--left == 0) request->answer(response);
+    if (--left == 0) context->respond(response);
   }
 };
 
-Markers::Marker marker_of(const Asked::Marker& asked) {
-  return {.end = {.type = asked.transaction_result ? ControlRecordType::commit : ControlRecordType::abort,
-                  .marker = {.coordinator_epoch = asked.coordinator_epoch},
-                  .producer_id = ProducerId(asked.producer_id),
-                  .producer_epoch = ProducerEpoch(asked.producer_epoch),
+Markers::Marker marker_of(const Request::Marker& marker) {
+  return {.end = {.type = marker.transaction_result ? ControlRecordType::commit : ControlRecordType::abort,
+                  .marker = {.coordinator_epoch = marker.coordinator_epoch},
+                  .producer_id = ProducerId(marker.producer_id),
+                  .producer_epoch = ProducerEpoch(marker.producer_epoch),
                   .timestamp = Timestamp()},
-          .transaction_version = asked.transaction_version};
+          .transaction_version = marker.transaction_version};
 }
 
 }  // namespace
 
-void handle_write_txn_markers(Services& services, RequestPtr request, const wire::WriteTxnMarkersRequest& asked) {
-  wire::Arena& arena = request->arena();
-  const Rights rights(services, *request);
+void handle(Services& services, RequestContextPtr context, const wire::WriteTxnMarkersRequest& request) {
+  wire::Arena& arena = context->arena();
+  const Rights rights(services, *context);
   const bool may = rights.can(AclOperation::alter, ResourceType::cluster, kClusterResourceName) ||
                    rights.cluster(AclOperation::cluster_action);
   const auto writing = std::make_shared<Writing>();
-  writing->request = std::move(request);
-  const auto markers = arena.array<Answered::Marker>(asked.markers.size());
+  writing->context = std::move(context);
+  const auto markers = arena.array<Response::Marker>(request.markers.size());
   writing->response.markers = markers;
   for (size_t i = 0; i < markers.size(); ++i) {
-    const Asked::Marker& one = asked.markers[i];
-    const auto topics = arena.array<Answered::Topic>(one.topics.size());
+    const Request::Marker& one = request.markers[i];
+    const auto topics = arena.array<Response::Topic>(one.topics.size());
     markers[i].producer_id = one.producer_id;
     markers[i].topics = topics;
     for (size_t j = 0; j < topics.size(); ++j) {
       const auto& indexes = one.topics[j].partition_indexes;
-      const auto partitions = arena.array<Answered::Partition>(indexes.size());
+      const auto partitions = arena.array<Response::Partition>(indexes.size());
       topics[j].name = one.topics[j].name;
       topics[j].partitions = partitions;
       for (size_t k = 0; k < partitions.size(); ++k) {
@@ -81,4 +81,4 @@ void handle_write_txn_markers(Services& services, RequestPtr request, const wire
   writing->one_less();
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::write_txn_markers

@@ -17,83 +17,85 @@
 #include "core/model/topic_name.h"
 #include "core/wire/messages/28_txn_offset_commit.h"
 
-namespace ottla {
+namespace ottla::api::txn_offset_commit {
 namespace {
 
-using Asked = wire::TxnOffsetCommitRequest;
+using Request = wire::TxnOffsetCommitRequest;
 using Response = wire::TxnOffsetCommitResponse;
 
 constexpr wire::Version kAbortableSince = 4;
 constexpr wire::Version kAddsSince = 5;
 
-void refuse(Request& request, const Asked& asked, ErrorCode error) {
-  request.answer(make_offset_commit_response<Response>(request.arena(), asked, [&](size_t) { return error; }));
+void refuse(RequestContext& context, const Request& request, ErrorCode error) {
+  context.respond(make_offset_commit_response<Response>(context.arena(), request, [&](size_t) { return error; }));
 }
 
-ProducerIdAndEpoch producer_of(const Asked& asked) {
-  return {ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+ProducerIdAndEpoch producer_of(const Request& request) {
+  return {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
 }
 
 // The transaction's coordinator has agreed. Meanwhile the group's coordinator may have moved, and the transaction may
 // have ended.
-void commit(Services& services, RequestPtr request, const Asked& asked, VerificationGuard guard, bool checked) {
-  const auto access = Rights(services, *request).find_group(AclOperation::read, asked.group_id.view());
-  if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
+void commit(Services& services, RequestContextPtr context, const Request& request, VerificationGuard guard,
+            bool checked) {
+  const auto access = Rights(services, *context).find_group(AclOperation::read, request.group_id.view());
+  if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
   const ProducerState& producers = services.replicas->find(access.log)->log().producers();
-  const ProducerIdAndEpoch producer = producer_of(asked);
+  const ProducerIdAndEpoch producer = producer_of(request);
   const auto may = producers.check_verified(producer.producer, producer.epoch, guard);
   if (!may.ok() && (checked || may.error() != LogError::invalid_transaction)) {
-    return refuse(*request, asked, error_code(may.error()));
+    return refuse(*context, request, error_code(may.error()));
   }
-  auto reply = std::make_unique<RequestReply<Asked>>(services, std::move(request), asked, refuse);
-  access.coordinator->commit_offsets(asked, std::move(reply));
+  auto reply = std::make_unique<RequestReply<Request>>(services, std::move(context), request, refuse);
+  access.coordinator->commit_offsets(request, std::move(reply));
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const ProducerIdAndEpoch producer = producer_of(asked);
-  const Rights rights(services, *request);
-  if (!rights.transactional_id(AclOperation::write, asked.transactional_id.view()))
-    return refuse(*request, asked, ErrorCode::transactional_id_authorization_failed);
-  if (!rights.group(AclOperation::read, asked.group_id.view()))
-    return refuse(*request, asked, ErrorCode::group_authorization_failed);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const ProducerIdAndEpoch producer = producer_of(request);
+  const Rights rights(services, *context);
+  if (!rights.transactional_id(AclOperation::write, request.transactional_id.view()))
+    return refuse(*context, request, ErrorCode::transactional_id_authorization_failed);
+  if (!rights.group(AclOperation::read, request.group_id.view()))
+    return refuse(*context, request, ErrorCode::group_authorization_failed);
   // A request that may store nothing must not begin a transaction.
-  const auto may_read = [&](const Asked::Topic& topic) { return may_use_offsets(rights, AclOperation::read, topic); };
-  if (!asked.topics.empty() && std::ranges::none_of(asked.topics, may_read))
-    return refuse(*request, asked, ErrorCode::topic_authorization_failed);
-  if (producer.producer < ProducerId(0)) return refuse(*request, asked, ErrorCode::invalid_producer_id_mapping);
-  if (producer.epoch < ProducerEpoch(0)) return refuse(*request, asked, ErrorCode::invalid_producer_epoch);
-  const GroupCoordinators::Access access = rights.find_group(AclOperation::read, asked.group_id.view());
-  if (access.loading && !last) return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-  if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
+  const auto may_read = [&](const Request::Topic& topic) { return may_use_offsets(rights, AclOperation::read, topic); };
+  if (!request.topics.empty() && std::ranges::none_of(request.topics, may_read))
+    return refuse(*context, request, ErrorCode::topic_authorization_failed);
+  if (producer.producer < ProducerId(0)) return refuse(*context, request, ErrorCode::invalid_producer_id_mapping);
+  if (producer.epoch < ProducerEpoch(0)) return refuse(*context, request, ErrorCode::invalid_producer_epoch);
+  const GroupCoordinators::Access access = rights.find_group(AclOperation::read, request.group_id.view());
+  if (access.loading && !last_attempt)
+    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
 
-  const wire::Version version = request->version();
+  const wire::Version version = context->version();
   const bool checked =
       version >= kAddsSince || services.settings->get(settings::kTransactionPartitionVerificationEnable);
-  if (!checked) return commit(services, std::move(request), asked, VerificationGuard(0), false);
+  if (!checked) return commit(services, std::move(context), request, VerificationGuard(0), false);
   Log& log = services.replicas->find(access.log)->log();
   const VerificationGuard guard = log.start_verification(producer.producer, producer.epoch);
   // No guard: the coordinator has agreed before, or the partition knows a newer epoch of the producer.
-  if (guard == VerificationGuard(0)) return commit(services, std::move(request), asked, guard, true);
+  if (guard == VerificationGuard(0)) return commit(services, std::move(context), request, guard, true);
 
-  const auto kept = std::make_shared<RequestPtr>(std::move(request));
-  const auto told = [&services, &asked, kept, guard, number = access.log](const TransactionCheckResult& verdict) {
+  const auto kept = std::make_shared<RequestContextPtr>(std::move(context));
+  const auto told = [&services, &request, kept, guard, number = access.log](const TransactionCheckResult& verdict) {
     Replica* replica = services.replicas->find(number);
     const ErrorCode error = replica == nullptr
                                 ? verdict.errors[0]
-                                : worth_of(verdict, 0, replica->log().producers(), ProducerId(asked.producer_id));
+                                : worth_of(verdict, 0, replica->log().producers(), ProducerId(request.producer_id));
     if (error == ErrorCode::none) {
       // The marker of the previous transaction may have ended the guard (see ProduceWork::take_checks).
       const bool anew = replica != nullptr && (*kept)->version() >= kAddsSince;
-      const ProducerIdAndEpoch of = producer_of(asked);
+      const ProducerIdAndEpoch of = producer_of(request);
       const VerificationGuard now = anew ? replica->log().start_verification(of.producer, of.epoch) : guard;
-      return commit(services, std::move(*kept), asked, now, true);
+      return commit(services, std::move(*kept), request, now, true);
     }
-    if (replica != nullptr) replica->log().drop_verification(ProducerId(asked.producer_id), guard);
+    if (replica != nullptr) replica->log().drop_verification(ProducerId(request.producer_id), guard);
     const bool abortable = (*kept)->version() >= kAbortableSince;
-    refuse(**kept, asked, told_to_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
+    refuse(**kept, request, told_to_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
   };
   check_transaction(services,
-                    {.id = std::string(asked.transactional_id.view()),
+                    {.id = std::string(request.transactional_id.view()),
                      .producer = producer,
                      .adds = version >= kAddsSince,
                      .partitions = {{std::string(kOffsetsTopic), access.partition}}},
@@ -102,8 +104,8 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
 
 }  // namespace
 
-void handle_txn_offset_commit(Services& services, RequestPtr request, const wire::TxnOffsetCommitRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::TxnOffsetCommitRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::txn_offset_commit

@@ -9,16 +9,16 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 
-namespace ottla {
+namespace ottla::api::describe_acls {
 
-void handle_describe_acls(Services& services, RequestPtr request, const wire::DescribeAclsRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::DescribeAclsRequest& request) {
   using Response = wire::DescribeAclsResponse;
   if (services.rules == nullptr)
-    return refuse_whole<Response>(*request, asked, ErrorCode::security_disabled, kNoAuthorizer);
-  if (!Rights(services, *request).cluster(AclOperation::describe))
-    return refuse_whole<Response>(*request, asked, ErrorCode::cluster_authorization_failed, {});
-  wire::Arena& arena = request->arena();
-  const StandardAclFilter filter = read_filter(asked);
+    return refuse_whole<Response>(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+  if (!Rights(services, *context).cluster(AclOperation::describe))
+    return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  wire::Arena& arena = context->arena();
+  const StandardAclFilter filter = read_filter(request);
   std::map<ResourcePattern, std::vector<Response::Acl>> found;
   for (const StandardAcl& rule : read_acls(*services.image)) {
     if (!filter.matches(rule)) continue;
@@ -36,7 +36,7 @@ void handle_describe_acls(Services& services, RequestPtr request, const wire::De
   Response response;
   response.error_message = wire::null;
   response.resources = resources;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_acls

@@ -5,26 +5,26 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::create_acls {
 namespace {
 
-void refuse(Request& request, const wire::CreateAclsRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::CreateAclsRequest& request, ErrorCode error, std::string_view why) {
   using Response = wire::CreateAclsResponse;
-  const auto results = request.arena().array<Response::CreationResult>(asked.creations.size());
+  const auto results = context.arena().array<Response::CreationResult>(request.creations.size());
   for (Response::CreationResult& result : results) {
     result.error_code = static_cast<int16_t>(error);
     result.error_message = why;
   }
   Response response;
   response.results = results;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_create_acls(Services& services, RequestPtr request, const wire::CreateAclsRequest& asked) {
-  if (services.rules == nullptr) return refuse(*request, asked, ErrorCode::security_disabled, kNoAuthorizer);
-  forward<wire::CreateAclsRequest, refuse>(services, std::move(request), asked, kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::CreateAclsRequest& request) {
+  if (services.rules == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+  forward<wire::CreateAclsRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::create_acls

@@ -4,26 +4,26 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::delete_acls {
 namespace {
 
-void refuse(Request& request, const wire::DeleteAclsRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::DeleteAclsRequest& request, ErrorCode error, std::string_view why) {
   using Response = wire::DeleteAclsResponse;
-  const auto results = request.arena().array<Response::FilterResult>(asked.filters.size());
+  const auto results = context.arena().array<Response::FilterResult>(request.filters.size());
   for (Response::FilterResult& result : results) {
     result.error_code = static_cast<int16_t>(error);
     result.error_message = why;
   }
   Response response;
   response.filter_results = results;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_delete_acls(Services& services, RequestPtr request, const wire::DeleteAclsRequest& asked) {
-  if (services.rules == nullptr) return refuse(*request, asked, ErrorCode::security_disabled, kNoAuthorizer);
-  forward<wire::DeleteAclsRequest, refuse>(services, std::move(request), asked, kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::DeleteAclsRequest& request) {
+  if (services.rules == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+  forward<wire::DeleteAclsRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::delete_acls

@@ -17,10 +17,10 @@
 #include "core/model/topic_name.h"
 #include "core/wire/messages/32_describe_configs.h"
 
-namespace ottla {
+namespace ottla::api::describe_configs {
 namespace {
 
-using Asked = wire::DescribeConfigsRequest;
+using Request = wire::DescribeConfigsRequest;
 using Response = wire::DescribeConfigsResponse;
 
 enum : int8_t { kTopic = 2, kBroker = 4, kBrokerLogger = 8, kClientMetrics = 16, kGroup = 32 };
@@ -28,7 +28,7 @@ enum : int8_t { kTopic = 2, kBroker = 4, kBrokerLogger = 8, kClientMetrics = 16,
 struct ResourceKey {
   int8_t type = 0;
   wire::String name;
-  const Asked::Resource* asked = nullptr;
+  const Request::Resource* request = nullptr;
 
   friend bool operator==(const ResourceKey& a, const ResourceKey& b) { return a.type == b.type && a.name == b.name; }
   friend auto operator<=>(const ResourceKey& a, const ResourceKey& b) {
@@ -39,10 +39,10 @@ struct ResourceKey {
 // Describes one resource.
 class Describer {
  public:
-  Describer(Services& services, Request& request, const Asked& asked)
-      : services_(services), rights_(services, request), arena_(request.arena()), asked_(asked) {}
+  Describer(Services& services, RequestContext& context, const Request& request)
+      : services_(services), rights_(services, context), arena_(context.arena()), request_(request) {}
 
-  void describe(const Asked::Resource& resource, Response::Resource& told) {
+  void describe(const Request::Resource& resource, Response::Resource& told) {
     told.resource_type = resource.resource_type;
     told.resource_name = resource.resource_name;
     told.error_message = wire::null;
@@ -64,7 +64,7 @@ class Describer {
   }
 
  private:
-  [[nodiscard]] ErrorCode why_hidden(const Asked::Resource& resource) const {
+  [[nodiscard]] ErrorCode why_hidden(const Request::Resource& resource) const {
     constexpr AclOperation kDescribe = AclOperation::describe_configs;
     const std::string_view name = resource.resource_name.view();
     switch (resource.resource_type) {
@@ -77,7 +77,7 @@ class Describer {
   // The settings that were asked for, by their place in the table.
   class Filter {
    public:
-    Filter(const Asked::Resource& resource, SettingScope scope, wire::Arena& arena) : scope_(scope) {
+    Filter(const Request::Resource& resource, SettingScope scope, wire::Arena& arena) : scope_(scope) {
       if (resource.configuration_keys.or_empty().empty()) return;
       wanted_ = arena.array<bool>(all_settings().size());
       for (const wire::String key : *resource.configuration_keys) {
@@ -94,7 +94,7 @@ class Describer {
     std::span<bool> wanted_;
   };
 
-  void describe_topic(const Asked::Resource& resource, Response::Resource& told) {
+  void describe_topic(const Request::Resource& resource, Response::Resource& told) {
     if (const auto fault = topic_name_fault(resource.resource_name)) {
       return refuse(told, ErrorCode::invalid_topic_exception, join("The topic name ", topic_name_fault_text(*fault)));
     }
@@ -103,7 +103,7 @@ class Describer {
     tell_all(services_.topic_settings(*topic), SettingScope::topic, resource, told);
   }
 
-  void describe_broker(const Asked::Resource& resource, Response::Resource& told) {
+  void describe_broker(const Request::Resource& resource, Response::Resource& told) {
     const std::string_view name = resource.resource_name;
     if (name.empty()) return tell_set(ConfigResource::Type::broker, SettingOrigin::all_brokers, resource, told);
     int32_t id = 0;
@@ -118,7 +118,7 @@ class Describer {
     tell_all(*services_.settings, SettingScope::node, resource, told);
   }
 
-  void describe_group(const Asked::Resource& resource, Response::Resource& told) {
+  void describe_group(const Request::Resource& resource, Response::Resource& told) {
     if (resource.resource_name.empty()) return refuse(told, ErrorCode::invalid_request, "The group has no name.");
     SettingValues values(SettingScope::group, services_.settings->profile(), services_.settings);
     if (const ConfigMap* set = services_.image->configs(ConfigResource::Type::group, resource.resource_name)) {
@@ -128,13 +128,13 @@ class Describer {
     tell_all(values, SettingScope::group, resource, told);
   }
 
-  void describe_client_metrics(const Asked::Resource& resource, Response::Resource& told) {
+  void describe_client_metrics(const Request::Resource& resource, Response::Resource& told) {
     if (resource.resource_name.empty())
       return refuse(told, ErrorCode::invalid_request, "The subscription has no name.");
     tell_set(ConfigResource::Type::client_metrics, SettingOrigin::client_metrics, resource, told);
   }
 
-  void tell_all(const SettingValues& values, SettingScope scope, const Asked::Resource& resource,
+  void tell_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
                 Response::Resource& told) {
     const Filter filter(resource, scope, arena_);
     size_t count = 0;
@@ -148,7 +148,7 @@ class Describer {
       Response::Config& config = configs[count++];
       tell(setting, description.value, description.origin, config);
       config.read_only = description.read_only;
-      if (!asked_.include_synonyms) continue;
+      if (!request_.include_synonyms) continue;
       const std::vector<SettingSynonym> found = values.synonyms(setting);
       const auto synonyms = arena_.array<Response::Synonym>(found.size());
       for (size_t i = 0; i < synonyms.size(); ++i) {
@@ -161,7 +161,7 @@ class Describer {
   }
 
   // Lists only the values that were set for the resource itself.
-  void tell_set(ConfigResource::Type type, SettingOrigin origin, const Asked::Resource& resource,
+  void tell_set(ConfigResource::Type type, SettingOrigin origin, const Request::Resource& resource,
                 Response::Resource& told) {
     const ConfigMap* set = services_.image->configs(type, resource.resource_name);
     if (set == nullptr) return;
@@ -174,7 +174,7 @@ class Describer {
       if (setting == nullptr || !filter.takes(*setting)) continue;
       Response::Config& config = configs[count++];
       tell(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), origin, config);
-      if (!asked_.include_synonyms) continue;
+      if (!request_.include_synonyms) continue;
       config.synonyms = arena_.array<Response::Synonym>(1);
       const_cast<Response::Synonym&>(config.synonyms[0]) = {config.name, config.value, config.config_source};
     }
@@ -190,7 +190,7 @@ class Describer {
     config.is_sensitive = setting.is_sensitive();
     config.config_type = static_cast<int8_t>(setting.type);
     config.documentation = wire::null;
-    if (asked_.include_documentation) {
+    if (request_.include_documentation) {
       config.documentation = setting.support_reason.empty() ? wire::String(setting.meaning)
                                                             : join(setting.meaning, " Here: ", setting.support_reason);
     }
@@ -207,25 +207,25 @@ class Describer {
   Services& services_;
   Rights rights_;
   wire::Arena& arena_;
-  const Asked& asked_;
+  const Request& request_;
 };
 
 }  // namespace
 
-void handle_describe_configs(Services& services, RequestPtr request, const wire::DescribeConfigsRequest& asked) {
-  wire::Arena& arena = request->arena();
-  std::span<ResourceKey> resources = arena.array<ResourceKey>(asked.resources.size());
+void handle(Services& services, RequestContextPtr context, const wire::DescribeConfigsRequest& request) {
+  wire::Arena& arena = context->arena();
+  std::span<ResourceKey> resources = arena.array<ResourceKey>(request.resources.size());
   for (size_t i = 0; i < resources.size(); ++i) {
-    const Asked::Resource& resource = asked.resources[i];
+    const Request::Resource& resource = request.resources[i];
     resources[i] = {resource.resource_type, resource.resource_name, &resource};
   }
   resources = each_once(resources, arena);
 
   const auto results = arena.array<Response::Resource>(resources.size());
-  Describer describer(services, *request, asked);
+  Describer describer(services, *context, request);
   for (size_t i = 0; i < resources.size(); ++i) {
     if (i < limits::kConfigResourcesDescribedMax) {
-      describer.describe(*resources[i].asked, results[i]);
+      describer.describe(*resources[i].request, results[i]);
     } else {
       results[i].resource_type = resources[i].type;
       results[i].resource_name = resources[i].name;
@@ -234,7 +234,7 @@ void handle_describe_configs(Services& services, RequestPtr request, const wire:
   }
   Response response;
   response.results = results;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_configs

@@ -13,20 +13,20 @@
 #include "core/replica/replica_manager.h"
 #include "core/wire/messages/35_describe_log_dirs.h"
 
-namespace ottla {
+namespace ottla::api::describe_log_dirs {
 namespace {
 
-using Asked = wire::DescribeLogDirsRequest;
+using Request = wire::DescribeLogDirsRequest;
 using Response = wire::DescribeLogDirsResponse;
 
 // The partitions that were asked for, sorted, so that one is found quickly among many.
 class Wanted {
  public:
-  Wanted(const Asked& asked, wire::Arena& arena) : all_(asked.topics.is_null()) {
+  Wanted(const Request& request, wire::Arena& arena) : all_(request.topics.is_null()) {
     if (all_) return;
-    topics_ = arena.array<Topic>(asked.topics->size());
+    topics_ = arena.array<Topic>(request.topics->size());
     for (size_t i = 0; i < topics_.size(); ++i) {
-      const Asked::Topic& topic = (*asked.topics)[i];
+      const Request::Topic& topic = (*request.topics)[i];
       topics_[i].name = topic.topic;
       topics_[i].partitions = arena.array<int32_t>(topic.partitions.size());
       std::copy(topic.partitions.begin(), topic.partitions.end(), topics_[i].partitions.begin());
@@ -40,8 +40,8 @@ class Wanted {
     auto topic = std::lower_bound(topics_.begin(), topics_.end(), wire::String(partition.topic),
                                   [](const Topic& a, wire::String name) { return a.name < name; });
     for (; topic != topics_.end() && topic->name.view() == partition.topic; ++topic) {
-      const auto& asked = topic->partitions;
-      if (std::binary_search(asked.begin(), asked.end(), partition.partition.value())) return true;
+      const auto& indexes = topic->partitions;
+      if (std::binary_search(indexes.begin(), indexes.end(), partition.partition.value())) return true;
     }
     return false;
   }
@@ -78,14 +78,14 @@ wire::Array<Response::Topic> topics_in(LogDirectory& directory, const Wanted& wa
 
 }  // namespace
 
-void handle_describe_log_dirs(Services& services, RequestPtr request, const wire::DescribeLogDirsRequest& asked) {
-  if (!Rights(services, *request).cluster(AclOperation::describe)) {
+void handle(Services& services, RequestContextPtr context, const wire::DescribeLogDirsRequest& request) {
+  if (!Rights(services, *context).cluster(AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return request->answer(refusal);
+    return context->respond(refusal);
   }
-  wire::Arena& arena = request->arena();
-  const Wanted wanted(asked, arena);
+  wire::Arena& arena = context->arena();
+  const Wanted wanted(request, arena);
   const auto directories = services.replicas->directories();
   const auto results = arena.array<Response::LogDir>(directories.size());
   for (size_t i = 0; i < results.size(); ++i) {
@@ -102,7 +102,7 @@ void handle_describe_log_dirs(Services& services, RequestPtr request, const wire
   }
   Response response;
   response.results = results;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_log_dirs

@@ -5,14 +5,14 @@
 #include <string>
 
 #include "core/access/bearer.h"
-#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/connection/request_context.h"
 
-namespace ottla {
+namespace ottla::api::sasl_authenticate {
 namespace {
 
-void tell_login_step(Request& request, const std::string& mechanism, const SaslStep& step) {
+void tell_login_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
   wire::SaslAuthenticateResponse response;
   const std::string refused =
       "The login with " + mechanism + " failed: " +
@@ -24,24 +24,24 @@ void tell_login_step(Request& request, const std::string& mechanism, const SaslS
     response.error_message = wire::null;
     response.auth_bytes = wire::Bytes(BytesView::of(step.answer));
   }
-  request.answer(response);
-  if (step.outcome != SaslStep::Outcome::goes_on) request.end_login(step);
+  context.respond(response);
+  if (step.outcome != SaslStep::Outcome::goes_on) context.end_login(step);
 }
 
 }  // namespace
 
-void handle_sasl_authenticate(Services&, RequestPtr request, const wire::SaslAuthenticateRequest& asked) {
+void handle(Services&, RequestContextPtr context, const wire::SaslAuthenticateRequest& request) {
   wire::SaslAuthenticateResponse response;
-  SaslAuthenticator* login = request->login();
+  SaslAuthenticator* login = context->login();
   if (login == nullptr || !login->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     response.error_message = login == nullptr ? "This listener does not ask for authentication."
                                               : "SaslHandshake has to name the mechanism first.";
-    return request->answer(response);
+    return context->respond(response);
   }
-  login->take(asked.auth_bytes.view().text(),
-              [mechanism = login->mechanism(), kept = std::make_shared<RequestPtr>(std::move(request))](
+  login->take(request.auth_bytes.view().text(),
+              [mechanism = login->mechanism(), kept = std::make_shared<RequestContextPtr>(std::move(context))](
                   const SaslStep& step) { tell_login_step(**kept, mechanism, step); });
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::sasl_authenticate

@@ -3,26 +3,27 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::create_partitions {
 namespace {
 
-void refuse(Request& request, const wire::CreatePartitionsRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::CreatePartitionsRequest& request, ErrorCode error,
+            std::string_view why) {
   using Response = wire::CreatePartitionsResponse;
-  const auto results = request.arena().array<Response::Topic>(asked.topics.size());
+  const auto results = context.arena().array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < results.size(); ++i) {
-    results[i].name = asked.topics[i].name;
+    results[i].name = request.topics[i].name;
     results[i].error_code = static_cast<int16_t>(error);
     results[i].error_message = why;
   }
   Response response;
   response.results = results;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_create_partitions(Services& services, RequestPtr request, const wire::CreatePartitionsRequest& asked) {
-  forward<wire::CreatePartitionsRequest, refuse>(services, std::move(request), asked, asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::CreatePartitionsRequest& request) {
+  forward<wire::CreatePartitionsRequest, refuse>(services, std::move(context), request, request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::create_partitions

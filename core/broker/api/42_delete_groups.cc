@@ -4,23 +4,23 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::delete_groups {
 namespace {
 
-using Asked = wire::DeleteGroupsRequest;
+using Request = wire::DeleteGroupsRequest;
 using Response = wire::DeleteGroupsResponse;
 
 // The answer, shared by the replies for all groups. It is sent when the last reply is destroyed.
 class Deletion {
  public:
-  explicit Deletion(RequestPtr request, const Asked& asked)
-      : request_(std::move(request)), groups_(request_->arena().array<Response::Group>(asked.groups_names.size())) {
-    for (size_t i = 0; i < groups_.size(); ++i) groups_[i].group_id = asked.groups_names[i];
+  explicit Deletion(RequestContextPtr context, const Request& request)
+      : context_(std::move(context)), groups_(context_->arena().array<Response::Group>(request.groups_names.size())) {
+    for (size_t i = 0; i < groups_.size(); ++i) groups_[i].group_id = request.groups_names[i];
   }
   ~Deletion() {
     Response response;
     response.results = groups_;
-    request_->answer(response);
+    context_->respond(response);
   }
   Deletion(const Deletion&) = delete;
   Deletion& operator=(const Deletion&) = delete;
@@ -28,7 +28,7 @@ class Deletion {
   void failed(size_t group, ErrorCode error) { groups_[group].error_code = static_cast<int16_t>(error); }
 
  private:
-  RequestPtr request_;
+  RequestContextPtr context_;
   std::span<Response::Group> groups_;
 };
 
@@ -43,17 +43,17 @@ class OneDeleted final : public Reply {
   size_t group_;
 };
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const Rights rights(services, *request);
-  if (!last && is_any_loading(rights, AclOperation::remove, asked.groups_names))
-    return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-  const auto whole = std::make_shared<Deletion>(std::move(request), asked);
-  for (size_t i = 0; i < asked.groups_names.size(); ++i) {
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::remove, asked.groups_names[i].view());
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const Rights rights(services, *context);
+  if (!last_attempt && is_any_loading(rights, AclOperation::remove, request.groups_names))
+    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  const auto whole = std::make_shared<Deletion>(std::move(context), request);
+  for (size_t i = 0; i < request.groups_names.size(); ++i) {
+    const GroupCoordinators::Access access = rights.find_group(AclOperation::remove, request.groups_names[i].view());
     ErrorCode error = access.error;
     if (error == ErrorCode::none) {
       ReplyPtr reply = std::make_unique<OneDeleted>(whole, i);
-      error = access.coordinator->delete_group(asked.groups_names[i].view(), reply);
+      error = access.coordinator->delete_group(request.groups_names[i].view(), reply);
     }
     if (error != ErrorCode::none) whole->failed(i, error);
   }
@@ -61,8 +61,8 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
 
 }  // namespace
 
-void handle_delete_groups(Services& services, RequestPtr request, const wire::DeleteGroupsRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::DeleteGroupsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::delete_groups

@@ -4,15 +4,15 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::elect_leaders {
 namespace {
 
-void refuse(Request& request, const wire::ElectLeadersRequest& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const wire::ElectLeadersRequest& request, ErrorCode error, std::string_view why) {
   using Response = wire::ElectLeadersResponse;
-  wire::Arena& arena = request.arena();
+  wire::Arena& arena = context.arena();
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  const auto asked_topics = asked.topic_partitions.or_empty();
+  const auto asked_topics = request.topic_partitions.or_empty();
   const auto topics = arena.array<Response::ReplicaElectionResult>(asked_topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const auto& asked_partitions = asked_topics[i].partitions;
@@ -26,13 +26,13 @@ void refuse(Request& request, const wire::ElectLeadersRequest& asked, ErrorCode 
     topics[i].partition_result = partitions;
   }
   response.replica_election_results = topics;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_elect_leaders(Services& services, RequestPtr request, const wire::ElectLeadersRequest& asked) {
-  forward<wire::ElectLeadersRequest, refuse>(services, std::move(request), asked, asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::ElectLeadersRequest& request) {
+  forward<wire::ElectLeadersRequest, refuse>(services, std::move(context), request, request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::elect_leaders

@@ -4,29 +4,28 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::incremental_alter_configs {
 namespace {
 
-void refuse(Request& request, const wire::IncrementalAlterConfigsRequest& asked, ErrorCode error,
+void refuse(RequestContext& context, const wire::IncrementalAlterConfigsRequest& request, ErrorCode error,
             std::string_view why) {
   using Response = wire::IncrementalAlterConfigsResponse;
-  const auto responses = request.arena().array<Response::Resource>(asked.resources.size());
+  const auto responses = context.arena().array<Response::Resource>(request.resources.size());
   for (size_t i = 0; i < responses.size(); ++i) {
-    responses[i].resource_type = asked.resources[i].resource_type;
-    responses[i].resource_name = asked.resources[i].resource_name;
+    responses[i].resource_type = request.resources[i].resource_type;
+    responses[i].resource_name = request.resources[i].resource_name;
     responses[i].error_code = static_cast<int16_t>(error);
     responses[i].error_message = why;
   }
   Response response;
   response.responses = responses;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_incremental_alter_configs(Services& services, RequestPtr request,
-                                      const wire::IncrementalAlterConfigsRequest& asked) {
-  forward<wire::IncrementalAlterConfigsRequest, refuse>(services, std::move(request), asked, kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::IncrementalAlterConfigsRequest& request) {
+  forward<wire::IncrementalAlterConfigsRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::incremental_alter_configs

@@ -8,7 +8,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/wire/messages/46_list_partition_reassignments.h"
 
-namespace ottla {
+namespace ottla::api::list_partition_reassignments {
 namespace {
 
 using Response = wire::ListPartitionReassignmentsResponse;
@@ -32,15 +32,14 @@ void add_if_moving(const TopicImage& topic, size_t index, wire::Arena& arena, st
 
 }  // namespace
 
-void handle_list_partition_reassignments(Services& services, RequestPtr request,
-                                         const wire::ListPartitionReassignmentsRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::ListPartitionReassignmentsRequest& request) {
   constexpr Right kRight = Right::on_cluster(AclOperation::describe);
-  const Rights rights(services, *request);
+  const Rights rights(services, *context);
   if (!rights.cluster(kRight.operation))
-    return refuse_whole<Response>(*request, asked, ErrorCode::cluster_authorization_failed, {});
-  wire::Arena& arena = request->arena();
+    return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  wire::Arena& arena = context->arena();
   std::vector<Response::Topic> topics;
-  if (asked.topics.is_null()) {
+  if (request.topics.is_null()) {
     rights.for_each_topic(kRight, [&](const TopicImage& topic) {
       std::vector<Response::Partition> moving;
       for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_moving(topic, i, arena, moving);
@@ -48,7 +47,7 @@ void handle_list_partition_reassignments(Services& services, RequestPtr request,
       return true;
     });
   } else {
-    for (const auto& wanted : *asked.topics) {
+    for (const auto& wanted : *request.topics) {
       const TopicImage* topic = rights.find_topic(kRight, wanted.name.view()).image;
       if (topic == nullptr) continue;
       const std::span<int32_t> indexes = arena.array<int32_t>(wanted.partition_indexes.size());
@@ -65,7 +64,7 @@ void handle_list_partition_reassignments(Services& services, RequestPtr request,
   Response response;
   response.error_message = wire::null;
   response.topics = topics;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::list_partition_reassignments

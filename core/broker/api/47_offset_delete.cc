@@ -3,26 +3,26 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::offset_delete {
 namespace {
 
-using Asked = wire::OffsetDeleteRequest;
+using Request = wire::OffsetDeleteRequest;
 using Response = wire::OffsetDeleteResponse;
 
-void refuse(Request& request, const Asked&, ErrorCode error) {
+void refuse(RequestContext& context, const Request&, ErrorCode error) {
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  request.answer(response);
+  context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request&, GroupReplyPtr reply) {
-  coordinator.delete_offsets(asked, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+  coordinator.delete_offsets(request, std::move(reply));
 }
 
 }  // namespace
 
-void handle_offset_delete(Services& services, RequestPtr request, const wire::OffsetDeleteRequest& asked) {
-  OneGroup<Asked, AclOperation::remove>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::OffsetDeleteRequest& request) {
+  OneGroup<Request, AclOperation::remove>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::offset_delete

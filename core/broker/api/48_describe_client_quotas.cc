@@ -1,13 +1,13 @@
 // DescribeClientQuotas, versions 0 to 1: quotas are not supported, so a valid filter finds none.
 #include "core/wire/messages/48_describe_client_quotas.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/connection/request_context.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/connection/request_context.h"
 
-namespace ottla {
+namespace ottla::api::describe_client_quotas {
 namespace {
 
-using Asked = wire::DescribeClientQuotasRequest;
+using Request = wire::DescribeClientQuotasRequest;
 
 struct Refusal {
   ErrorCode error = ErrorCode::none;
@@ -18,9 +18,9 @@ enum : unsigned { kUser = 1, kClientId = 2, kIp = 4 };
 constexpr int8_t kExactly = 0;
 constexpr int8_t kMatchLast = 2;
 
-Refusal check(const Asked& asked) {
+Refusal check(const Request& request) {
   unsigned seen = 0;
-  for (const Asked::Component& component : asked.components) {
+  for (const Request::Component& component : request.components) {
     const std::string_view type = component.entity_type;
     const unsigned bit = type == "user" ? kUser : type == "client-id" ? kClientId : type == "ip" ? kIp : 0U;
     if (type.empty()) return {ErrorCode::invalid_request, "An entity type is empty."};
@@ -40,18 +40,17 @@ Refusal check(const Asked& asked) {
 
 }  // namespace
 
-void handle_describe_client_quotas(Services& services, RequestPtr request,
-                                   const wire::DescribeClientQuotasRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::DescribeClientQuotasRequest& request) {
   wire::DescribeClientQuotasResponse response;
   response.error_message = wire::null;
-  const bool may = Rights(services, *request).cluster(AclOperation::describe_configs);
-  const Refusal refusal = may ? check(asked) : Refusal{ErrorCode::cluster_authorization_failed, {}};
+  const bool may = Rights(services, *context).cluster(AclOperation::describe_configs);
+  const Refusal refusal = may ? check(request) : Refusal{ErrorCode::cluster_authorization_failed, {}};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;
     response.entries = wire::null;
   }
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_client_quotas

@@ -11,26 +11,25 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 
-namespace ottla {
+namespace ottla::api::describe_user_scram_credentials {
 
-void handle_describe_user_scram_credentials(Services& services, RequestPtr request,
-                                            const wire::DescribeUserScramCredentialsRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::DescribeUserScramCredentialsRequest& request) {
   using Response = wire::DescribeUserScramCredentialsResponse;
-  if (!Rights(services, *request).cluster(AclOperation::describe)) {
+  if (!Rights(services, *context).cluster(AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    const auto results = request->arena().array<Response::User>(asked.users.or_empty().size());
+    const auto results = context->arena().array<Response::User>(request.users.or_empty().size());
     for (auto& result : results) result.error_code = refusal.error_code;
     refusal.results = results;
-    return request->answer(refusal);
+    return context->respond(refusal);
   }
-  wire::Arena& arena = request->arena();
+  wire::Arena& arena = context->arena();
   std::map<std::string, std::vector<Response::CredentialInfo>, std::less<>> known;
   for_each_credential(*services.image, [&](std::string_view user, ScramMechanism mechanism, int32_t iterations) {
     known[std::string(user)].push_back({static_cast<int8_t>(mechanism), iterations});
   });
   std::map<std::string_view, int> wanted;  // how often each is named
-  for (const auto& user : asked.users.or_empty()) ++wanted[user.name.view()];
+  for (const auto& user : request.users.or_empty()) ++wanted[user.name.view()];
   if (wanted.empty()) {
     for (const auto& entry : known) wanted.emplace(entry.first, 1);
   }
@@ -55,7 +54,7 @@ void handle_describe_user_scram_credentials(Services& services, RequestPtr reque
   Response response;
   response.error_message = wire::null;
   response.results = results;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_user_scram_credentials

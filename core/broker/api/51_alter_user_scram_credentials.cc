@@ -6,17 +6,17 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::alter_user_scram_credentials {
 namespace {
 
-using Asked = wire::AlterUserScramCredentialsRequest;
+using Request = wire::AlterUserScramCredentialsRequest;
 
-void refuse(Request& request, const Asked& asked, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, const Request& request, ErrorCode error, std::string_view why) {
   using Response = wire::AlterUserScramCredentialsResponse;
   std::set<std::string_view> names;
-  for (const auto& one : asked.deletions) names.insert(one.name.view());
-  for (const auto& one : asked.upsertions) names.insert(one.name.view());
-  const auto users = request.arena().array<Response::User>(names.size());
+  for (const auto& one : request.deletions) names.insert(one.name.view());
+  for (const auto& one : request.upsertions) names.insert(one.name.view());
+  const auto users = context.arena().array<Response::User>(names.size());
   size_t count = 0;
   for (const std::string_view name : names) {
     users[count].user = name;
@@ -25,14 +25,13 @@ void refuse(Request& request, const Asked& asked, ErrorCode error, std::string_v
   }
   Response response;
   response.results = users;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_alter_user_scram_credentials(Services& services, RequestPtr request,
-                                         const wire::AlterUserScramCredentialsRequest& asked) {
-  forward<Asked, refuse>(services, std::move(request), asked, kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::AlterUserScramCredentialsRequest& request) {
+  forward<Request, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::alter_user_scram_credentials

@@ -4,13 +4,13 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 
-namespace ottla {
+namespace ottla::api::describe_quorum {
 
-void handle_describe_quorum(Services& services, RequestPtr request, const wire::DescribeQuorumRequest& asked) {
-  if (!Rights(services, *request).cluster(AclOperation::describe))
-    return refuse_whole<wire::DescribeQuorumResponse>(*request, asked, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::DescribeQuorumRequest, refuse_whole<wire::DescribeQuorumResponse>>(services, std::move(request), asked,
-                                                                                   kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::DescribeQuorumRequest& request) {
+  if (!Rights(services, *context).cluster(AclOperation::describe))
+    return refuse_whole<wire::DescribeQuorumResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::DescribeQuorumRequest, refuse_whole<wire::DescribeQuorumResponse>>(services, std::move(context),
+                                                                                   request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_quorum

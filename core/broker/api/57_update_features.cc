@@ -3,11 +3,11 @@
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::update_features {
 
-void handle_update_features(Services& services, RequestPtr request, const wire::UpdateFeaturesRequest& asked) {
-  forward<wire::UpdateFeaturesRequest, refuse_whole<wire::UpdateFeaturesResponse>>(services, std::move(request), asked,
-                                                                                   asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::UpdateFeaturesRequest& request) {
+  forward<wire::UpdateFeaturesRequest, refuse_whole<wire::UpdateFeaturesResponse>>(services, std::move(context),
+                                                                                   request, request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::update_features

@@ -11,21 +11,21 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::describe_cluster {
 namespace {
 
 constexpr int8_t kBrokers = 1;
 constexpr int8_t kControllers = 2;
 
-void refuse(Request& request, ErrorCode error, std::string_view why) {
+void refuse(RequestContext& context, ErrorCode error, std::string_view why) {
   wire::DescribeClusterResponse response;
   response.error_code = static_cast<int16_t>(error);
   response.error_message = why;
-  request.answer(response);
+  context.respond(response);
 }
 
 // Says which address would have been the right one, if this node has it.
-void refuse_mismatch(const Services& services, Request& request, int8_t wanted) {
+void refuse_mismatch(const Services& services, RequestContext& context, int8_t wanted) {
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
                                            : "This port is the controller's, not one for clients.";
   const auto right = std::find_if(services.listeners->begin(), services.listeners->end(), [&](const auto& listener) {
@@ -34,28 +34,28 @@ void refuse_mismatch(const Services& services, Request& request, int8_t wanted) 
   if (right != services.listeners->end()) {
     why += " Ask at " + right->advertised_host + ":" + std::to_string(right->advertised_port) + ".";
   }
-  refuse(request, ErrorCode::mismatched_endpoint_type, why);
+  refuse(context, ErrorCode::mismatched_endpoint_type, why);
 }
 
 }  // namespace
 
-void handle_describe_cluster(Services& services, RequestPtr request, const wire::DescribeClusterRequest& asked) {
-  if (asked.endpoint_type != kBrokers && asked.endpoint_type != kControllers) {
-    return refuse(*request, ErrorCode::unsupported_endpoint_type,
+void handle(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request) {
+  if (request.endpoint_type != kBrokers && request.endpoint_type != kControllers) {
+    return refuse(*context, ErrorCode::unsupported_endpoint_type,
                   "Endpoint types are 1 (brokers) and 2 (controllers).");
   }
-  const BrokerListener& listener = services.listener_of(*request);
-  if (listener.is_controllers != (asked.endpoint_type == kControllers)) {
-    return refuse_mismatch(services, *request, asked.endpoint_type);
+  const BrokerListener& listener = services.listener_of(*context);
+  if (listener.is_controllers != (request.endpoint_type == kControllers)) {
+    return refuse_mismatch(services, *context, request.endpoint_type);
   }
 
-  const ClusterView view = ClusterView::of(services, *request);
+  const ClusterView view = ClusterView::of(services, *context);
   const auto& all = view.image().brokers();
-  const auto nodes = request->arena().array<wire::DescribeClusterResponse::Broker>(all.size());
+  const auto nodes = context->arena().array<wire::DescribeClusterResponse::Broker>(all.size());
   size_t count = 0;
   for (const auto& [id, broker] : all) {
     const ListenerImage* endpoint = broker->listener(listener.name);
-    const bool is_wanted = !broker->fenced || asked.include_fenced_brokers || listener.is_controllers;
+    const bool is_wanted = !broker->fenced || request.include_fenced_brokers || listener.is_controllers;
     if (endpoint == nullptr || !is_wanted) continue;
     auto& told = nodes[count++];
     told.broker_id = id.value();
@@ -66,13 +66,13 @@ void handle_describe_cluster(Services& services, RequestPtr request, const wire:
   }
 
   wire::DescribeClusterResponse response;
-  response.endpoint_type = asked.endpoint_type;
+  response.endpoint_type = request.endpoint_type;
   response.cluster_id = std::string_view(services.cluster_id);
   response.controller_id = (listener.is_controllers ? services.quorum_leader : view.controller(services.self)).value();
   response.brokers = nodes.first(count);
-  if (asked.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = cluster_operations(Rights(services, *request));
-  request->answer(response);
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = cluster_operations(Rights(services, *context));
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_cluster

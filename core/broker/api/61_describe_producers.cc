@@ -6,21 +6,21 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/61_describe_producers.h"
 
-namespace ottla {
+namespace ottla::api::describe_producers {
 namespace {
 
-using Asked = wire::DescribeProducersRequest;
-using Answered = wire::DescribeProducersResponse;
+using Request = wire::DescribeProducersRequest;
+using Response = wire::DescribeProducersResponse;
 
-wire::Array<Answered::ActiveProducer> describe(const ProducerState& producers, wire::Arena& arena) {
+wire::Array<Response::ActiveProducer> describe(const ProducerState& producers, wire::Arena& arena) {
   const std::vector<ProducerView> views = producers.producers();
-  const auto described = arena.array<Answered::ActiveProducer>(views.size());
+  const auto described = arena.array<Response::ActiveProducer>(views.size());
   for (size_t i = 0; i < views.size(); ++i) {
     const ProducerView& view = views[i];
     described[i] = {.producer_id = view.producer_id.value(),
@@ -34,20 +34,20 @@ wire::Array<Answered::ActiveProducer> describe(const ProducerState& producers, w
   return described;
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  wire::Arena& arena = request->arena();
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  wire::Arena& arena = context->arena();
   std::vector<LogNumber> waits;
   std::set<std::pair<std::string_view, int32_t>> named;
-  Answered answer;
-  const auto topics = arena.array<Answered::Topic>(asked.topics.size());
+  Response answer;
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    const Asked::Topic& topic = asked.topics[i];
-    const auto partitions = arena.array<Answered::Partition>(topic.partition_indexes.size());
+    const Request::Topic& topic = request.topics[i];
+    const auto partitions = arena.array<Response::Partition>(topic.partition_indexes.size());
     size_t count = 0;
-    const auto [may, image] = Rights(services, *request).find_topic(AclOperation::read, topic.name.view());
+    const auto [may, image] = Rights(services, *context).find_topic(AclOperation::read, topic.name.view());
     for (const int32_t index : topic.partition_indexes) {
       if (!named.emplace(topic.name.view(), index).second) continue;
-      Answered::Partition& told = partitions[count++];
+      Response::Partition& told = partitions[count++];
       told.partition_index = index;
       const PartitionAccess access = access_leader(services, image, PartitionIndex(index));
       ErrorCode error = may ? access.error : ErrorCode::topic_authorization_failed;
@@ -61,15 +61,16 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     topics[i].name = topic.name;
     topics[i].partitions = partitions.first(count);
   }
-  if (!waits.empty() && !last) return wait_until_ready(services, std::move(request), asked, waits, &handle);
+  if (!waits.empty() && !last_attempt)
+    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
   answer.topics = topics;
-  request->answer(answer);
+  context->respond(answer);
 }
 
 }  // namespace
 
-void handle_describe_producers(Services& services, RequestPtr request, const wire::DescribeProducersRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::DescribeProducersRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_producers

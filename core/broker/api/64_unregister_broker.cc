@@ -4,16 +4,16 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 
-namespace ottla {
+namespace ottla::api::unregister_broker {
 
-void handle_unregister_broker(Services& services, RequestPtr request, const wire::UnregisterBrokerRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::UnregisterBrokerRequest& request) {
   // The quorum may refuse before the controller has judged the client, and strangers must not learn who votes.
-  if (!Rights(services, *request).cluster(AclOperation::alter)) {
-    return refuse_whole<wire::UnregisterBrokerResponse>(*request, asked, ErrorCode::cluster_authorization_failed,
+  if (!Rights(services, *context).cluster(AclOperation::alter)) {
+    return refuse_whole<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
                                                         "This needs permission to ALTER the cluster.");
   }
-  forward<wire::UnregisterBrokerRequest, refuse_whole<wire::UnregisterBrokerResponse>>(services, std::move(request),
-                                                                                       asked, kControllerWaitMs);
+  forward<wire::UnregisterBrokerRequest, refuse_whole<wire::UnregisterBrokerResponse>>(services, std::move(context),
+                                                                                       request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::unregister_broker

@@ -4,13 +4,13 @@
 #include <algorithm>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/api/transaction_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/transaction_requests.h"
 
-namespace ottla {
+namespace ottla::api::describe_transactions {
 namespace {
 
-using Asked = wire::DescribeTransactionsRequest;
+using Request = wire::DescribeTransactionsRequest;
 using Response = wire::DescribeTransactionsResponse;
 
 void hide_topics(const Rights& rights, wire::Arena& arena, Response::TransactionState& told) {
@@ -22,15 +22,16 @@ void hide_topics(const Rights& rights, wire::Arena& arena, Response::Transaction
   told.topics = kept.first(count);
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const Rights rights(services, *request);
-  const bool loading = std::ranges::any_of(asked.transactional_ids, [&](const wire::String& id) {
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const Rights rights(services, *context);
+  const bool loading = std::ranges::any_of(request.transactional_ids, [&](const wire::String& id) {
     return rights.quiet().find_transaction(AclOperation::describe, id.view()).loading;
   });
-  if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
-  wire::Arena& arena = request->arena();
-  auto ids = arena.array<std::string_view>(asked.transactional_ids.size());
-  std::transform(asked.transactional_ids.begin(), asked.transactional_ids.end(), ids.begin(),
+  if (loading && !last_attempt)
+    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
+  wire::Arena& arena = context->arena();
+  auto ids = arena.array<std::string_view>(request.transactional_ids.size());
+  std::transform(request.transactional_ids.begin(), request.transactional_ids.end(), ids.begin(),
                  [](const wire::String& id) { return id.view(); });
   ids = each_once(ids, arena);
   const auto told = arena.array<Response::TransactionState>(ids.size());
@@ -46,14 +47,13 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
   }
   Response response;
   response.transaction_states = told;
-  request->answer(response);
+  context->respond(response);
 }
 
 }  // namespace
 
-void handle_describe_transactions(Services& services, RequestPtr request,
-                                  const wire::DescribeTransactionsRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::DescribeTransactionsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_transactions

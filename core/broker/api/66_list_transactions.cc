@@ -5,14 +5,14 @@
 #include <algorithm>
 
 #include "core/base/pattern.h"
-#include "core/broker/api/transaction_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/transaction_requests.h"
 #include "core/model/limits.h"
 
-namespace ottla {
+namespace ottla::api::list_transactions {
 namespace {
 
-using Asked = wire::ListTransactionsRequest;
+using Request = wire::ListTransactionsRequest;
 using Response = wire::ListTransactionsResponse;
 
 template <class List, class Value>
@@ -21,39 +21,40 @@ bool passes(const List& filter, const Value& value) {
 }
 
 // The filter for durations passes transactions that have been open for longer.
-bool passes(const Asked& asked, const Transaction& transaction, Timestamp now) {
-  if (!passes(asked.state_filters, wire::String(name_of(transaction.status)))) return false;
-  if (!passes(asked.producer_id_filters, transaction.producer.value())) return false;
-  if (asked.duration_filter < 0) return true;
-  return transaction.open() && now - transaction.started_at > Duration::from_ms(asked.duration_filter);
+bool passes(const Request& request, const Transaction& transaction, Timestamp now) {
+  if (!passes(request.state_filters, wire::String(name_of(transaction.status)))) return false;
+  if (!passes(request.producer_id_filters, transaction.producer.value())) return false;
+  if (request.duration_filter < 0) return true;
+  return transaction.open() && now - transaction.started_at > Duration::from_ms(request.duration_filter);
 }
 
 constexpr Pattern::Bounds kBounds{.text_size_max = limits::kPatternSizeMax,
                                   .program_size_max = limits::kPatternProgramMax,
                                   .depth_max = limits::kPatternDepthMax};
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::vector<TransactionCoordinators::Access> coordinators = services.transactions->all();
   const bool loading =
       std::any_of(coordinators.begin(), coordinators.end(), [](const auto& one) { return one.loading; });
-  if (loading && !last) return wait_for_transactions<Asked>(services, std::move(request), asked, &handle);
-  wire::Arena& arena = request->arena();
+  if (loading && !last_attempt)
+    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
+  wire::Arena& arena = context->arena();
   Response response;
   std::optional<Pattern> wanted;  // none: all ids
-  if (const std::string_view text = asked.transactional_id_pattern.or_empty().view(); !text.empty()) {
+  if (const std::string_view text = request.transactional_id_pattern.or_empty().view(); !text.empty()) {
     auto compiled = Pattern::compile(text, kBounds);
     if (!compiled.ok()) {
       response.error_code = static_cast<int16_t>(ErrorCode::invalid_regular_expression);
-      return request->answer(response);
+      return context->respond(response);
     }
     wanted = std::move(compiled).value();
   }
   std::vector<wire::String> unknown;
-  std::copy_if(asked.state_filters.begin(), asked.state_filters.end(), std::back_inserter(unknown),
+  std::copy_if(request.state_filters.begin(), request.state_filters.end(), std::back_inserter(unknown),
                [](const wire::String& name) { return !transaction_status(name.view()); });
   response.unknown_state_filters = unknown;
   std::vector<Response::TransactionState> told;
-  const Rights rights(services, *request);
+  const Rights rights(services, *context);
   for (const TransactionCoordinators::Access& access : coordinators) {
     if (access.error != ErrorCode::none) {
       response.error_code = static_cast<int16_t>(access.error);
@@ -61,18 +62,18 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     }
     access.coordinator->list([&](const std::string& id, const Transaction& transaction) {
       if (!rights.sees(ResourceType::transactional_id, id)) return;
-      if (!passes(asked, transaction, services.wall) || (wanted && !wanted->matches(id))) return;
+      if (!passes(request, transaction, services.wall) || (wanted && !wanted->matches(id))) return;
       told.push_back({arena.copy(id), transaction.producer.value(), name_of(transaction.status)});
     });
   }
   response.transaction_states = told;
-  request->answer(response);
+  context->respond(response);
 }
 
 }  // namespace
 
-void handle_list_transactions(Services& services, RequestPtr request, const wire::ListTransactionsRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::ListTransactionsRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::list_transactions

@@ -4,26 +4,25 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::consumer_group_heartbeat {
 namespace {
 
-using Asked = wire::ConsumerGroupHeartbeatRequest;
+using Request = wire::ConsumerGroupHeartbeatRequest;
 
-void refuse(Request& request, const Asked&, ErrorCode error) {
+void refuse(RequestContext& context, const Request&, ErrorCode error) {
   wire::ConsumerGroupHeartbeatResponse response;
   response.error_code = static_cast<int16_t>(error);
-  request.answer(response);
+  context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Asked& asked, Request& request, GroupReplyPtr reply) {
-  coordinator.consumer_heartbeat(asked, {request.client_id(), request.client_host()}, std::move(reply));
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
+  coordinator.consumer_heartbeat(request, {context.client_id(), context.client_host()}, std::move(reply));
 }
 
 }  // namespace
 
-void handle_consumer_group_heartbeat(Services& services, RequestPtr request,
-                                     const wire::ConsumerGroupHeartbeatRequest& asked) {
-  OneGroup<Asked>::handle<act, refuse>(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupHeartbeatRequest& request) {
+  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::consumer_group_heartbeat

@@ -8,10 +8,10 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 
-namespace ottla {
+namespace ottla::api::consumer_group_describe {
 namespace {
 
-using Asked = wire::ConsumerGroupDescribeRequest;
+using Request = wire::ConsumerGroupDescribeRequest;
 using Response = wire::ConsumerGroupDescribeResponse;
 
 // A description of a group names its topics, so the client must be allowed to know all of them.
@@ -29,13 +29,13 @@ bool sees_topics(const Rights& rights, const Response::Group& group) {
   });
 }
 
-void handle(Services& services, RequestPtr request, const Asked& asked, bool last) {
-  const Rights rights(services, *request);
-  if (!last && is_any_loading(rights, AclOperation::describe, asked.group_ids))
-    return wait_for_groups<Asked>(services, std::move(request), asked, &handle);
-  wire::Arena& arena = request->arena();
-  std::span<wire::String> names = arena.array<wire::String>(asked.group_ids.size());
-  std::copy(asked.group_ids.begin(), asked.group_ids.end(), names.begin());
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const Rights rights(services, *context);
+  if (!last_attempt && is_any_loading(rights, AclOperation::describe, request.group_ids))
+    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  wire::Arena& arena = context->arena();
+  std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
+  std::copy(request.group_ids.begin(), request.group_ids.end(), names.begin());
   names = each_once(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
@@ -53,19 +53,18 @@ void handle(Services& services, RequestPtr request, const Asked& asked, bool las
     } else {
       groups[i].error_code = static_cast<int16_t>(access.error);
     }
-    if (asked.include_authorized_operations && groups[i].error_code == 0)
+    if (request.include_authorized_operations && groups[i].error_code == 0)
       groups[i].authorized_operations = rights.operations(ResourceType::group, names[i].view());
   }
   Response response;
   response.groups = groups;
-  request->answer(response);
+  context->respond(response);
 }
 
 }  // namespace
 
-void handle_consumer_group_describe(Services& services, RequestPtr request,
-                                    const wire::ConsumerGroupDescribeRequest& asked) {
-  handle(services, std::move(request), asked, false);
+void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupDescribeRequest& request) {
+  try_handle(services, std::move(context), request, false);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::consumer_group_describe

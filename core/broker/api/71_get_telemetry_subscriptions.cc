@@ -4,12 +4,12 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/connection/request_context.h"
 
-namespace ottla {
+namespace ottla::api::get_telemetry_subscriptions {
 
-void handle_get_telemetry_subscriptions(Services&, RequestPtr request, const wire::GetTelemetrySubscriptionsRequest&) {
+void handle(Services&, RequestContextPtr context, const wire::GetTelemetrySubscriptionsRequest&) {
   wire::GetTelemetrySubscriptionsResponse response;
   response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::get_telemetry_subscriptions

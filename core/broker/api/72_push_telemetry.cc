@@ -4,12 +4,12 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/connection/request_context.h"
 
-namespace ottla {
+namespace ottla::api::push_telemetry {
 
-void handle_push_telemetry(Services&, RequestPtr request, const wire::PushTelemetryRequest&) {
+void handle(Services&, RequestContextPtr context, const wire::PushTelemetryRequest&) {
   wire::PushTelemetryResponse response;
   response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::push_telemetry

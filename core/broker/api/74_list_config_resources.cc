@@ -11,7 +11,7 @@
 #include "core/broker/services.h"
 #include "core/wire/messages/74_list_config_resources.h"
 
-namespace ottla {
+namespace ottla::api::list_config_resources {
 namespace {
 
 using Response = wire::ListConfigResourcesResponse;
@@ -45,35 +45,34 @@ void add(const Rights& rights, const MetadataImage& image, int8_t type, wire::Ar
 
 }  // namespace
 
-void handle_list_config_resources(Services& services, RequestPtr request,
-                                  const wire::ListConfigResourcesRequest& asked) {
+void handle(Services& services, RequestContextPtr context, const wire::ListConfigResourcesRequest& request) {
   uint64_t wanted = 0;  // one bit for each type
   uint64_t known = 0;
   for (const int8_t type : kTypes) known |= uint64_t{1} << type;
   Response response;
-  const Rights rights(services, *request);
+  const Rights rights(services, *context);
   if (!rights.cluster(AclOperation::describe_configs)) {
     response.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return request->answer(response);
+    return context->respond(response);
   }
-  for (const int8_t type : asked.resource_types) {
+  for (const int8_t type : request.resource_types) {
     if (type < 0 || type > kGroup || (known >> type & 1) == 0) {
       response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-      return request->answer(response);
+      return context->respond(response);
     }
     wanted |= uint64_t{1} << type;
   }
-  if (request->version() == 0) {
+  if (context->version() == 0) {
     wanted = uint64_t{1} << kClientMetrics;
   } else if (wanted == 0) {
     wanted = known;
   }
   std::vector<Response::ConfigResource> resources;
   for (const int8_t type : kTypes) {
-    if ((wanted >> type & 1) != 0) add(rights, *services.image, type, request->arena(), resources);
+    if ((wanted >> type & 1) != 0) add(rights, *services.image, type, context->arena(), resources);
   }
   response.config_resources = resources;
-  request->answer(response);
+  context->respond(response);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::list_config_resources

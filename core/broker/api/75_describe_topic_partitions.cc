@@ -11,10 +11,10 @@
 #include "core/model/topic_name.h"
 #include "core/wire/messages/75_describe_topic_partitions.h"
 
-namespace ottla {
+namespace ottla::api::describe_topic_partitions {
 namespace {
 
-using Asked = wire::DescribeTopicPartitionsRequest;
+using Request = wire::DescribeTopicPartitionsRequest;
 using Response = wire::DescribeTopicPartitionsResponse;
 
 class Page {
@@ -85,51 +85,51 @@ class Page {
 };
 
 // The whole request fails, as in Kafka. The answer can say that only with an error for each topic.
-void refuse(Request& request, const Asked& asked) {
-  const auto topics = request.arena().array<Response::Topic>(asked.topics.size());
+void refuse(RequestContext& context, const Request& request) {
+  const auto topics = context.arena().array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    topics[i].name = asked.topics[i].name;
+    topics[i].name = request.topics[i].name;
     topics[i].error_code = static_cast<int16_t>(ErrorCode::invalid_request);
   }
   Response response;
   response.topics = topics;
-  request.answer(response);
+  context.respond(response);
 }
 
 }  // namespace
 
-void handle_describe_topic_partitions(Services& services, RequestPtr request,
-                                      const wire::DescribeTopicPartitionsRequest& asked) {
-  wire::Arena& arena = request->arena();
-  const std::string_view from = asked.cursor ? asked.cursor->topic_name.view() : std::string_view();
+void handle(Services& services, RequestContextPtr context, const wire::DescribeTopicPartitionsRequest& request) {
+  wire::Arena& arena = context->arena();
+  const std::string_view from = request.cursor ? request.cursor->topic_name.view() : std::string_view();
   const size_t from_partition =
-      asked.cursor ? static_cast<size_t>(std::max(0, asked.cursor->partition_index)) : size_t{0};
+      request.cursor ? static_cast<size_t>(std::max(0, request.cursor->partition_index)) : size_t{0};
   const auto start_in = [&](std::string_view name) {
-    return asked.cursor && name == from ? from_partition : size_t{0};
+    return request.cursor && name == from ? from_partition : size_t{0};
   };
-  const int64_t room = std::clamp<int64_t>(asked.response_partition_limit, 1,
+  const int64_t room = std::clamp<int64_t>(request.response_partition_limit, 1,
                                            services.settings->get(settings::kMaxRequestPartitionSizeLimit));
-  const ClusterView view = ClusterView::of(services, *request);
-  const Rights rights(services, *request);
+  const ClusterView view = ClusterView::of(services, *context);
+  const Rights rights(services, *context);
   Page page(view, rights, arena, static_cast<size_t>(room));
-  const bool negative = asked.cursor && asked.cursor->partition_index < 0;
+  const bool negative = request.cursor && request.cursor->partition_index < 0;
 
-  if (asked.topics.empty()) {
-    if (negative) return refuse(*request, asked);
+  if (request.topics.empty()) {
+    if (negative) return refuse(*context, request);
     rights.for_each_topic(
         AclOperation::describe, [&](const TopicImage& topic) { return page.add(topic, start_in(topic.name)); }, from);
-    return request->answer(page.finish());
+    return context->respond(page.finish());
   }
 
-  std::span<wire::String> names = arena.array<wire::String>(asked.topics.size());
-  std::transform(asked.topics.begin(), asked.topics.end(), names.begin(), [](const auto& topic) { return topic.name; });
+  std::span<wire::String> names = arena.array<wire::String>(request.topics.size());
+  std::transform(request.topics.begin(), request.topics.end(), names.begin(),
+                 [](const auto& topic) { return topic.name; });
   std::sort(names.begin(), names.end());
   names = names.first(static_cast<size_t>(std::unique(names.begin(), names.end()) - names.begin()));
   names = names.subspan(
       static_cast<size_t>(std::lower_bound(names.begin(), names.end(), wire::String(from)) - names.begin()));
   // The cursor must point to one of the topics that were asked for.
-  const bool stray = asked.cursor && (names.empty() || names.front().view() != from);
-  if (negative || stray) return refuse(*request, asked);
+  const bool stray = request.cursor && (names.empty() || names.front().view() != from);
+  if (negative || stray) return refuse(*context, request);
   for (const wire::String name : names) {
     const auto [may, topic] = rights.find_topic(AclOperation::describe, name.view());
     if (!may) {
@@ -138,7 +138,7 @@ void handle_describe_topic_partitions(Services& services, RequestPtr request,
     }
     if (!(topic == nullptr ? page.add_unknown(name) : page.add(*topic, start_in(name)))) break;
   }
-  request->answer(page.finish());
+  context->respond(page.finish());
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::describe_topic_partitions

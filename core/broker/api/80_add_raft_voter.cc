@@ -4,13 +4,13 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 
-namespace ottla {
+namespace ottla::api::add_raft_voter {
 
-void handle_add_raft_voter(Services& services, RequestPtr request, const wire::AddRaftVoterRequest& asked) {
-  if (!Rights(services, *request).cluster(AclOperation::alter))
-    return refuse_whole<wire::AddRaftVoterResponse>(*request, asked, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::AddRaftVoterRequest, refuse_whole<wire::AddRaftVoterResponse>>(services, std::move(request), asked,
-                                                                               asked.timeout_ms);
+void handle(Services& services, RequestContextPtr context, const wire::AddRaftVoterRequest& request) {
+  if (!Rights(services, *context).cluster(AclOperation::alter))
+    return refuse_whole<wire::AddRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::AddRaftVoterRequest, refuse_whole<wire::AddRaftVoterResponse>>(services, std::move(context), request,
+                                                                               request.timeout_ms);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::add_raft_voter

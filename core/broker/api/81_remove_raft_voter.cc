@@ -4,13 +4,13 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 
-namespace ottla {
+namespace ottla::api::remove_raft_voter {
 
-void handle_remove_raft_voter(Services& services, RequestPtr request, const wire::RemoveRaftVoterRequest& asked) {
-  if (!Rights(services, *request).cluster(AclOperation::alter))
-    return refuse_whole<wire::RemoveRaftVoterResponse>(*request, asked, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::RemoveRaftVoterRequest, refuse_whole<wire::RemoveRaftVoterResponse>>(services, std::move(request),
-                                                                                     asked, kControllerWaitMs);
+void handle(Services& services, RequestContextPtr context, const wire::RemoveRaftVoterRequest& request) {
+  if (!Rights(services, *context).cluster(AclOperation::alter))
+    return refuse_whole<wire::RemoveRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::RemoveRaftVoterRequest, refuse_whole<wire::RemoveRaftVoterResponse>>(services, std::move(context),
+                                                                                     request, kControllerWaitMs);
 }
 
-}  // namespace ottla
+}  // namespace ottla::api::remove_raft_voter

@@ -13,8 +13,8 @@ bool directory_is_online(const BrokerImage& broker, const Uuid& directory) {
 
 }  // namespace
 
-ClusterView ClusterView::of(const Services& services, const Request& request) {
-  return {*services.image, services.listener_of(request).name, *services.lost_nodes, services.now};
+ClusterView ClusterView::of(const Services& services, const RequestContext& context) {
+  return {*services.image, services.listener_of(context).name, *services.lost_nodes, services.now};
 }
 
 const ListenerImage* ClusterView::endpoint(BrokerId broker) const {

@@ -8,8 +8,8 @@
 #include <span>
 #include <string_view>
 
-#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/services.h"
 #include "core/metadata/image.h"
 #include "core/wire/arena.h"
@@ -27,7 +27,7 @@ class ClusterView {
   ClusterView(const MetadataImage& image, std::string_view listener, const LostNodes& lost, Instant now)
       : image_(image), listener_(listener), lost_(lost), now_(now) {}
   // The view of the client that sent this request.
-  static ClusterView of(const Services& services, const Request& request);
+  static ClusterView of(const Services& services, const RequestContext& context);
 
   [[nodiscard]] const MetadataImage& image() const { return image_; }
 

@@ -7,12 +7,12 @@ namespace {
 
 class Forwarded final : public Parked {
  public:
-  Forwarded(RequestPtr request, const void* asked, RefuseForwarded refuse)
-      : request_(std::move(request)), asked_(asked), refuse_(refuse) {}
+  Forwarded(RequestContextPtr context, const void* request, RefuseForwarded refuse)
+      : context_(std::move(context)), request_(request), refuse_(refuse) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
   bool wake(Wake why, LogNumber) override {
-    refuse_(*request_, asked_, ErrorCode::request_timed_out,
+    refuse_(*context_, request_, ErrorCode::request_timed_out,
             why == Wake::stopping ? "This broker stops before the controller has answered."
                                   : "The controller did not answer in time.");
     return true;
@@ -20,33 +20,34 @@ class Forwarded final : public Parked {
 
   bool answered(const ControllerResponse& answer) override {
     if (answer.error == ErrorCode::none) {
-      request_->answer_body(answer.body);
+      context_->answer_body(answer.body);
     } else {
-      refuse_(*request_, asked_, answer.error, request_->arena().copy(answer.message));
+      refuse_(*context_, request_, answer.error, context_->arena().copy(answer.message));
     }
     return true;
   }
 
  private:
-  RequestPtr request_;
-  const void* asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const void* request_;  // in the request's arena
   RefuseForwarded refuse_;
 };
 
 }  // namespace
 
-void forward(Services& services, RequestPtr request, const void* asked, int64_t timeout_ms, RefuseForwarded refuse) {
+void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
+             RefuseForwarded refuse) {
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;
-  forwarded.api_key = request->header().api_key;
-  forwarded.api_version = request->version();
-  forwarded.body = request->frame().slice_of(request->body());
-  forwarded.principal = request->principal();
-  forwarded.client_id = request->client_id();
-  forwarded.client_host = request->client_host();
+  forwarded.api_key = context->header().api_key;
+  forwarded.api_version = context->version();
+  forwarded.body = context->frame().slice_of(context->body());
+  forwarded.principal = context->principal();
+  forwarded.client_id = context->client_id();
+  forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->ask_controller({std::move(forwarded)},
-                                   std::make_unique<Forwarded>(std::move(request), asked, refuse), services.now + wait);
+  services.parking->ask_controller(
+      {std::move(forwarded)}, std::make_unique<Forwarded>(std::move(context), request, refuse), services.now + wait);
 }
 
 }  // namespace ottla

@@ -21,23 +21,24 @@ inline constexpr int64_t kControllerWaitMs = 30'000;
 inline constexpr std::string_view kNoAuthorizer = "No authorizer is configured on the broker.";
 
 // Answers with `error` for everything that was asked. The message lives in the request's arena.
-using RefuseForwarded = void (*)(Request& request, const void* asked, ErrorCode error, std::string_view why);
-void forward(Services& services, RequestPtr request, const void* asked, int64_t timeout_ms, RefuseForwarded refuse);
+using RefuseForwarded = void (*)(RequestContext& context, const void* request, ErrorCode error, std::string_view why);
+void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
+             RefuseForwarded refuse);
 
 // Refuses a request whose answer has one error for all of it.
-template <class Response, class Asked>
-void refuse_whole(Request& request, const Asked&, ErrorCode error, std::string_view why) {
+template <class Response, class Request>
+void refuse_whole(RequestContext& context, const Request&, ErrorCode error, std::string_view why) {
   Response response;
   response.error_code = static_cast<int16_t>(error);
   response.error_message = why;
-  request.answer(response);
+  context.respond(response);
 }
 
-template <class Asked, void (*refuse)(Request&, const Asked&, ErrorCode, std::string_view)>
-void forward(Services& services, RequestPtr request, const Asked& asked, int64_t timeout_ms) {
-  forward(services, std::move(request), &asked, timeout_ms,
-          [](Request& of, const void* what, ErrorCode error, std::string_view why) {
-            refuse(of, *static_cast<const Asked*>(what), error, why);
+template <class Request, void (*refuse)(RequestContext&, const Request&, ErrorCode, std::string_view)>
+void forward(Services& services, RequestContextPtr context, const Request& request, int64_t timeout_ms) {
+  forward(services, std::move(context), &request, timeout_ms,
+          [](RequestContext& of, const void* what, ErrorCode error, std::string_view why) {
+            refuse(of, *static_cast<const Request*>(what), error, why);
           });
 }
 

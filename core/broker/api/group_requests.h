@@ -7,10 +7,10 @@
 #include <span>
 #include <utility>
 
+#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/connection/request_context.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/ready_wait.h"
-#include "core/broker/connection/request_context.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 
 namespace ottla {
@@ -20,37 +20,37 @@ inline constexpr Duration kGroupLoadWait = Duration::from_s(5);
 
 // Refuses everything that was asked, in the API's own form.
 template <class M>
-using RefuseGroup = void (*)(Request& request, const M& asked, ErrorCode error);
+using RefuseGroup = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
 template <class M>
 class RequestReply final : public GroupReply {
  public:
-  RequestReply(const Services& services, RequestPtr request, const M& asked, RefuseGroup<M> say_no)
-      : services_(services), request_(std::move(request)), asked_(asked), say_no_(say_no) {}
+  RequestReply(const Services& services, RequestContextPtr context, const M& request, RefuseGroup<M> say_no)
+      : services_(services), context_(std::move(context)), request_(request), say_no_(say_no) {}
 
-  [[nodiscard]] wire::Version version() const override { return request_->version(); }
-  wire::Arena& arena() override { return request_->arena(); }
+  [[nodiscard]] wire::Version version() const override { return context_->version(); }
+  wire::Arena& arena() override { return context_->arena(); }
   [[nodiscard]] bool is_topic_authorized(TopicUse use, std::string_view topic) const override {
-    const Rights rights(services_, *request_);
+    const Rights rights(services_, *context_);
     if (use == TopicUse::pattern) return rights.sees(ResourceType::topic, topic);
     return rights.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);
   }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer body;
-    sayable_ = wire::encode(message, response, request_->version(), body).ok();
+    sayable_ = wire::encode(message, response, context_->version(), body).ok();
     body_ = body.freeze();
   }
   void send() override {
-    if (sayable_) return request_->answer_body(body_);
-    request_->close_connection("an answer that the request's version cannot express");
+    if (sayable_) return context_->answer_body(body_);
+    context_->close_connection("an answer that the request's version cannot express");
   }
-  void refuse(ErrorCode error) override { say_no_(*request_, asked_, error); }
+  void refuse(ErrorCode error) override { say_no_(*context_, request_, error); }
 
  private:
   const Services& services_;
-  RequestPtr request_;
-  const M& asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const M& request_;  // in the request's arena
   RefuseGroup<M> say_no_;
   bool sayable_ = true;
   Bytes body_;
@@ -58,10 +58,10 @@ class RequestReply final : public GroupReply {
 
 // Parks the request until some load has ended, and then begins it again.
 template <class M>
-void wait_for_groups(Services& services, RequestPtr request, const M& asked, HandleAgain<M> again) {
-  const Instant deadline = request->received() + kGroupLoadWait;
+void wait_for_groups(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+  const Instant deadline = context->received() + kGroupLoadWait;
   services.groups->wake_after_load(services.parking->park(
-      std::make_unique<WaitingForReady<M>>(services, std::move(request), asked, again), deadline, {}));
+      std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
 // Whether a request about these groups has to wait for a load.
@@ -78,22 +78,22 @@ bool may_use_offsets(const Rights& rights, AclOperation operation, const Topic& 
   return rights.topic(operation, topic.name.view());
 }
 
-// For APIs that ask about one group, `asked.group_id`. `act` is called with its coordinator. The client needs the right
-// to do `operation` with the group.
+// For APIs that ask about one group, `request.group_id`. `act` is called with its coordinator. The client needs the
+// right to do `operation` with the group.
 template <class M, AclOperation operation = AclOperation::read>
 struct OneGroup {
-  using Act = void (*)(GroupCoordinator& coordinator, const M& asked, Request& request, GroupReplyPtr reply);
+  using Act = void (*)(GroupCoordinator& coordinator, const M& request, RequestContext& context, GroupReplyPtr reply);
 
   template <Act act, RefuseGroup<M> refuse>
-  static void handle(Services& services, RequestPtr request, const M& asked, bool last) {
-    const GroupCoordinators::Access access = Rights(services, *request).find_group(operation, asked.group_id.view());
-    if (access.loading && !last) {
-      return wait_for_groups<M>(services, std::move(request), asked, &handle<act, refuse>);
+  static void handle(Services& services, RequestContextPtr context, const M& request, bool last_attempt) {
+    const GroupCoordinators::Access access = Rights(services, *context).find_group(operation, request.group_id.view());
+    if (access.loading && !last_attempt) {
+      return wait_for_groups<M>(services, std::move(context), request, &handle<act, refuse>);
     }
-    if (access.error != ErrorCode::none) return refuse(*request, asked, access.error);
-    Request& kept = *request;
-    act(*access.coordinator, asked, kept,
-        std::make_unique<RequestReply<M>>(services, std::move(request), asked, refuse));
+    if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
+    RequestContext& kept = *context;
+    act(*access.coordinator, request, kept,
+        std::make_unique<RequestReply<M>>(services, std::move(context), request, refuse));
   }
 };
 

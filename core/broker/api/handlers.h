@@ -1,7 +1,7 @@
-// The handlers of all served APIs, each in a file of its own in api/. A handler gets the request and its body, which is
-// decoded into the request's arena. It answers the request or parks it.
+// The handlers of all served APIs. Each has a file and a namespace of its own. A handler gets the request's context and
+// its body, which is decoded into the context's arena. It responds, or parks the request.
 //
-//   void handle_metadata(Services& services, RequestPtr request, const wire::MetadataRequest& asked);
+//   void api::metadata::handle(Services& services, RequestContextPtr context, const wire::MetadataRequest& request);
 #pragma once
 
 #include "core/broker/connection/request_context.h"
@@ -16,12 +16,16 @@ namespace wire {
 #undef OTTLA_SERVED
 }  // namespace wire
 
-#define OTTLA_SERVED(key, Name, name, order) \
-  void handle_##name(Services& services, RequestPtr request, const wire::Name##Request& asked);
+#define OTTLA_SERVED(key, Name, name, order)                                                      \
+  namespace api::name {                                                                           \
+  void handle(Services& services, RequestContextPtr context, const wire::Name##Request& request); \
+  }
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
 
-// Answers a client of a later release in version 0. Its body is not decoded.
-void handle_unknown_api_versions(Services& services, RequestPtr request);
+namespace api::api_versions {
+// Responds in version 0 to a client of a later release. The body is not decoded.
+void handle_unknown_version(Services& services, RequestContextPtr context);
+}  // namespace api::api_versions
 
 }  // namespace ottla

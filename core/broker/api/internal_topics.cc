@@ -54,7 +54,8 @@ bool may_make_internal_topic(const Services& services, std::string_view name) {
   return count >= plan_of(*services.settings, name, services.internal_replicas_max).replica_count;
 }
 
-ForwardedRequest internal_topic_creation(const Services& services, const Request& request, std::string_view name) {
+ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
+                                         std::string_view name) {
   const Plan plan = plan_of(*services.settings, name, services.internal_replicas_max);
   std::vector<Creation::Config> configs;
   for (const auto& [key, value] : plan.configs) {
@@ -67,19 +68,19 @@ ForwardedRequest internal_topic_creation(const Services& services, const Request
   topic.num_partitions = static_cast<int32_t>(plan.partition_count);
   topic.replication_factor = static_cast<int16_t>(plan.replica_count);
   topic.configs = configs;
-  Creation asked;
-  asked.topics = std::span(&topic, 1);
-  asked.timeout_ms = static_cast<int32_t>(kInternalTopicWait.ms());
+  Creation request;
+  request.topics = std::span(&topic, 1);
+  request.timeout_ms = static_cast<int32_t>(kInternalTopicWait.ms());
   constexpr wire::Version kVersion = Creation::kApi.versions.last;
   BytesBuffer body;
-  const auto encoded = wire::encode(asked, kVersion, body);
+  const auto encoded = wire::encode(request, kVersion, body);
   OTTLA_ASSERT(encoded.ok());
   ForwardedRequest forwarded;
   forwarded.api_key = Creation::kApi.key;
   forwarded.api_version = kVersion;
   forwarded.body = body.freeze();
   forwarded.is_internal = true;  // the topic is the cluster's, whoever needs it first
-  forwarded.client_id = request.client_id();
+  forwarded.client_id = context.client_id();
   forwarded.timeout_ms = kInternalTopicWait.ms();
   return forwarded;
 }

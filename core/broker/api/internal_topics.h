@@ -23,33 +23,34 @@ bool may_make_internal_topic(const Services& services, std::string_view topic);
 
 // The request that creates `topic`, which is kOffsetsTopic or kTransactionsTopic. It gets as many replicas as its
 // setting says, or as the metadata quorum has voters if those are fewer.
-ForwardedRequest internal_topic_creation(const Services& services, const Request& request, std::string_view topic);
+ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
+                                         std::string_view topic);
 
 template <class M>
 class WaitingForTopic final : public Parked {
  public:
-  WaitingForTopic(Services& services, RequestPtr request, const M& asked, HandleAgain<M> again)
-      : services_(services), request_(std::move(request)), asked_(asked), again_(again) {}
+  WaitingForTopic(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again)
+      : services_(services), context_(std::move(context)), request_(request), again_(again) {}
   bool wake(Wake, LogNumber) override {
-    again_(services_, std::move(request_), asked_, true);
+    again_(services_, std::move(context_), request_, true);
     return true;
   }
 
  private:
   Services& services_;
-  RequestPtr request_;
-  const M& asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const M& request_;  // in the request's arena
   HandleAgain<M> again_;
 };
 
 // Has the topic created, and then begins the request again for the last time, even if that failed.
 template <class M>
-void make_internal_topic(Services& services, std::string_view topic, RequestPtr request, const M& asked,
+void make_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
                          HandleAgain<M> again) {
-  if (!may_make_internal_topic(services, topic)) return again(services, std::move(request), asked, true);
-  ForwardedRequest creation = internal_topic_creation(services, *request, topic);
+  if (!may_make_internal_topic(services, topic)) return again(services, std::move(context), request, true);
+  ForwardedRequest creation = internal_topic_creation(services, *context, topic);
   services.parking->ask_controller({std::move(creation)},
-                                   std::make_unique<WaitingForTopic<M>>(services, std::move(request), asked, again),
+                                   std::make_unique<WaitingForTopic<M>>(services, std::move(context), request, again),
                                    services.now + kInternalTopicWait);
 }
 

@@ -9,26 +9,26 @@
 namespace ottla {
 namespace {
 
-template <class M, void (*handler)(Services&, RequestPtr, const M&)>
-void decode_and_handle(Services& services, RequestPtr request) {
-  const void* body = decode_body(*request);
-  if (body != nullptr) handler(services, std::move(request), *static_cast<const M*>(body));
+template <class M, void (*handler)(Services&, RequestContextPtr, const M&)>
+void decode_and_handle(Services& services, RequestContextPtr context) {
+  const void* body = decode_body(*context);
+  if (body != nullptr) handler(services, std::move(context), *static_cast<const M*>(body));
 }
 
-template <class M, void (*handler)(Services&, RequestPtr, const M&)>
-void decode_api_versions(Services& services, RequestPtr request) {
-  if (request->api().versions().contains(request->version())) {
-    decode_and_handle<M, handler>(services, std::move(request));
+template <class M, void (*handler)(Services&, RequestContextPtr, const M&)>
+void decode_api_versions(Services& services, RequestContextPtr context) {
+  if (context->api().versions().contains(context->version())) {
+    decode_and_handle<M, handler>(services, std::move(context));
   } else {
-    handle_unknown_api_versions(services, std::move(request));
+    api::api_versions::handle_unknown_version(services, std::move(context));
   }
 }
 
 constexpr ServedApi kServed[] = {
-#define OTTLA_SERVED(key, Name, name, order)                                                     \
-  {key, ApiOrder::order,                                                                         \
-   (key) == ServedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, handle_##name> \
-                                       : decode_and_handle<wire::Name##Request, handle_##name>},
+#define OTTLA_SERVED(key, Name, name, order)                                                         \
+  {key, ApiOrder::order,                                                                             \
+   (key) == ServedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, api::name::handle> \
+                                       : decode_and_handle<wire::Name##Request, api::name::handle>},
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
 };
@@ -68,19 +68,19 @@ bool is_for_controllers(int16_t key) {
   return std::binary_search(std::begin(kForControllers), std::end(kForControllers), key);
 }
 
-const void* decode_body(Request& request) {
-  const wire::Message& message = request.api().request();
-  void* body = request.arena().take(message.schema->size);
+const void* decode_body(RequestContext& context) {
+  const wire::Message& message = context.api().request();
+  void* body = context.arena().take(message.schema->size);
   message.schema->set_defaults(body);
-  const auto size = wire::decode_front(message, request.body(), request.version(), request.arena(), body,
+  const auto size = wire::decode_front(message, context.body(), context.version(), context.arena(), body,
                                        limits::kRequestElementsMax);
   if (!size.ok()) {
-    request.close_connection("a request that cannot be read");
+    context.close_connection("a request that cannot be read");
     return nullptr;
   }
   // Bytes after the message are ignored, as in Kafka: librdkafka's request for all topics (Metadata 9 and later) is
   // three bytes too long.
-  request.shorten_body(*size);
+  context.shorten_body(*size);
   return body;
 }
 

@@ -22,7 +22,7 @@ struct ServedApi {
   int16_t key;
   ApiOrder order;
   // Decodes the body and calls the handler. A malformed body closes the connection.
-  void (*handle)(Services&, RequestPtr);
+  void (*handle)(Services&, RequestContextPtr);
 
   [[nodiscard]] const wire::ApiRow& api() const { return *wire::find_api(key); }
   // ApiVersions is taken in any version: a client that asks it does not know our versions yet.
@@ -40,6 +40,6 @@ bool is_for_controllers(int16_t key);
 
 // Decodes the request's body into its arena and returns the message. Null if it is malformed; the connection is closed
 // then.
-const void* decode_body(Request& request);
+const void* decode_body(RequestContext& context);
 
 }  // namespace ottla

@@ -1,5 +1,5 @@
-// The APIs that are served, by ascending key: OTTLA_SERVED(key, Name, handler, order). The handler is handle_<handler>
-// in api/NN_<handler>.cc. ApiOrder in served.h explains the order.
+// The APIs that are served, by ascending key: OTTLA_SERVED(key, Name, name, order). The handler is api::<name>::handle()
+// in NN_<name>.cc. ApiOrder in served.h explains the order.
 OTTLA_SERVED(0, Produce, produce, pipelined)
 OTTLA_SERVED(1, Fetch, fetch, pipelined)
 OTTLA_SERVED(2, ListOffsets, list_offsets, pipelined)

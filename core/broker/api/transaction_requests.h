@@ -20,60 +20,62 @@ inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
 
 // Answers a request in its API's own form, with an error or without.
 template <class M>
-using SayTransaction = void (*)(Request& request, const M& asked, const TransactionResult& answer);
+using SayTransaction = void (*)(RequestContext& context, const M& request, const TransactionResult& answer);
 
 template <class M>
 class TransactionRequest final : public TransactionReply {
  public:
   // `log` is the one of the coordinator's partition.
-  TransactionRequest(Services& services, LogNumber log, RequestPtr request, const M& asked, SayTransaction<M> say)
-      : services_(services), log_(log), request_(std::move(request)), asked_(asked), say_(say) {}
+  TransactionRequest(Services& services, LogNumber log, RequestContextPtr context, const M& request,
+                     SayTransaction<M> say)
+      : services_(services), log_(log), context_(std::move(context)), request_(request), say_(say) {}
   void prepare(const TransactionResult& answer) override { answer_ = answer; }
   void send() override {
-    if (answer_.error == ErrorCode::none) return say_(*request_, asked_, answer_);
+    if (answer_.error == ErrorCode::none) return say_(*context_, request_, answer_);
     tell_when_sure(services_, log_, answer_.error,
-                   [request = std::move(request_), &asked = asked_, say = say_](ErrorCode error) {
-                     say(*request, asked, {error});
+                   [context = std::move(context_), &request = request_, say = say_](ErrorCode error) {
+                     say(*context, request, {error});
                    });
   }
-  void refuse(ErrorCode error) override { say_(*request_, asked_, {error}); }
+  void refuse(ErrorCode error) override { say_(*context_, request_, {error}); }
 
  private:
   Services& services_;
   const LogNumber log_;
-  RequestPtr request_;
-  const M& asked_;  // in the request's arena
+  RequestContextPtr context_;
+  const M& request_;  // in the request's arena
   SayTransaction<M> say_;
   TransactionResult answer_;
 };
 
 // Parks the request until some load has ended, and then begins it again.
 template <class M>
-void wait_for_transactions(Services& services, RequestPtr request, const M& asked, HandleAgain<M> again) {
-  const Instant deadline = request->received() + kTransactionLoadWait;
+void wait_for_transactions(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+  const Instant deadline = context->received() + kTransactionLoadWait;
   services.transactions->wake_after_load(services.parking->park(
-      std::make_unique<WaitingForReady<M>>(services, std::move(request), asked, again), deadline, {}));
+      std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
 // The coordinator of the id. There is none if the request was answered or waits for it; `request` is empty then.
 template <class M>
-TransactionCoordinators::Access find_coordinator(Services& services, std::string_view id, RequestPtr& request,
-                                                 const M& asked, SayTransaction<M> say, HandleAgain<M> again,
-                                                 bool last) {
-  const TransactionCoordinators::Access access = Rights(services, *request).find_transaction(AclOperation::write, id);
-  if (access.loading && !last) {
-    wait_for_transactions<M>(services, std::move(request), asked, again);
+TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
+                                                             RequestContextPtr& context, const M& request,
+                                                             SayTransaction<M> say, HandleAgain<M> again,
+                                                             bool last_attempt) {
+  const TransactionCoordinators::Access access = Rights(services, *context).find_transaction(AclOperation::write, id);
+  if (access.loading && !last_attempt) {
+    wait_for_transactions<M>(services, std::move(context), request, again);
     return {};
   }
   if (access.error == ErrorCode::none) return access;
-  say(*request, asked, {access.error});
-  request.reset();
+  say(*context, request, {access.error});
+  context.reset();
   return {};
 }
 
 // Older clients do not know PRODUCER_FENCED, and hear INVALID_PRODUCER_EPOCH instead.
-inline ErrorCode error_for(const Request& request, ErrorCode error, wire::Version fenced_since) {
-  const bool unknown = error == ErrorCode::producer_fenced && request.version() < fenced_since;
+inline ErrorCode error_for(const RequestContext& context, ErrorCode error, wire::Version fenced_since) {
+  const bool unknown = error == ErrorCode::producer_fenced && context.version() < fenced_since;
   return unknown ? ErrorCode::invalid_producer_epoch : error;
 }
 

@@ -37,7 +37,7 @@ struct FoundTopic {
 
 class Rights {
  public:
-  Rights(const Services& services, const Request& request) : services_(&services), request_(&request) {}
+  Rights(const Services& services, const RequestContext& context) : services_(&services), context_(&context) {}
 
   // --- Look-ups
   // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to
@@ -91,10 +91,10 @@ class Rights {
   [[nodiscard]] bool has(Right right, ResourceType type, std::string_view name) const;
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) const;
   [[nodiscard]] const Authorizer* rules() const { return services_->rules; }
-  [[nodiscard]] Authorizer::Asker asker() const { return {request_->principal(), request_->client_host()}; }
+  [[nodiscard]] Authorizer::Asker asker() const { return {context_->principal(), context_->client_host()}; }
 
   const Services* services_;
-  const Request* request_;
+  const RequestContext* context_;
   bool is_quiet_ = false;
 };
 

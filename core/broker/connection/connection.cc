@@ -208,7 +208,7 @@ bool Connection::may_begin(const ServedApi& api) const {
   return in_flight() == 0 || (!alone_ && api.order == ApiOrder::pipelined);
 }
 
-void Connection::let_go(Request&) {
+void Connection::let_go(RequestContext&) {
   OTTLA_ASSERT(held_ > 0);
   --held_;
   touch();
@@ -216,16 +216,16 @@ void Connection::let_go(Request&) {
 
 // --- Answering
 
-void Connection::answer(Request& request, const Answer& answer) {
-  if (request.holding_) request.let_connection_go();
+void Connection::respond(RequestContext& context, const Answer& answer) {
+  if (context.holding_) context.let_connection_go();
   if (!open_) return;
-  const uint64_t place = request.start_.place - first_place_;
+  const uint64_t place = context.start_.place - first_place_;
   OTTLA_ASSERT(place < in_flight(), place, in_flight());
   Slot& slot = *slots_[first_slot_ + place];
   OTTLA_ASSERT(!slot.answered);
   const bool first = place == 0;
   if (!first && answer.message != nullptr) slot.out = all_.blocks_.buffer(BlockPool::kSizes[0]);
-  if (!encode(request, answer, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
+  if (!encode(context, answer, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
   slot.answered = true;
   slot.size = slot.out.size();
   for (const AnswerGap& gap : slot.gaps) slot.size += gap.size();
@@ -235,18 +235,18 @@ void Connection::answer(Request& request, const Answer& answer) {
   touch();
 }
 
-bool Connection::encode(Request& request, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps) {
+bool Connection::encode(RequestContext& context, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps) {
   if (out.capacity() == 0) out = all_.blocks_.buffer(out_expected_);
   const size_t size_before = out.size();
   const size_t gaps_before = gaps.size();
-  if (!all_.encoder_.encode(request, answer, out, gaps)) {
+  if (!all_.encoder_.encode(context, answer, out, gaps)) {
     fail("an answer that the request's version cannot express");
     return false;
   }
   size_t size = out.size() - size_before;
   for (size_t i = gaps_before; i < gaps.size(); ++i) size += gaps[i].size();
   if (&out == &out_) gap_bytes_ += size - (out.size() - size_before);
-  if (all_.metrics_ != nullptr) all_.metrics_->answered(request.header().api_key, request.received(), size);
+  if (all_.metrics_ != nullptr) all_.metrics_->answered(context.header().api_key, context.received(), size);
   return true;
 }
 

@@ -20,11 +20,11 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "core/broker/api/served.h"
 #include "core/broker/auth/sasl_authenticator.h"
-#include "core/broker/effects.h"
 #include "core/broker/connection/receive_buffer.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/api/served.h"
+#include "core/broker/effects.h"
 #include "core/model/principal.h"
 
 namespace ottla {
@@ -42,10 +42,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   [[nodiscard]] const Principal& principal() const override { return principal_; }
   [[nodiscard]] std::string_view host() const override { return host_; }
   [[nodiscard]] bool open() const override { return open_; }
-  void answer(Request& request, const Answer& answer) override;
+  void respond(RequestContext& context, const Answer& response) override;
   void close(std::string_view reason) override;
-  void hold(Request&) override { ++held_; }
-  void let_go(Request&) override;
+  void hold(RequestContext&) override { ++held_; }
+  void let_go(RequestContext&) override;
   SaslAuthenticator* login() override { return login_.get(); }
   void end_login(const SaslStep& step) override;
 
@@ -75,7 +75,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const ServedApi& api) const;
   bool check_header_so_far(BytesView frame);
-  bool encode(Request& request, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps);
+  bool encode(RequestContext& context, const Answer& response, BytesBuffer& out, std::vector<AnswerGap>& gaps);
   void give_out_answered();
   // Hands the answers to the host: the bytes in pieces, with the slices of files between them.
   void flush(Effects& effects);
@@ -113,7 +113,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   size_t last_frame_size_ = 0;
   size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
   uint32_t held_ = 0;
-  uint64_t first_place_ = 0;  // Request::place of the first slot
+  uint64_t first_place_ = 0;  // RequestContext::Start::place of the first slot
   std::vector<Slot*> slots_;
   size_t first_slot_ = 0;
 

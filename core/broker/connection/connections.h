@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "core/base/hash_map.h"
-#include "core/base/log_sink.h"
 #include "core/base/log_rate_limiter.h"
+#include "core/base/log_sink.h"
+#include "core/broker/auth/pending_authentications.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
-#include "core/broker/auth/pending_authentications.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -28,7 +28,7 @@ class RequestSink {
   virtual ~RequestSink() = default;
   // Null: the API is not served.
   [[nodiscard]] virtual const ServedApi* find(int16_t key) const = 0;
-  virtual void begin(const ServedApi& api, RequestPtr request) = 0;
+  virtual void begin(const ServedApi& api, RequestContextPtr context) = 0;
 };
 
 class Connections {

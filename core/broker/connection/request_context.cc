@@ -8,65 +8,65 @@
 
 namespace ottla {
 
-void Request::answer(const wire::Message& message, const void* response, std::span<const FileSlice> slices) {
+void RequestContext::respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices) {
   OTTLA_ASSERT(!answered_);
   answered_ = true;
-  start_.owner->answer(*this, {.message = &message, .response = response, .slices = slices});
+  start_.owner->respond(*this, {.message = &message, .response = response, .slices = slices});
 }
 
-void Request::answer_body(const Bytes& body) {
+void RequestContext::answer_body(const Bytes& body) {
   OTTLA_ASSERT(!answered_);
   answered_ = true;
-  start_.owner->answer(*this, {.slices = {}, .body = &body});
+  start_.owner->respond(*this, {.slices = {}, .body = &body});
 }
 
-void Request::answer_nothing() {
+void RequestContext::answer_nothing() {
   OTTLA_ASSERT(!answered_);
   answered_ = true;
-  start_.owner->answer(*this, {});
+  start_.owner->respond(*this, {});
 }
 
-void Request::close_connection(std::string_view reason) {
+void RequestContext::close_connection(std::string_view reason) {
   OTTLA_ASSERT(!answered_);
   answered_ = true;
   start_.owner->close(reason);
 }
 
-void Request::hold_connection() {
+void RequestContext::hold_connection() {
   if (std::exchange(holding_, true)) return;
   start_.owner->hold(*this);
 }
 
-void Request::let_connection_go() {
+void RequestContext::let_connection_go() {
   if (!std::exchange(holding_, false)) return;
   start_.owner->let_go(*this);
 }
 
-void RequestDeleter::operator()(Request* request) const { request->pool_->give_back(request); }
+void RequestDeleter::operator()(RequestContext* context) const { context->pool_->give_back(context); }
 
 RequestPool::~RequestPool() {
   OTTLA_ASSERT(out_ == 0, out_);
-  for (Request* request : free_) delete request;
+  for (RequestContext* context : free_) delete context;
 }
 
-RequestPtr RequestPool::take(Start start) {
-  Request* request = nullptr;
+RequestContextPtr RequestPool::take(Start start) {
+  RequestContext* context = nullptr;
   if (free_.empty()) {
-    request = new Request;
-    request->pool_ = this;
+    context = new RequestContext;
+    context->pool_ = this;
   } else {
-    request = free_.back();
+    context = free_.back();
     free_.pop_back();
   }
   ++out_;
-  request->answer_version_ = start.header.api_version;
-  request->answered_ = false;
-  request->holding_ = false;
-  request->start_ = std::move(start);
-  return RequestPtr(request);
+  context->answer_version_ = start.header.api_version;
+  context->answered_ = false;
+  context->holding_ = false;
+  context->start_ = std::move(start);
+  return RequestContextPtr(context);
 }
 
-RequestPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes frame, Instant received) {
+RequestContextPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes frame, Instant received) {
   Start start;
   start.owner = std::move(owner);
   start.frame = std::move(frame);
@@ -79,49 +79,49 @@ RequestPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes frame, I
   return take(std::move(start));
 }
 
-void RequestPool::give_back(Request* request) {
-  OTTLA_ASSERT(request->answered_ || !request->open(), request->start_.header.api_key);
+void RequestPool::give_back(RequestContext* context) {
+  OTTLA_ASSERT(context->answered_ || !context->open(), context->start_.header.api_key);
   --out_;
-  request->start_ = {};
-  request->arena_.reset();
+  context->start_ = {};
+  context->arena_.reset();
   if (free_.size() < limits::kRequestsKeptMax) {
-    free_.push_back(request);
+    free_.push_back(context);
   } else {
-    delete request;
+    delete context;
   }
 }
 
-bool AnswerEncoder::encode(const Request& request, const Answer& answer, BytesBuffer& out,
+bool AnswerEncoder::encode(const RequestContext& context, const Answer& response, BytesBuffer& out,
                            std::vector<AnswerGap>& gaps) {
-  const int32_t correlation_id = request.header().correlation_id;
-  const int16_t key = request.header().api_key;
-  const wire::Version version = request.answer_version();
-  if (answer.body != nullptr) {
+  const int32_t correlation_id = context.header().correlation_id;
+  const int16_t key = context.header().api_key;
+  const wire::Version version = context.answer_version();
+  if (response.body != nullptr) {
     const size_t begin = wire::begin_frame(out);
     wire::encode_response_header(key, version, correlation_id, out);
-    const bool apart = answer.body->size() >= limits::kSliceSizeMin;
+    const bool apart = response.body->size() >= limits::kSliceSizeMin;
     if (apart) {
-      gaps.push_back({.position = out.size(), .bytes = *answer.body, .slice = {}});
+      gaps.push_back({.position = out.size(), .bytes = *response.body, .slice = {}});
     } else {
-      out.append(*answer.body);
+      out.append(*response.body);
     }
-    wire::end_frame(out, begin, apart ? answer.body->size() : 0);
+    wire::end_frame(out, begin, apart ? response.body->size() : 0);
     return true;
   }
-  if (answer.message == nullptr) return true;
-  OTTLA_ASSERT(answer.message->key == key, answer.message->key, key);
-  if (answer.slices.empty()) {
-    return wire::encode_response(*answer.message, answer.response, version, correlation_id, out).ok();
+  if (response.message == nullptr) return true;
+  OTTLA_ASSERT(response.message->key == key, response.message->key, key);
+  if (response.slices.empty()) {
+    return wire::encode_response(*response.message, response.response, version, correlation_id, out).ok();
   }
 
   left_out_.clear();
-  if (!wire::encode_response(*answer.message, answer.response, version, correlation_id, out, &left_out_).ok()) {
+  if (!wire::encode_response(*response.message, response.response, version, correlation_id, out, &left_out_).ok()) {
     return false;
   }
   size_t used = 0;
   for (const wire::Gap& gap : left_out_) {
     if (gap.records.is_elsewhere()) {
-      const FileSlice& slice = answer.slices[used++];
+      const FileSlice& slice = response.slices[used++];
       OTTLA_ASSERT(gap.records.size() == static_cast<size_t>(slice.size), gap.records.size(), slice.size);
       gaps.push_back({.position = gap.position, .bytes = {}, .slice = slice});
     } else {
@@ -129,7 +129,7 @@ bool AnswerEncoder::encode(const Request& request, const Answer& answer, BytesBu
       gaps.push_back({.position = gap.position, .bytes = Bytes::copy_of(gap.records.view()), .slice = {}});
     }
   }
-  OTTLA_ASSERT(used == answer.slices.size(), used, answer.slices.size());
+  OTTLA_ASSERT(used == response.slices.size(), used, response.slices.size());
   return true;
 }
 

@@ -25,7 +25,7 @@
 namespace ottla {
 
 class SaslAuthenticator;
-class Request;
+class RequestContext;
 class RequestPool;
 struct SaslStep;
 
@@ -46,17 +46,17 @@ class RequestOwner {
   [[nodiscard]] virtual const Principal& principal() const = 0;
   [[nodiscard]] virtual std::string_view host() const { return {}; }  // "127.0.0.1"
   [[nodiscard]] virtual bool open() const = 0;
-  virtual void answer(Request& request, const Answer& answer) = 0;
+  virtual void respond(RequestContext& context, const Answer& response) = 0;
   virtual void close(std::string_view reason) = 0;
-  virtual void hold(Request& request) = 0;
-  virtual void let_go(Request& request) = 0;
+  virtual void hold(RequestContext& context) = 0;
+  virtual void let_go(RequestContext& context) = 0;
   // Null if the client is known, or need not be.
   virtual SaslAuthenticator* login() { return nullptr; }
   // The client is known now, or was refused. Then the connection ends, too.
   virtual void end_login(const SaslStep&) {}
 };
 
-class Request {
+class RequestContext {
  public:
   [[nodiscard]] const wire::RequestHeader& header() const { return start_.header; }
   [[nodiscard]] wire::Version version() const { return start_.header.api_version; }
@@ -83,10 +83,10 @@ class Request {
   // Encodes the response into the connection's output. Each of its wire::Records::elsewhere() is filled from `slices`,
   // in their order.
   template <wire::WireMessage M>
-  void answer(const M& response, std::span<const FileSlice> slices = {}) {
-    answer(wire::message_of<M>(), &response, slices);
+  void respond(const M& response, std::span<const FileSlice> slices = {}) {
+    respond(wire::message_of<M>(), &response, slices);
   }
-  void answer(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
+  void respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
   // For a body that is encoded already in this request's version.
   void answer_body(const Bytes& body);
   // Sends nothing. Only Produce with acks=0 may do that.
@@ -126,14 +126,14 @@ class Request {
 
 // Returns the request to its pool. To drop one without an answer while its connection is open is a bug.
 struct RequestDeleter {
-  void operator()(Request* request) const;
+  void operator()(RequestContext* context) const;
 };
-using RequestPtr = std::unique_ptr<Request, RequestDeleter>;
+using RequestContextPtr = std::unique_ptr<RequestContext, RequestDeleter>;
 
 // Outlives its requests.
 class RequestPool {
  public:
-  using Start = Request::Start;
+  using Start = RequestContext::Start;
 
   RequestPool() = default;
   RequestPool(const RequestPool&) = delete;
@@ -141,16 +141,16 @@ class RequestPool {
   ~RequestPool();
 
   // `start.header` and `start.body` are views into `start.frame`.
-  RequestPtr take(Start start);
+  RequestContextPtr take(Start start);
   // The same from the frame alone, for tests of handlers. Null if the header is malformed or names an unknown API.
-  RequestPtr take(std::shared_ptr<RequestOwner> owner, Bytes frame, Instant received);
+  RequestContextPtr take(std::shared_ptr<RequestOwner> owner, Bytes frame, Instant received);
   [[nodiscard]] size_t out() const { return out_; }
 
  private:
   friend struct RequestDeleter;
-  void give_back(Request* request);
+  void give_back(RequestContext* context);
 
-  std::vector<Request*> free_;
+  std::vector<RequestContext*> free_;
   size_t out_ = 0;
 };
 
@@ -166,7 +166,7 @@ class AnswerEncoder {
  public:
   // Appends the frame of an answer to `out`, and its gaps to `gaps`. False if the request's version cannot express the
   // answer, for example because a string is too long for it; then nothing was appended.
-  bool encode(const Request& request, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps);
+  bool encode(const RequestContext& context, const Answer& response, BytesBuffer& out, std::vector<AnswerGap>& gaps);
 
  private:
   std::vector<wire::Gap> left_out_;  // used during one call; kept for its memory

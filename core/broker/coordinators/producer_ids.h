@@ -28,10 +28,10 @@ class ProducerIds {
 
   // Begins the request again when a block has come. If none could be had, that is the last attempt.
   template <class M>
-  void wait(Services& services, RequestPtr request, const M& asked, HandleAgain<M> again) {
-    const Instant deadline = request->received() + kProducerIdWaitMax;
+  void wait(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+    const Instant deadline = context->received() + kProducerIdWaitMax;
     waiting_.push_back(services.parking->park(
-        std::make_unique<WaitingForReady<M>>(services, std::move(request), asked, again), deadline, {}));
+        std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
     ask(services);
   }
 

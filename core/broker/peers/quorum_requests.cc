@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t kFirstRequest = uint64_t{1} << 63;
 constexpr Duration kPatience = Duration::from_s(5);
 
-ControllerResponse refusal(ErrorCode error, std::string why) {
+ControllerResponse error_response(ErrorCode error, std::string why) {
   ControllerResponse response;
   response.error = error;
   response.message = std::move(why);
@@ -25,7 +25,7 @@ ControllerResponse refusal(ErrorCode error, std::string why) {
 ControllerResponse encoded(const auto& answer, wire::Version version) {
   BytesBuffer out;
   const auto written = wire::encode(answer, version, out);
-  if (!written.ok()) return refusal(ErrorCode::invalid_request, written.error().text());
+  if (!written.ok()) return error_response(ErrorCode::invalid_request, written.error().text());
   ControllerResponse response;
   response.body = out.freeze();
   return response;
@@ -91,10 +91,11 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
   }
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr && locks_out_voter(*forwarded, *options_.controller->image(), *options_.quorum)) {
-    answers_.push_back({ControllerRequestId(kFirstRequest + last_request_++),
-                        refusal(ErrorCode::invalid_request,
-                                "This node votes, and a secure cluster would not hear it any more. Take its vote "
-                                "first: ottla quorum remove.")});
+    answers_.push_back(
+        {ControllerRequestId(kFirstRequest + last_request_++),
+         error_response(ErrorCode::invalid_request,
+                        "This node votes, and a secure cluster would not hear it any more. Take its vote "
+                        "first: ottla quorum remove.")});
     return answers_.back().id;
   }
   const auto is_ours = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
@@ -129,15 +130,16 @@ std::span<const ControllerReply> QuorumRequests::take_answers() {
 
 std::optional<ControllerResponse> QuorumRequests::answer(ControllerRequestId id, const ForwardedRequest& request) {
   if (!options_.quorum->leading().has_value()) {
-    return refusal(ErrorCode::not_controller, "This node does not lead the metadata quorum.");
+    return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum.");
   }
   wire::Arena arena;
   const auto read = [&]<class Request>(Request& into) -> std::optional<ControllerResponse> {
     if (!wire::message_of<Request>().versions.contains(request.api_version)) {
-      return refusal(ErrorCode::unsupported_version, "The leader of the quorum does not know this version.");
+      return error_response(ErrorCode::unsupported_version, "The leader of the quorum does not know this version.");
     }
     const auto decoded = wire::decode(request.body, request.api_version, arena, into);
-    return decoded.ok() ? std::nullopt : std::optional(refusal(ErrorCode::invalid_request, decoded.error().text()));
+    return decoded.ok() ? std::nullopt
+                        : std::optional(error_response(ErrorCode::invalid_request, decoded.error().text()));
   };
   Change change;
   change.id = id;
@@ -208,7 +210,7 @@ std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
   if (!change.epoch.has_value()) {
     const VoterChange done = change.adds ? quorum.add_voter(change.voter) : quorum.remove_voter(change.voter);
     if (done == VoterChange::not_leader) {
-      return refusal(ErrorCode::not_controller, "This node does not lead the metadata quorum any more.");
+      return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum any more.");
     }
     const bool may_succeed = done == VoterChange::retry_later || done == VoterChange::unreachable;
     if (may_succeed && now_ < change.patient_until) return std::nullopt;
@@ -222,12 +224,13 @@ std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
     change.epoch = quorum.leading();
   }
   if (quorum.leading() != change.epoch) {
-    return refusal(ErrorCode::request_timed_out, "The leader of the quorum has changed. The voters may have, too.");
+    return error_response(ErrorCode::request_timed_out,
+                          "The leader of the quorum has changed. The voters may have, too.");
   }
   if (quorum.voters_committed()) return std::move(change.response);
   if (now_ < change.deadline) return std::nullopt;
-  return refusal(ErrorCode::request_timed_out,
-                 "The change is written. It counts when a majority of the voters has it.");
+  return error_response(ErrorCode::request_timed_out,
+                        "The change is written. It counts when a majority of the voters has it.");
 }
 
 std::string QuorumRequests::voters() const {

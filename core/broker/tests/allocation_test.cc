@@ -7,7 +7,7 @@
 #include "core/os/posix_disk.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
-namespace ottla {
+namespace ottla::allocation_test {
 namespace {
 
 class Allocations : public testing::Test {
@@ -114,4 +114,4 @@ TEST_F(PersistedAllocations, produce_makes_only_those_of_the_sync_round) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::allocation_test

@@ -11,7 +11,7 @@
 #include "core/wire/messages/31_delete_acls.h"
 #include "core/wire/messages/32_describe_configs.h"
 
-namespace ottla {
+namespace ottla::attack_test {
 namespace {
 
 class Attacker {
@@ -172,4 +172,4 @@ TEST(BrokerAttack, authentication_waits_for_the_metadata_log) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::attack_test

@@ -27,6 +27,8 @@
 
 namespace ottla {
 
+inline int16_t code(ErrorCode error) { return static_cast<int16_t>(error); }
+
 class BrokerHost {
  public:
   using Settings = std::map<std::string, std::string>;
@@ -59,7 +61,7 @@ class BrokerHost {
 
   // --- Clients
   static constexpr ListenerId kSaslListener{1};  // asks clients to log in
-  std::string client_address = "127.0.0.1";       // of the next connections
+  std::string client_address = "127.0.0.1";      // of the next connections
   ConnectionId connect(ListenerId listener = ListenerId(0), const Principal& principal = Principal::anonymous());
   void disconnect(ConnectionId id);  // and forgets it
   [[nodiscard]] bool closed(ConnectionId id) const;

@@ -6,7 +6,7 @@
 #include "core/sim/sim_log.h"
 #include "core/wire/records/metadata_settings.h"
 
-namespace ottla {
+namespace ottla::dynamic_settings_test {
 namespace {
 
 class BrokerSettings : public testing::Test {
@@ -55,4 +55,4 @@ TEST_F(BrokerSettings, that_are_unknown_or_invalid_are_logged_and_left_out) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::dynamic_settings_test

@@ -14,7 +14,7 @@
 #include "core/wire/messages/60_describe_cluster.h"
 #include "core/wire/tests/random_testing.h"
 
-namespace ottla {
+namespace ottla::hostile_test {
 namespace {
 
 // A frame with this body, whatever it is.
@@ -251,4 +251,4 @@ TEST(Hostile, ten_million_unknown_tags_are_refused_and_take_no_memory) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::hostile_test

@@ -8,7 +8,7 @@
 #include "core/broker/metrics_page.h"
 #include "core/broker/tests/broker_testing.h"
 
-namespace ottla {
+namespace ottla::metrics_test {
 namespace {
 
 Instant at_us(int64_t us) { return Instant() + Duration::from_us(us); }
@@ -129,4 +129,4 @@ TEST(MetricsPage, describes_each_name_once_before_its_samples) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::metrics_test

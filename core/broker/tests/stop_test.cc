@@ -4,7 +4,7 @@
 #include "core/broker/tests/broker_testing.h"
 #include "core/wire/messages/19_create_topics.h"
 
-namespace ottla {
+namespace ottla::stop_test {
 namespace {
 
 // A client may go in any turn of the stop, after the host has asked for a buffer and read the end of the connection.
@@ -113,4 +113,4 @@ TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::stop_test

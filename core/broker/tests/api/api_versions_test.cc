@@ -5,7 +5,7 @@
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/wire/messages/18_api_versions.h"
 
-namespace ottla {
+namespace ottla::api_versions_test {
 namespace {
 
 using Asked = wire::ApiVersionsRequest;
@@ -122,4 +122,4 @@ TEST(ApiVersions, lists_features_with_the_end_of_the_metadata) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::api_versions_test

@@ -8,7 +8,7 @@
 #include "core/wire/messages/60_describe_cluster.h"
 #include "core/wire/messages/75_describe_topic_partitions.h"
 
-namespace ottla {
+namespace ottla::cluster_test {
 namespace {
 
 using testing::ElementsAre;
@@ -216,4 +216,4 @@ TEST(ListPartitionReassignments, lists_only_partitions_that_are_being_moved) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::cluster_test

@@ -6,7 +6,7 @@
 #include "core/wire/messages/32_describe_configs.h"
 #include "core/wire/messages/74_list_config_resources.h"
 
-namespace ottla {
+namespace ottla::describe_configs_test {
 namespace {
 
 using Asked = wire::DescribeConfigsRequest;
@@ -246,4 +246,4 @@ TEST(ListConfigResources, lists_resources_with_settings) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::describe_configs_test

@@ -5,7 +5,7 @@
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/wire/tests/random_testing.h"
 
-namespace ottla {
+namespace ottla::every_version_test {
 namespace {
 
 // The APIs whose handlers need no data directories.
@@ -83,4 +83,4 @@ TEST(EveryVersion, closes_the_connection_on_a_request_cut_at_any_byte) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::every_version_test

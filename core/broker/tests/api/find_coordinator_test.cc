@@ -7,7 +7,7 @@
 #include "core/wire/messages/16_list_groups.h"
 #include "core/wire/messages/19_create_topics.h"
 
-namespace ottla {
+namespace ottla::find_coordinator_test {
 namespace {
 
 using Asked = wire::FindCoordinatorRequest;
@@ -128,4 +128,4 @@ TEST(FindCoordinator, reports_no_coordinator_for_group_requests_before_that) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::find_coordinator_test

@@ -10,7 +10,7 @@
 #include "core/wire/messages/45_alter_partition_reassignments.h"
 #include "core/wire/messages/57_update_features.h"
 
-namespace ottla {
+namespace ottla::forward_test {
 namespace {
 
 struct Creation {
@@ -171,4 +171,4 @@ TEST(Forward, keeps_malformed_requests_from_the_controller) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::forward_test

@@ -16,11 +16,11 @@ class Handlers::Owner final : public RequestOwner {
   [[nodiscard]] const Principal& principal() const override { return principal_; }
   [[nodiscard]] bool open() const override { return open_; }
 
-  void answer(Request& request, const Answer& answer) override {
+  void respond(RequestContext& context, const Answer& response) override {
     BytesBuffer frame;
     std::vector<AnswerGap> gaps;
     AnswerEncoder encoder;
-    OTTLA_ASSERT(encoder.encode(request, answer, frame, gaps), request.header().api_key, request.version());
+    OTTLA_ASSERT(encoder.encode(context, response, frame, gaps), context.header().api_key, context.version());
     BytesBuffer whole;
     size_t position = 0;
     for (const AnswerGap& gap : gaps) {
@@ -32,18 +32,18 @@ class Handlers::Owner final : public RequestOwner {
     const auto size = wire::frame_size(whole.view(), SIZE_MAX);
     OTTLA_ASSERT(size.ok() && *size && **size + wire::kFramePrefixSize == whole.size());
     int32_t correlation_id = 0;
-    const auto body = wire::decode_response_header(request.header().api_key, request.answer_version(),
+    const auto body = wire::decode_response_header(context.header().api_key, context.answer_version(),
                                                    whole.view().from(wire::kFramePrefixSize), correlation_id);
-    OTTLA_ASSERT(body.ok() && correlation_id == request.header().correlation_id);
+    OTTLA_ASSERT(body.ok() && correlation_id == context.header().correlation_id);
     handlers_.answer_ = Bytes::copy_of(*body);
-    handlers_.answer_version_ = request.answer_version();
+    handlers_.answer_version_ = context.answer_version();
   }
   void close(std::string_view reason) override {
     handlers_.closed_because_ = reason;
     open_ = false;
   }
-  void hold(Request&) override {}
-  void let_go(Request&) override {}
+  void hold(RequestContext&) override {}
+  void let_go(RequestContext&) override {}
 
  private:
   Handlers& handlers_;
@@ -138,9 +138,9 @@ void Handlers::ask(int16_t key, wire::Version version, BytesView body) {
   OTTLA_ASSERT(wire::encode_request_header(header, frame).ok());
   frame.append(body);
   owner_ = std::make_shared<Owner>(*this, listener);
-  RequestPtr request = pool_.take(owner_, frame.freeze(), services.now);
-  OTTLA_ASSERT(request != nullptr && find_served(key) != nullptr, key);
-  find_served(key)->handle(services, std::move(request));
+  RequestContextPtr context = pool_.take(owner_, frame.freeze(), services.now);
+  OTTLA_ASSERT(context != nullptr && find_served(key) != nullptr, key);
+  find_served(key)->handle(services, std::move(context));
 }
 
 bool Handlers::answer_is_readable() {

@@ -6,7 +6,7 @@
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/35_describe_log_dirs.h"
 
-namespace ottla {
+namespace ottla::log_dirs_test {
 namespace {
 
 using Asked = wire::DescribeLogDirsRequest;
@@ -72,4 +72,4 @@ TEST_F(LogDirs, list_the_partitions_asked_for_once) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::log_dirs_test

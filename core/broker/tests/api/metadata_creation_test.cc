@@ -6,7 +6,7 @@
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/19_create_topics.h"
 
-namespace ottla {
+namespace ottla::metadata_creation_test {
 namespace {
 
 using testing::ElementsAre;
@@ -131,4 +131,4 @@ TEST(MetadataCreation, creates_a_bounded_number_of_topics_for_one_request) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::metadata_creation_test

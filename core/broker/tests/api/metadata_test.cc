@@ -6,7 +6,7 @@
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/wire/messages/03_metadata.h"
 
-namespace ottla {
+namespace ottla::metadata_test {
 namespace {
 
 using testing::ElementsAre;
@@ -296,4 +296,4 @@ TEST(Metadata, names_a_reachable_broker_as_the_controller) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::metadata_test

@@ -8,12 +8,10 @@
 #include "core/wire/messages/23_offset_for_leader_epoch.h"
 #include "core/wire/messages/61_describe_producers.h"
 
-namespace ottla {
+namespace ottla::offsets_test {
 namespace {
 
 using wire::ProduceResponse;
-
-int16_t code(ErrorCode error) { return static_cast<int16_t>(error); }
 
 class Offsets : public testing::Test {
  protected:
@@ -232,4 +230,4 @@ TEST_F(Offsets, survive_a_stop_that_answers_waiting_requests) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::offsets_test

@@ -13,7 +13,7 @@
 #include "core/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/wire/messages/72_push_telemetry.h"
 
-namespace ottla {
+namespace ottla::unsupported_test {
 namespace {
 
 constexpr int16_t number(ErrorCode error) { return static_cast<int16_t>(error); }
@@ -98,4 +98,4 @@ TEST(Declined, there_are_no_quotas_and_invalid_filters_are_refused) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::unsupported_test

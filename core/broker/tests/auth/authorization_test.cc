@@ -18,7 +18,7 @@
 #include "core/wire/messages/31_delete_acls.h"
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 
-namespace ottla {
+namespace ottla::authorization_test {
 namespace {
 
 using enum AclOperation;
@@ -309,4 +309,4 @@ TEST(SecureCluster, takes_a_new_password_of_the_admin_at_a_start) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::authorization_test

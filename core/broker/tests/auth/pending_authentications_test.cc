@@ -4,7 +4,7 @@
 
 #include "core/model/limits.h"
 
-namespace ottla {
+namespace ottla::pending_authentications_test {
 namespace {
 
 constexpr uint64_t kRoom = limits::kLoginsMax;
@@ -42,4 +42,4 @@ TEST(Lobby, makes_room_in_the_middle_when_all_addresses_differ) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::pending_authentications_test

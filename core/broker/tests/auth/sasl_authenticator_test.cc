@@ -13,7 +13,7 @@
 #include "core/wire/messages/50_describe_user_scram_credentials.h"
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 
-namespace ottla {
+namespace ottla::sasl_authenticator_test {
 namespace {
 
 constexpr int16_t number(ErrorCode error) { return static_cast<int16_t>(error); }
@@ -309,4 +309,4 @@ TEST_F(SaslAuthenticatorTest, describes_credentials_without_their_secrets) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::sasl_authenticator_test

@@ -7,7 +7,7 @@
 #include "core/broker/tests/connection/connection_testing.h"
 #include "core/model/limits.h"
 
-namespace ottla {
+namespace ottla::connection_hostile_test {
 namespace {
 
 BytesView bytes_of(const std::string& text) { return BytesView::of(text); }
@@ -106,7 +106,7 @@ TEST(HostileConnection, stops_reading_a_client_that_does_not_read) {
   // Answers of 60 KB.
   const std::string large(60'000, 'x');
   const Bytes body = Bytes::copy_of(bytes_of(large));
-  host.requests.handler = [&](RequestPtr request) { request->answer_body(body); };
+  host.requests.handler = [&](RequestContextPtr context) { context->answer_body(body); };
   const ConnectionId id = host.open();
   std::string all;
   for (int32_t i = 0; i < 300; ++i) all += heartbeat_frame(i, 50);
@@ -145,4 +145,4 @@ TEST(HostileConnection, stops_reading_while_too_many_requests_wait) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::connection_hostile_test

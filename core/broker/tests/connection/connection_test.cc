@@ -11,7 +11,7 @@
 #include "core/broker/tests/connection/connection_testing.h"
 #include "core/model/limits.h"
 
-namespace ottla {
+namespace ottla::connection_test {
 namespace {
 
 using testing::ElementsAre;
@@ -74,10 +74,10 @@ TEST(Connection, begins_a_request_alone_if_its_api_demands_it) {
 
 TEST(Connection, begins_nothing_while_a_request_holds_it) {
   ConnectionHost host;
-  std::vector<RequestPtr> kept;
-  host.requests.handler = [&](RequestPtr request) {
-    if (kept.empty()) request->hold_connection();
-    kept.push_back(std::move(request));
+  std::vector<RequestContextPtr> kept;
+  host.requests.handler = [&](RequestContextPtr context) {
+    if (kept.empty()) context->hold_connection();
+    kept.push_back(std::move(context));
   };
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2)));
@@ -95,8 +95,8 @@ TEST(Connection, begins_nothing_while_a_request_holds_it) {
 // Otherwise a client could make the broker hold any number of large answers behind one that never comes.
 TEST(Connection, begins_nothing_while_large_answers_wait_for_an_earlier_one) {
   ConnectionHost host;
-  std::vector<RequestPtr> kept;
-  host.requests.handler = [&](RequestPtr request) { kept.push_back(std::move(request)); };
+  std::vector<RequestContextPtr> kept;
+  host.requests.handler = [&](RequestContextPtr context) { kept.push_back(std::move(context)); };
   const ConnectionId id = host.open();
   const auto send = [&](int32_t first, int32_t last) {
     std::string frames;
@@ -214,11 +214,11 @@ TEST(Connection, ignores_answers_after_it_has_closed) {
 
 TEST(Connection, sends_earlier_answers_when_a_handler_closes_it) {
   ConnectionHost host;
-  host.requests.handler = [&](RequestPtr request) {
-    if (request->header().correlation_id == 2) {
-      request->close_connection("test");
+  host.requests.handler = [&](RequestContextPtr context) {
+    if (context->header().correlation_id == 2) {
+      context->close_connection("test");
     } else {
-      StubSink::answer(std::move(request));
+      StubSink::answer(std::move(context));
     }
   };
   const ConnectionId id = host.open();
@@ -231,11 +231,11 @@ TEST(Connection, sends_earlier_answers_when_a_handler_closes_it) {
 
 TEST(Connection, goes_on_after_a_request_without_an_answer) {
   ConnectionHost host;
-  host.requests.handler = [&](RequestPtr request) {
-    if (request->header().correlation_id == 1) {
-      request->answer_nothing();
+  host.requests.handler = [&](RequestContextPtr context) {
+    if (context->header().correlation_id == 1) {
+      context->answer_nothing();
     } else {
-      StubSink::answer(std::move(request));
+      StubSink::answer(std::move(context));
     }
   };
   const ConnectionId id = host.open();
@@ -245,4 +245,4 @@ TEST(Connection, goes_on_after_a_request_without_an_answer) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::connection_test

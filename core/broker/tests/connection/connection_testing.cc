@@ -16,22 +16,22 @@ const ServedApi* StubSink::find(int16_t key) const {
   return key == kAlone ? &kAloneApi : nullptr;
 }
 
-void StubSink::begin(const ServedApi&, RequestPtr request) {
+void StubSink::begin(const ServedApi&, RequestContextPtr context) {
   ++begun;
   if (handler) {
-    handler(std::move(request));
+    handler(std::move(context));
   } else if (answer_at_once) {
-    answer(std::move(request));
+    answer(std::move(context));
   } else {
-    waiting.push_back(std::move(request));
+    waiting.push_back(std::move(context));
   }
 }
 
-void StubSink::answer(RequestPtr request) {
-  if (request->header().api_key == kPipelined) {
-    request->answer(wire::HeartbeatResponse());
+void StubSink::answer(RequestContextPtr context) {
+  if (context->header().api_key == kPipelined) {
+    context->respond(wire::HeartbeatResponse());
   } else {
-    request->answer(wire::ListGroupsResponse());
+    context->respond(wire::ListGroupsResponse());
   }
 }
 

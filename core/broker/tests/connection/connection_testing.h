@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/broker/connection/connections.h"
-#include "core/broker/effects.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/effects.h"
 
 namespace ottla {
 
@@ -28,18 +28,18 @@ class StubSink final : public RequestSink {
   static constexpr int16_t kAlone = 16;
 
   [[nodiscard]] const ServedApi* find(int16_t key) const override;
-  void begin(const ServedApi& api, RequestPtr request) override;
+  void begin(const ServedApi& api, RequestContextPtr context) override;
 
-  std::deque<RequestPtr> waiting;  // requests without an answer, in the order in which they began
+  std::deque<RequestContextPtr> waiting;  // requests without an answer, in the order in which they began
   bool answer_at_once = false;
-  std::function<void(RequestPtr)> handler;  // if set, it gets the requests instead
+  std::function<void(RequestContextPtr)> handler;  // if set, it gets the requests instead
   size_t begun = 0;
 
-  static void answer(RequestPtr request);
+  static void answer(RequestContextPtr context);
   void answer_next() {
-    RequestPtr request = std::move(waiting.front());
+    RequestContextPtr context = std::move(waiting.front());
     waiting.pop_front();
-    answer(std::move(request));
+    answer(std::move(context));
   }
 };
 

@@ -6,7 +6,7 @@
 #include "core/wire/messages/27_write_txn_markers.h"
 #include "core/wire/messages/61_describe_producers.h"
 
-namespace ottla {
+namespace ottla::markers_test {
 namespace {
 
 using testing::ElementsAre;
@@ -213,4 +213,4 @@ TEST_F(Markers, make_offsets_visible_when_they_are_committed) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::markers_test

@@ -8,7 +8,7 @@
 #include "core/model/limits.h"
 #include "core/wire/messages/22_init_producer_id.h"
 
-namespace ottla {
+namespace ottla::producer_ids_test {
 namespace {
 
 class InitProducerId : public testing::Test {
@@ -57,4 +57,4 @@ TEST_F(InitProducerId, never_gives_an_id_twice_even_after_a_restart) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::producer_ids_test

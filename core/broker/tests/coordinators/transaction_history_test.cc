@@ -8,7 +8,7 @@
 #include "core/base/prng.h"
 #include "core/broker/tests/coordinators/transactions_testing.h"
 
-namespace ottla {
+namespace ottla::transaction_history_test {
 namespace {
 
 const std::string kTopics[] = {"a", "b"};
@@ -199,4 +199,4 @@ TEST(TransactionHistory, shows_exactly_the_committed_records) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_history_test

@@ -16,15 +16,13 @@
 #include "core/wire/messages/65_describe_transactions.h"
 #include "core/wire/messages/66_list_transactions.h"
 
-namespace ottla {
+namespace ottla::transactions_test {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::Pair;
 using testing::UnorderedElementsAre;
-
-int16_t code(ErrorCode error) { return static_cast<int16_t>(error); }
 
 struct Producer {
   int64_t id = -1;
@@ -354,4 +352,4 @@ TEST_F(TransactionRequests, that_were_answered_are_carried_out_after_a_power_cut
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transactions_test

@@ -4,7 +4,7 @@
 
 #include "core/broker/tests/fetch/fetch_testing.h"
 
-namespace ottla {
+namespace ottla::fetch_sessions_test {
 namespace {
 
 using testing::ElementsAre;
@@ -211,4 +211,4 @@ TEST_F(Sessions, survive_the_deletion_of_a_topic) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::fetch_sessions_test

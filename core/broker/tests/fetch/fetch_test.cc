@@ -4,7 +4,7 @@
 
 #include "core/broker/tests/fetch/fetch_testing.h"
 
-namespace ottla {
+namespace ottla::fetch_test {
 namespace {
 
 using testing::ElementsAre;
@@ -193,4 +193,4 @@ TEST_F(Fetch, is_answered_after_earlier_requests_of_its_connection) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::fetch_test

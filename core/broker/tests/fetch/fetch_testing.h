@@ -11,8 +11,6 @@
 
 namespace ottla {
 
-inline int16_t code(ErrorCode error) { return static_cast<int16_t>(error); }
-
 class FetchTest : public testing::Test {
  protected:
   FetchTest() {

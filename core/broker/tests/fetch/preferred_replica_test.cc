@@ -4,7 +4,7 @@
 #include "core/broker/tests/fetch/fetch_testing.h"
 #include "core/broker/tests/peers/other_node_testing.h"
 
-namespace ottla {
+namespace ottla::preferred_replica_test {
 namespace {
 
 // Node 1 is the broker, in the rack "here". Node 2 is the test, in the rack "there".
@@ -102,4 +102,4 @@ TEST_F(ClosestCopy, sends_waiting_consumers_away_when_it_falls_behind) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::preferred_replica_test

@@ -4,7 +4,7 @@
 #include "core/broker/metrics.h"
 #include "core/broker/tests/broker_testing.h"
 
-namespace ottla {
+namespace ottla::waiting_cost_test {
 namespace {
 
 constexpr int32_t kPartitions = 3'000;
@@ -70,4 +70,4 @@ INSTANTIATE_TEST_SUITE_P(, WaitingCost, testing::Bool(),
                          [](const auto& one) { return one.param ? "in_a_session" : "without_a_session"; });
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::waiting_cost_test

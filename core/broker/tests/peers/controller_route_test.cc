@@ -5,7 +5,7 @@
 
 #include "core/broker/peers/controller_route.h"
 
-namespace ottla {
+namespace ottla::controller_route_test {
 namespace {
 
 constexpr BrokerId kSelf(1);
@@ -220,4 +220,4 @@ TEST_F(Route, of_a_node_that_is_alone_leads_here) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::controller_route_test

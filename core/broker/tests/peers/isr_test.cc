@@ -5,7 +5,7 @@
 #include "core/broker/tests/peers/other_node_testing.h"
 #include "core/wire/messages/21_delete_records.h"
 
-namespace ottla {
+namespace ottla::isr_test {
 namespace {
 
 // Node 1 is the broker, and leads. Node 2 is the test. Both must be in sync.
@@ -186,4 +186,4 @@ TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::isr_test

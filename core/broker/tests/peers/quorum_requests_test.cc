@@ -6,7 +6,7 @@
 #include "core/controller/tests/cluster_testing.h"
 #include "core/raft/tests/cluster_testing.h"
 
-namespace ottla {
+namespace ottla::quorum_requests_test {
 namespace {
 
 using raft_testing::QuorumCluster;
@@ -230,4 +230,4 @@ TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::quorum_requests_test

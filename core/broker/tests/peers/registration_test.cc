@@ -4,7 +4,7 @@
 
 #include "core/metadata/delta.h"
 
-namespace ottla {
+namespace ottla::registration_test {
 namespace {
 
 // Keeps the requests that it gets.
@@ -187,4 +187,4 @@ TEST_F(RegistrationTest, a_broker_that_was_removed_registers_again) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::registration_test

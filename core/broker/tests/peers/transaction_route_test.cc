@@ -8,7 +8,7 @@
 #include "core/broker/tests/peers/other_node_testing.h"
 #include "core/model/limits.h"
 
-namespace ottla {
+namespace ottla::transaction_route_test {
 namespace {
 
 using testing::ElementsAre;
@@ -99,8 +99,8 @@ TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
     const size_t asked_for = std::get<WriteMarkersRequest>(asked.what).markers.partitions.size();
     EXPECT_LE(asked_for, limits::kPeerPartitionsMax);
     count += asked_for;
-    host.say(
-        {.question = asked.question, .what = TransactionCheckResult{.errors = std::vector(asked_for, ErrorCode::none)}});
+    host.say({.question = asked.question,
+              .what = TransactionCheckResult{.errors = std::vector(asked_for, ErrorCode::none)}});
   }
   EXPECT_EQ(count, static_cast<size_t>(kCount));
   EXPECT_TRUE(is_complete());
@@ -164,15 +164,16 @@ class CoordinatorElsewhere : public testing::Test {
   }
   ErrorCode heard() { return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code); }
   void answer(const PeerMessage& asked, ErrorCode error, LeaderEpoch epoch = LeaderEpoch(5)) {
-    host.say({.question = asked.question, .what = TransactionCheckResult{.errors = {error}, .coordinator_epoch = epoch}});
+    host.say(
+        {.question = asked.question, .what = TransactionCheckResult{.errors = {error}, .coordinator_epoch = epoch}});
   }
   PeerMessage markers(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
     return {.question = 9,
             .what = WriteMarkersRequest{.markers = {.producer = producer,
-                                              .commit = true,
-                                              .coordinator_epoch = coordinator,
-                                              .partitions = {{topic, PartitionIndex(0)}}},
-                                  .leader_epochs = {leader_epoch}}};
+                                                    .commit = true,
+                                                    .coordinator_epoch = coordinator,
+                                                    .partitions = {{topic, PartitionIndex(0)}}},
+                                        .leader_epochs = {leader_epoch}}};
   }
   ErrorCode mark(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
     host.say(markers(topic, leader_epoch, coordinator));
@@ -264,7 +265,7 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_los
   route.receive(WithOtherNode::kOther,
                 {.question = asked[0].message.question,
                  .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
-                                            .coordinator_epoch = LeaderEpoch(5)}});
+                                                .coordinator_epoch = LeaderEpoch(5)}});
   route.peer_closed(WithOtherNode::kOther);
   ASSERT_EQ(told.errors.size(), limits::kPeerPartitionsMax + 1);
   EXPECT_EQ(told.errors.back(), ErrorCode::network_exception);
@@ -305,4 +306,4 @@ TEST_F(CoordinatorElsewhere, has_no_marker_written_that_came_by_a_link_that_is_g
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_route_test

@@ -9,7 +9,7 @@
 #include "core/wire/messages/02_list_offsets.h"
 #include "core/wire/messages/22_init_producer_id.h"
 
-namespace ottla {
+namespace ottla::produce_test {
 namespace {
 
 using testing::ElementsAre;
@@ -17,8 +17,6 @@ using testing::Pair;
 using testing::SizeIs;
 using wire::FetchResponse;
 using wire::ProduceResponse;
-
-int16_t code(ErrorCode error) { return static_cast<int16_t>(error); }
 
 class Produce : public testing::Test {
  protected:
@@ -330,4 +328,4 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::produce_test

@@ -4,7 +4,7 @@
 
 #include "core/broker/tests/coordinators/transactions_testing.h"
 
-namespace ottla {
+namespace ottla::transactional_produce_test {
 namespace {
 
 using testing::ElementsAre;
@@ -239,4 +239,4 @@ TEST_F(TransactionalProduce, commits_offsets_with_the_transaction_after_a_restar
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transactional_produce_test
