@@ -116,7 +116,7 @@ OperationContext ControllerRuntime::context() const {
 }
 
 const Authorizer* ControllerRuntime::rules() {
-  if (!Authorizer::are_wanted(*latest(), *options_.node)) return nullptr;
+  if (!Authorizer::is_enabled(*latest(), *options_.node)) return nullptr;
   if (!rules_) rules_.emplace(*latest(), *options_.node);
   return &*rules_;
 }
@@ -200,7 +200,7 @@ ControllerRuntime::Decision ControllerRuntime::decide(const ControllerRequest& r
   if (forwarded != nullptr) its_context.rules = rules();
   Outcome outcome = perform(its_context, request);
   if (forwarded != nullptr && outcome.missing) {
-    refusals_.tell(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
+    refusals_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
   }
   if (outcome.records.empty()) return {std::move(outcome.response), latest()->end()};
   auto end = append(outcome.records);

@@ -46,16 +46,16 @@ struct Operation {
 
   // Whether the client has the permission. Use may() where the request is refused without it, and can() elsewhere.
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
-    const Authorizer::Verdict verdict = judge(operation, type, name);
+    const Authorizer::Decision verdict = judge(operation, type, name);
     if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
     return verdict.allowed;
   }
   [[nodiscard]] bool can(AclOperation operation, ResourceType type, std::string_view name) const {
     return judge(operation, type, name).allowed;
   }
-  [[nodiscard]] Authorizer::Verdict judge(AclOperation operation, ResourceType type, std::string_view name) const {
+  [[nodiscard]] Authorizer::Decision judge(AclOperation operation, ResourceType type, std::string_view name) const {
     if (rules == nullptr) return {.allowed = true};
-    return rules->judge({client->principal, client->client_host}, operation, type, name);
+    return rules->authorize({client->principal, client->client_host}, operation, type, name);
   }
   [[nodiscard]] DurabilityPolicy policy_of(const TopicImage& topic) const {
     return policies.of(image.configs(ConfigResource::Type::topic, topic.name));

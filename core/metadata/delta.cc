@@ -2,15 +2,59 @@
 
 #include <algorithm>
 
-#include "core/metadata/delta_text.h"
 #include "core/model/limits.h"
 #include "core/record/batch_view.h"
 #include "core/record/record_iterator.h"
 #include "core/wire/codec.h"
+#include "core/wire/records/metadata_security.h"
 
 namespace ottla {
+namespace {
 
-using metadata_detail::refuse;
+Failure<MetadataError> refuse(std::string text) { return Failure(MetadataError{std::move(text)}); }
+Failure<MetadataError> refuse(Offset offset, const std::string& text) {
+  return refuse("metadata log, offset " + std::to_string(offset.value()) + ": " + text);
+}
+
+// Number of recent sets that a new partition is compared with, to share an equal one. A cluster with few brokers has
+// hardly more different sets, so nearly all of its partitions share.
+constexpr size_t kRecentSetsMax = 64;
+
+void append_list(ReplicaSets& sets, ReplicaSets::List which, wire::Array<int32_t> brokers) {
+  for (const int32_t id : brokers) sets.brokers.emplace_back(id);
+  sets.list_ends[which] = static_cast<uint16_t>(sets.brokers.size());
+}
+void append_list(ReplicaSets& sets, ReplicaSets::List which, const wire::Nullable<wire::Array<int32_t>>& changed,
+                 std::span<const BrokerId> unchanged) {
+  if (changed) return append_list(sets, which, *changed);
+  sets.brokers.insert(sets.brokers.end(), unchanged.begin(), unchanged.end());
+  sets.list_ends[which] = static_cast<uint16_t>(sets.brokers.size());
+}
+
+bool fits(const ReplicaSets& sets) { return sets.brokers.size() <= limits::kReplicasMax; }
+
+std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
+  std::vector<Uuid> result(ids.begin(), ids.end());
+  std::sort(result.begin(), result.end());
+  return result;
+}
+
+bool same(const PartitionImage& a, const PartitionImage& b) {
+  return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.partition_epoch == b.partition_epoch &&
+         a.recovering == b.recovering && a.on_disk == b.on_disk && (a.sets == b.sets || *a.sets == *b.sets);
+}
+
+std::vector<PartitionIndex> changed_partitions(const TopicImage* before, const TopicImage& after) {
+  std::vector<PartitionIndex> changed;
+  for (size_t index = 0; index < after.partitions.size(); ++index) {
+    const bool there = before != nullptr && index < before->partitions.size();
+    if (there && same(before->partitions[index], after.partitions[index])) continue;
+    changed.emplace_back(static_cast<int32_t>(index));
+  }
+  return changed;
+}
+
+}  // namespace
 
 MetadataDelta::MetadataDelta(ImagePtr before)
     : before_(std::move(before)), next_(std::make_shared<MetadataImage>(*before_)) {
@@ -154,6 +198,474 @@ MetadataResult<ImagePtr> MetadataDelta::finish() {
   next_->transaction_ = std::move(transaction_);
   after_ = std::move(next_);
   return after_;
+}
+
+// --- Topics and partitions
+
+MetadataDelta::ChangingTopic* MetadataDelta::changing(const TopicId& id) {
+  if (const size_t* place = topic_places_.find(id)) {
+    return topics_[*place].now == nullptr ? nullptr : &topics_[*place];
+  }
+  const TopicImage* const* found = before_->by_id_.find(id);
+  if (found == nullptr) return nullptr;
+  TopicPtr before = before_->topic((*found)->name);
+  auto now = std::make_shared<TopicImage>(*before);
+  topic_places_[id] = topics_.size();
+  topics_.push_back({std::move(before), std::move(now), {}});
+  return &topics_.back();
+}
+
+std::shared_ptr<const ReplicaSets> MetadataDelta::share(ReplicaSets sets) {
+  if (next_->recent_sets_ != nullptr) {
+    for (const auto& recent : *next_->recent_sets_) {
+      if (*recent == sets) return recent;
+    }
+  }
+  if (recent_sets_ == nullptr) {
+    recent_sets_ = next_->recent_sets_ == nullptr ? std::make_shared<MetadataImage::SetsList>()
+                                                  : std::make_shared<MetadataImage::SetsList>(*next_->recent_sets_);
+    next_->recent_sets_ = recent_sets_;
+  }
+  sets.brokers.shrink_to_fit();
+  auto made = std::make_shared<const ReplicaSets>(std::move(sets));
+  if (recent_sets_->size() < kRecentSetsMax) {
+    recent_sets_->push_back(made);
+  } else {
+    (*recent_sets_)[static_cast<size_t>(next_->end_.value()) % kRecentSetsMax] = made;
+  }
+  return made;
+}
+
+MetadataResult<> MetadataDelta::on(const wire::TopicRecord& record) {
+  const TopicId& id = record.topic_id;
+  if (id.is_zero()) return refuse("a topic without an id");
+  if (const ChangingTopic* there = changing(id); there != nullptr || topic_places_.contains(id)) {
+    return refuse("topic id " + id.text() + " for the second time");
+  }
+  auto topic = std::make_shared<TopicImage>();
+  topic->name = record.name.view();
+  topic->id = id;
+  topic->default_replication_factor = record.ottla_default_copies;
+  topic_places_[id] = topics_.size();
+  topics_.push_back({nullptr, std::move(topic), {}});
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::RemoveTopicRecord& record) {
+  ChangingTopic* topic = changing(record.topic_id);
+  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+  // Its settings are deleted, too, so that a later topic with the same name does not get them.
+  configs_to_change({ConfigResource::Type::topic, topic->now->name}).clear();
+  topic->now = nullptr;
+  topic->partitions.clear();
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
+  ChangingTopic* topic = changing(record.topic_id);
+  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+  // New partitions may come in any order, so there may be gaps until finish().
+  const size_t next = topic->now->partitions.size() + limits::kPartitionsPerRequestMax;
+  if (record.partition_id < 0 || record.partition_id >= limits::kPartitionsMax ||
+      static_cast<size_t>(record.partition_id) > next) {
+    return refuse("no such partition as " + std::to_string(record.partition_id));
+  }
+  if (!record.directories.empty() && record.directories.size() != record.replicas.size()) {
+    return refuse("not a directory for each replica");
+  }
+  ReplicaSets sets;
+  append_list(sets, ReplicaSets::replicas, record.replicas);
+  append_list(sets, ReplicaSets::isr, record.isr);
+  append_list(sets, ReplicaSets::adding, record.adding_replicas);
+  append_list(sets, ReplicaSets::removing, record.removing_replicas);
+  append_list(sets, ReplicaSets::elr, record.eligible_leader_replicas.or_empty());
+  append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr.or_empty());
+  sets.directories.assign(record.directories.begin(), record.directories.end());
+  if (!fits(sets)) return refuse("too many replicas");
+
+  const auto index = static_cast<size_t>(record.partition_id);
+  std::vector<PartitionImage>& partitions = topic->now->partitions;
+  if (index >= partitions.size()) partitions.resize(index + 1);  // finish() refuses remaining gaps
+  PartitionImage& partition = partitions[index];
+  partition.sets = share(std::move(sets));
+  partition.leader = BrokerId(record.leader);
+  partition.leader_epoch = LeaderEpoch(record.leader_epoch);
+  partition.partition_epoch = record.partition_epoch;
+  partition.recovering = record.leader_recovery_state != 0;
+  partition.on_disk = record.ottla_on_disk;
+  topic->partitions.emplace_back(record.partition_id);
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
+  ChangingTopic* topic = changing(record.topic_id);
+  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+  const auto index = static_cast<size_t>(record.partition_id);
+  if (record.partition_id < 0 || index >= topic->now->partitions.size() ||
+      topic->now->partitions[index].sets == nullptr) {
+    return refuse("topic " + topic->now->name + " has no partition " + std::to_string(record.partition_id));
+  }
+  PartitionImage& partition = topic->now->partitions[index];
+  ReplicaSets sets;
+  append_list(sets, ReplicaSets::replicas, record.replicas, partition.replicas());
+  append_list(sets, ReplicaSets::isr, record.isr, partition.isr());
+  append_list(sets, ReplicaSets::adding, record.adding_replicas, partition.adding());
+  append_list(sets, ReplicaSets::removing, record.removing_replicas, partition.removing());
+  append_list(sets, ReplicaSets::elr, record.eligible_leader_replicas, partition.elr());
+  append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr, partition.last_known_elr());
+  if (record.directories) {
+    sets.directories.assign(record.directories->begin(), record.directories->end());
+  } else {
+    sets.directories.assign(partition.directories().begin(), partition.directories().end());
+  }
+  if (!fits(sets)) return refuse("too many replicas");
+  if (!sets.directories.empty() && sets.directories.size() != sets.list(ReplicaSets::replicas).size()) {
+    return refuse("not a directory for each replica");
+  }
+  partition.sets = share(std::move(sets));
+  constexpr int32_t kLeaderUnchanged = -2;
+  if (record.leader != kLeaderUnchanged) {
+    partition.leader = BrokerId(record.leader);
+    ++partition.leader_epoch;
+  }
+  if (record.leader_recovery_state >= 0) partition.recovering = record.leader_recovery_state != 0;
+  if (record.ottla_on_disk >= 0) partition.on_disk = record.ottla_on_disk != 0;
+  ++partition.partition_epoch;
+  topic->partitions.emplace_back(record.partition_id);
+  return {};
+}
+
+// Removes the eligible leader replicas of one topic or of all.
+MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
+  std::vector<TopicId> named;
+  const auto wanted = [&](const TopicImage& topic) {
+    return record.topic_name.empty() || topic.name == record.topic_name.view();
+  };
+  before_->by_name_.for_each([&](const TopicPtr& topic) {
+    if (wanted(*topic)) named.push_back(topic->id);
+    return true;
+  });
+  for (const ChangingTopic& topic : topics_) {
+    if (topic.before == nullptr && topic.now != nullptr && wanted(*topic.now)) named.push_back(topic.now->id);
+  }
+  bool found = false;
+  for (const TopicId& id : named) {
+    const ChangingTopic* there = changing(id);
+    if (there == nullptr) continue;  // deleted meanwhile
+    found = true;
+    for (size_t index = 0; index < there->now->partitions.size(); ++index) {
+      const PartitionImage& partition = there->now->partitions[index];
+      if (partition.sets == nullptr) continue;
+      if (partition.elr().empty() && partition.last_known_elr().empty()) continue;
+      wire::PartitionChangeRecord change;
+      change.topic_id = id;
+      change.partition_id = static_cast<int32_t>(index);
+      change.eligible_leader_replicas = wire::empty;
+      change.last_known_elr = wire::empty;
+      OTTLA_TRY_DONE(on(change));
+    }
+  }
+  if (!found && !record.topic_name.empty()) return refuse("no topic " + std::string(record.topic_name.view()));
+  return {};
+}
+
+MetadataResult<> MetadataDelta::finish_topics() {
+  if (topics_.empty()) return {};
+  decltype(MetadataImage::by_name_)::Editor by_name(before_->by_name_);
+  decltype(MetadataImage::by_id_)::Editor by_id(before_->by_id_);
+  // Deleted topics first, because a new topic can have the name of a deleted one.
+  for (const ChangingTopic& topic : topics_) {
+    if (topic.now != nullptr || topic.before == nullptr) continue;
+    by_id.erase(topic.before->id);
+    by_name.erase(topic.before->name);
+    next_->partition_count_ -= topic.before->partitions.size();
+  }
+  for (ChangingTopic& topic : topics_) {
+    if (topic.now == nullptr) {
+      if (topic.before != nullptr) topic_changes_.push_back({std::move(topic.before), nullptr, {}});
+      continue;
+    }
+    std::vector<PartitionImage>& partitions = topic.now->partitions;
+    for (size_t index = 0; index < partitions.size(); ++index) {
+      if (partitions[index].sets == nullptr) {
+        return refuse("topic " + topic.now->name + " lacks partition " + std::to_string(index));
+      }
+    }
+    if (topic.before == nullptr && by_name.find(topic.now->name) != nullptr) {
+      return refuse("two topics named " + topic.now->name);
+    }
+    partitions.shrink_to_fit();
+    next_->partition_count_ += partitions.size();
+    if (topic.before != nullptr) next_->partition_count_ -= topic.before->partitions.size();
+    std::sort(topic.partitions.begin(), topic.partitions.end());
+    topic.partitions.erase(std::unique(topic.partitions.begin(), topic.partitions.end()), topic.partitions.end());
+    const TopicPtr after = std::move(topic.now);
+    by_name.put(after);
+    by_id.put(after.get());
+    topic_changes_.push_back({std::move(topic.before), after, std::move(topic.partitions)});
+  }
+  next_->by_name_ = std::move(by_name).finish();
+  next_->by_id_ = std::move(by_id).finish();
+  return {};
+}
+
+// --- Brokers, settings, features, producer ids and opaque records
+
+MetadataResult<BrokerImage*> MetadataDelta::broker_to_change(int32_t id, int64_t epoch) {
+  const BrokerId broker(id);
+  auto own = own_brokers_.find(broker);
+  if (own == own_brokers_.end()) {
+    const BrokerImage* before = before_->find_broker(broker);
+    if (before == nullptr) return refuse("no broker " + std::to_string(id));
+    own = own_brokers_.try_emplace(broker, std::make_shared<BrokerImage>(*before)).first;
+  }
+  if (own->second == nullptr) return refuse("no broker " + std::to_string(id));
+  if (own->second->epoch != epoch) return refuse("broker " + std::to_string(id) + " is of another epoch");
+  return own->second.get();
+}
+
+MetadataResult<> MetadataDelta::on(const wire::RegisterBrokerRecord& record) {
+  auto broker = std::make_shared<BrokerImage>();
+  broker->id = BrokerId(record.broker_id);
+  broker->incarnation = record.incarnation_id;
+  broker->epoch = record.broker_epoch;
+  if (record.rack) broker->rack = std::string(record.rack->view());
+  for (const auto& point : record.end_points) {
+    broker->listeners.push_back(
+        {std::string(point.name.view()), std::string(point.host.view()), point.port, point.security_protocol});
+  }
+  for (const auto& feature : record.features) {
+    broker->features.push_back(
+        {std::string(feature.name.view()), feature.min_supported_version, feature.max_supported_version});
+  }
+  broker->directories = sorted(record.log_dirs);
+  broker->admitted = record.ottla_admitted;
+  broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
+  broker->fenced = record.fenced;
+  broker->shutting_down = record.in_controlled_shutdown;
+  own_brokers_[broker->id] = std::move(broker);
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::UnregisterBrokerRecord& record) {
+  OTTLA_TRY([[maybe_unused]] BrokerImage * broker, broker_to_change(record.broker_id, record.broker_epoch));
+  own_brokers_[BrokerId(record.broker_id)] = nullptr;
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::FenceBrokerRecord& record) {
+  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.id, record.epoch));
+  broker->fenced = true;
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::UnfenceBrokerRecord& record) {
+  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.id, record.epoch));
+  broker->fenced = false;
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::BrokerRegistrationChangeRecord& record) {
+  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.broker_id, record.broker_epoch));
+  if (record.fenced != 0) broker->fenced = record.fenced > 0;
+  if (record.in_controlled_shutdown != 0) broker->shutting_down = record.in_controlled_shutdown > 0;
+  if (!record.log_dirs.empty()) broker->directories = sorted(record.log_dirs);
+  if (record.cordoned_log_dirs) broker->cordoned = sorted(*record.cordoned_log_dirs);
+  return {};
+}
+
+void MetadataDelta::finish_brokers() {
+  if (own_brokers_.empty()) return;
+  auto brokers = std::make_shared<BrokerMap>(*before_->brokers_);
+  for (const auto& [id, broker] : own_brokers_) {
+    changed_brokers_.push_back(id);
+    if (broker == nullptr) {
+      brokers->erase(id);
+    } else {
+      (*brokers)[id] = broker;
+    }
+  }
+  next_->brokers_ = std::move(brokers);
+}
+
+ConfigMap& MetadataDelta::configs_to_change(const ConfigResource& resource) {
+  const auto [at, made] = configs_.try_emplace(resource);
+  if (made) {
+    const ConfigMap* before = before_->configs(resource);
+    at->second = std::make_shared<MetadataImage::ResourceConfigs>();
+    at->second->resource = resource;
+    if (before != nullptr) at->second->values = *before;
+  }
+  return at->second->values;
+}
+
+MetadataResult<> MetadataDelta::on(const wire::ConfigRecord& record) {
+  const ConfigResource resource{static_cast<ConfigResource::Type>(record.resource_type),
+                                std::string(record.resource_name.view())};
+  ConfigMap& values = configs_to_change(resource);
+  if (record.value) {
+    values.insert_or_assign(std::string(record.name.view()), std::string(record.value->view()));
+  } else if (const auto at = values.find(record.name.view()); at != values.end()) {
+    values.erase(at);
+  }
+  return {};
+}
+
+void MetadataDelta::finish_configs() {
+  if (!configs_.empty()) {
+    decltype(MetadataImage::configs_)::Editor configs(before_->configs_);
+    for (const auto& [resource, changed] : configs_) {
+      const ConfigMap* before = before_->configs(resource);
+      const bool same = before == nullptr ? changed->values.empty() : *before == changed->values;
+      if (same) continue;
+      changed_configs_.push_back(resource);
+      if (changed->values.empty()) {
+        configs.erase({resource.type, resource.name});
+      } else {
+        configs.put(changed);
+      }
+    }
+    next_->configs_ = std::move(configs).finish();
+  }
+  if (!opaque_.empty()) {
+    acls_changed_ = std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
+    credentials_changed_ =
+        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
+    decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);
+    for (const auto& [key, record] : opaque_) {
+      if (record == nullptr) {
+        opaque.erase(key);
+      } else {
+        opaque.put(record);
+      }
+    }
+    next_->opaque_ = std::move(opaque).finish();
+  }
+}
+
+MetadataResult<> MetadataDelta::on(const wire::FeatureLevelRecord& record) {
+  if (features_ == nullptr) features_ = std::make_shared<FeatureMap>(*before_->features_);
+  if (record.feature_level == 0) {
+    if (const auto at = features_->find(record.name.view()); at != features_->end()) features_->erase(at);
+  } else {
+    features_->insert_or_assign(std::string(record.name.view()), record.feature_level);
+  }
+  return {};
+}
+
+MetadataResult<> MetadataDelta::on(const wire::ProducerIdsRecord& record) {
+  const ProducerId next(record.next_producer_id);
+  if (next <= next_->next_producer_id_) return refuse("producer ids that were given already");
+  next_->next_producer_id_ = next;
+  producer_ids_changed_ = true;
+  return {};
+}
+
+// Stores an opaque record under its key. A later record with the same key replaces it.
+MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, BytesView bytes) {
+  const wire::Message& message = *record.message;
+  const auto decoded = [&](auto& into) -> MetadataResult<> {
+    const auto read = wire::decode(record.body, record.version, arena_, into);
+    if (!read.ok()) return refuse(read.error().text());
+    return {};
+  };
+  bool found = false;
+  MetadataResult<> result;
+  std::string key;
+  bool removes = false;
+  const auto take = [&]<class Record>(Record into, auto key_of) {
+    if (found || &message != &wire::message_of<Record>()) return;
+    found = true;
+    result = decoded(into);
+    if (result.ok()) key_of(into);
+  };
+  const auto acl_key = [](const Uuid& id) { return std::string(kAclKeys) + id.text(); };
+  take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = acl_key(entry.id); });
+  take(wire::RemoveAccessControlEntryRecord(), [&](const auto& entry) {
+    key = acl_key(entry.id);
+    removes = true;
+  });
+  const auto scram_key = [](const auto& entry) { return credential_key(entry.mechanism, entry.name.view()); };
+  take(wire::UserScramCredentialRecord(), [&](const auto& entry) { key = scram_key(entry); });
+  take(wire::RemoveUserScramCredentialRecord(), [&](const auto& entry) {
+    key = scram_key(entry);
+    removes = true;
+  });
+  take(wire::DelegationTokenRecord(), [&](const auto& entry) { key = "token " + std::string(entry.token_id.view()); });
+  take(wire::RemoveDelegationTokenRecord(), [&](const auto& entry) {
+    key = "token " + std::string(entry.token_id.view());
+    removes = true;
+  });
+  take(wire::RegisterControllerRecord(),
+       [&](const auto& entry) { key = "controller " + std::to_string(entry.controller_id); });
+  take(wire::UnregisterControllerRecord(), [&](const auto& entry) {
+    key = "controller " + std::to_string(entry.controller_id);
+    removes = true;
+  });
+  take(wire::ClientQuotaRecord(), [&](const auto& entry) {
+    std::vector<std::string> parts;
+    for (const auto& part : entry.entity) {
+      parts.push_back(std::string(part.entity_type.view()) +
+                      (part.entity_name ? "=" + std::string(part.entity_name->view()) : " default"));
+    }
+    std::sort(parts.begin(), parts.end());
+    key = "quota " + std::string(entry.key.view());
+    for (const std::string& part : parts) key += '\0' + part;
+    removes = entry.remove;
+  });
+  if (!found) return refuse("a record that belongs into no metadata log of ours");
+  if (!result.ok()) return result;
+  if (removes) {
+    opaque_[key] = nullptr;
+  } else {
+    opaque_[key] =
+        std::make_shared<const MetadataImage::OpaqueRecord>(MetadataImage::OpaqueRecord{key, Bytes::copy_of(bytes)});
+  }
+  return {};
+}
+
+// --- The delta between two images
+
+std::unique_ptr<MetadataDelta> MetadataDelta::between(const ImagePtr& before, const ImagePtr& after) {
+  auto delta = std::make_unique<MetadataDelta>(before);
+  delta->next_ = nullptr;
+  delta->after_ = after;
+  delta->find_changes();
+  return delta;
+}
+
+void MetadataDelta::find_changes() {
+  before_->by_name_.for_each([&](const TopicPtr& topic) {
+    if (after_->find_topic(topic->id) == nullptr) topic_changes_.push_back({topic, nullptr, {}});
+    return true;
+  });
+  after_->by_name_.for_each([&](const TopicPtr& topic) {
+    const TopicImage* old = before_->find_topic(topic->id);
+    if (old == topic.get()) return true;
+    std::vector<PartitionIndex> partitions = changed_partitions(old, *topic);
+    if (old != nullptr && partitions.empty()) return true;
+    topic_changes_.push_back({old == nullptr ? nullptr : before_->topic(old->name), topic, std::move(partitions)});
+    return true;
+  });
+  std::map<BrokerId, bool> numbers;
+  for (const auto& [id, broker] : before_->brokers()) numbers[id] = true;
+  for (const auto& [id, broker] : after_->brokers()) numbers[id] = true;
+  for (const auto& [id, present] : numbers) {
+    const BrokerImage* old = before_->find_broker(id);
+    const BrokerImage* now = after_->find_broker(id);
+    if (old == nullptr || now == nullptr || *old != *now) changed_brokers_.push_back(id);
+  }
+  std::map<ConfigResource, bool> resources;
+  before_->for_each_configs([&](const ConfigResource& resource, const ConfigMap&) { resources[resource] = true; });
+  after_->for_each_configs([&](const ConfigResource& resource, const ConfigMap&) { resources[resource] = true; });
+  for (const auto& [resource, present] : resources) {
+    const ConfigMap* old = before_->configs(resource);
+    const ConfigMap* now = after_->configs(resource);
+    if (old == nullptr || now == nullptr || *old != *now) changed_configs_.push_back(resource);
+  }
+  acls_changed_ = credentials_changed_ = true;  // not compared: a snapshot is rarely read
+  features_changed_ = before_->features() != after_->features();
+  producer_ids_changed_ = before_->next_producer_id() != after_->next_producer_id();
 }
 
 }  // namespace ottla

@@ -1,14 +1,17 @@
 #include "core/replica/replica_manager.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "core/io/whole_file.h"
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
 #include "core/replica/data_directories.h"
 #include "core/replica/replica_log.h"
 
 namespace ottla {
-
 namespace {
 
 std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>& directories) {
@@ -20,6 +23,14 @@ std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>&
 
 constexpr Duration kCreateAgainAfter = Duration::from_ms(5);
 constexpr Duration kLoadAgainAfter = Duration::from_s(1);
+
+constexpr Duration kReplicationRetryAfter = Duration::from_s(1);
+constexpr size_t kLogInfosReportedMax = 1000;
+
+constexpr Duration kIdleScanInterval = Duration::from_s(10);
+constexpr Duration kIdleScanStep = Duration::from_ms(100);
+constexpr size_t kIdleScanLogsMax = 1024;
+constexpr size_t kIdleScanFlushesMax = 8;  // logs that begin to write in one step: others need the disk too
 
 }  // namespace
 
@@ -199,6 +210,347 @@ void ReplicaManager::continue_stopping() {
 bool ReplicaManager::stopped() const {
   return stopping_ && std::all_of(directories_.begin(), directories_.end(),
                                   [](const Directory& directory) { return directory.logs->stopped(); });
+}
+
+// --- Metadata
+
+void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
+  const bool first = !has_image();
+  image_ = image;
+  for (const TopicChange& change : delta.topics()) {
+    if (change.after != nullptr) continue;
+    for (size_t index = 0; index < change.before->partitions.size(); ++index) {
+      remove(*change.before, PartitionIndex(static_cast<int32_t>(index)));
+    }
+    settings_.erase(change.before->id);
+  }
+  apply_settings(delta);
+  if (first) on_first_image();
+  struct Missing {
+    size_t count = 0;
+    std::string first;
+  };
+  std::map<Uuid, Missing> missing;  // partitions by their directory
+  for (const TopicChange& change : delta.topics()) {
+    if (change.after == nullptr) continue;
+    for (const PartitionIndex index : change.partitions) {
+      if (apply_partition(*change.after, index)) continue;
+      Missing& lost = missing[*change.after->find(index)->directory_of(options_.self)];
+      if (lost.count++ == 0) lost.first = TopicPartition{change.after->name, index}.text();
+    }
+  }
+  for (const auto& [directory, lost] : missing) {
+    if (!missing_directories_.insert(directory).second) continue;
+    sink_.warn(
+        "a data directory is missing. Its partitions are replicated again from other nodes, where these have them",
+        {{"directory", directory.text()}, {"partitions", lost.count}, {"first", lost.first}});
+  }
+}
+
+void ReplicaManager::on_first_image() {
+  adopt_logs();
+  maintenance_.begin(now_);
+  next_idle_scan_ = now_;
+}
+
+// Compares the logs that lie in the directories with the first image.
+void ReplicaManager::adopt_logs() {
+  for (size_t directory = 0; directory < directories_.size(); ++directory) {
+    for (const TopicPartition& partition : directories_[directory].logs->partitions()) {
+      if (partition.topic == kMetadataTopic) continue;
+      adopt(directory, *directories_[directory].logs->find(partition));
+    }
+  }
+}
+
+void ReplicaManager::adopt(size_t directory, Log& log) {
+  // set_aside() destroys the log.
+  const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
+  const TopicImage* topic = image_->find_topic(partition.topic);
+  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.partition);
+  if (image == nullptr) return set_aside(directory, log, "no such partition");
+  if (!image->has_replica(options_.self)) return set_aside(directory, log, "not on this broker");
+  if (belongs_to_other_topic(directory, log, topic->id)) return set_aside(directory, log, "another topic of that name");
+  log.expect_topic(topic->id);
+  if (place_of(*topic, partition.partition).log != &log) return set_aside(directory, log, "in two data directories");
+  log.set_settings(settings_of(*topic)->log);
+}
+
+// The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
+// created anew since, the checkpoint has the old id. The partition's own file then has the new one. Without such a file
+// the checkpoint is right, and if neither knows the log, its name is trusted.
+bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
+  if (log.topic_id() == topic) return false;
+  const bool known = !log.topic_id().is_zero();
+  const std::string path = log.folder() + "/" + std::string(kPartitionMetadataFile);
+  const auto bytes = read_whole_file(directories_[directory].logs->disk, path, limits::kPartitionMetadataSizeMax);
+  if (!bytes.ok()) return known;
+  const auto id = decode_partition_metadata(*bytes);
+  return id.ok() ? *id != topic : known;
+}
+
+// Kafka calls such a partition stray. Its topic may have been deleted while this broker was down; but a wrong or a lost
+// metadata log looks the same, so nothing is deleted.
+void ReplicaManager::set_aside(size_t directory, Log& log, std::string_view why) {
+  // set_aside() destroys the log.
+  const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
+  const auto aside = directories_[directory].logs->set_aside(partition);
+  if (aside.ok()) {
+    sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *aside}});
+  } else {
+    sink_.error("left a stray partition in place",
+                {{"partition", partition.text()}, {"why", why}, {"error", text(aside.error().code())}});
+  }
+}
+
+bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
+  const PartitionImage& image = *topic.find(index);
+  if (!image.has_replica(options_.self)) {
+    remove(topic, index);
+    return true;
+  }
+  needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index))
+                                : void(leaderless_.erase({topic.id, index}));
+  if (Replica** known = by_partition_.find({topic.id, index})) {
+    (*known)->apply_image(image, *settings_of(topic));
+    return true;
+  }
+  if (place_of(topic, index).log == nullptr) {
+    // Only the next image of the partition can change that, so there is no retry.
+    if (!choose_directory(image).has_value()) return false;
+    if (created_in_turn_ == kCreatedInTurnMax) {
+      to_create_.emplace_back(topic.id, index);
+      return true;
+    }
+    ++created_in_turn_;
+    if (image.replicas().size() == 1) (void)create_log(topic, index);
+  }
+  if (image.replicas().size() > 1) start_replication(topic, index);
+  return true;
+}
+
+// Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
+// work, and each new partition keeps a file open until then. A partition that is looked up earlier is made at once
+// (obtain()).
+void ReplicaManager::create_pending_logs() {
+  created_in_turn_ = 0;
+  const bool busy = std::any_of(directories_.begin(), directories_.end(),
+                                [](const Directory& directory) { return directory.logs->syncing(); });
+  while (!busy && !to_create_.empty() && created_in_turn_ < kCreatedInTurnMax) {
+    const auto [id, index] = to_create_.front();
+    to_create_.pop_front();
+    const TopicImage* topic = image_->find_topic(id);
+    if (topic != nullptr && topic->find(index) != nullptr) apply_partition(*topic, index);
+  }
+}
+
+// The replica is gone after this call. Requests that wait for it are woken by its number.
+void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
+  leaderless_.erase({topic.id, index});
+  const TopicPartition partition{topic.name, index};
+  const Place place = place_of(topic, index);
+  if (place.log == nullptr || place.log->topic_id() != topic.id) return;
+  forget(place.log->number());
+  if (const auto removed = directories_[place.directory].logs->remove(partition); !removed.ok()) {
+    sink_.error("could not delete a partition",
+                {{"partition", partition.text()}, {"error", text(removed.error().code())}});
+  }
+}
+
+// If the image names no directory, the one with the fewest partitions takes the log. If the directory is not here, it
+// is not mounted or its disk is lost, and an empty log elsewhere would pass for the whole partition.
+std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& image) const {
+  if (image.names_directory(options_.self)) {
+    const auto named = std::ranges::find(directories_, *image.directory_of(options_.self), &Directory::id);
+    if (named == directories_.end()) return std::nullopt;
+    return static_cast<size_t>(named - directories_.begin());
+  }
+  size_t chosen = 0;
+  for (size_t at = 0; at < directories_.size(); ++at) {
+    if (directories_[at].logs->partition_count() < directories_[chosen].logs->partition_count()) chosen = at;
+  }
+  return chosen;
+}
+
+ReplicaManager::Place ReplicaManager::create_log(const TopicImage& topic, PartitionIndex index) {
+  const TopicPartition partition{topic.name, index};
+  const std::optional<size_t> directory = choose_directory(*topic.find(index));
+  if (!directory.has_value()) return {};
+  const size_t chosen = *directory;
+  if (directories_[chosen].logs->stopping()) return {};
+  // A log of that name may be left from an earlier topic, if it could be neither deleted nor set aside.
+  if (Log* other = directories_[chosen].logs->find(partition); other != nullptr) {
+    set_aside(chosen, *other, "another topic of that name");
+    if (directories_[chosen].logs->find(partition) != nullptr) return {};
+  }
+  const auto made = directories_[chosen].logs->create(partition, topic.id, settings_of(topic)->log);
+  if (!made.ok()) {
+    if (made.error() == LogError::not_ready) return {};  // an earlier log of that name is still being removed
+    sink_.warn("could not create a partition", {{"partition", partition.text()}, {"error", text(made.error().code())}});
+    return {};
+  }
+  return {.directory = chosen, .log = *made};
+}
+
+TopicSettingsPtr ReplicaManager::settings_of(const TopicImage& topic) {
+  const ConfigMap* configs = image_->configs(ConfigResource::Type::topic, topic.name);
+  if (configs == nullptr || configs->empty()) return default_settings_;
+  TopicSettingsPtr& settings = settings_[topic.id];
+  if (settings == nullptr) {
+    settings = topic_settings(topic_values(configs, *options_.node, options_.profile, sink_), *options_.node,
+                              options_.ephemeral);
+  }
+  return settings;
+}
+
+void ReplicaManager::apply_settings(const MetadataDelta& delta) {
+  const bool first = default_settings_ == nullptr;
+  const bool node_changed = std::any_of(delta.configs().begin(), delta.configs().end(), [](const ConfigResource& one) {
+    return one.type == ConfigResource::Type::broker;
+  });
+  if (first || node_changed) {
+    default_settings_ = topic_settings(topic_values(nullptr, *options_.node, options_.profile, sink_), *options_.node,
+                                       options_.ephemeral);
+    settings_.clear();
+  }
+  if (first) return;
+  if (node_changed) {
+    image_->for_each_topic([&](const TopicImage& topic) {
+      apply_topic_settings(topic);
+      return true;
+    });
+    return;
+  }
+  for (const ConfigResource& resource : delta.configs()) {
+    if (resource.type != ConfigResource::Type::topic) continue;
+    const TopicImage* topic = image_->find_topic(resource.name);
+    if (topic == nullptr) continue;
+    settings_.erase(topic->id);
+    apply_topic_settings(*topic);
+  }
+}
+
+void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
+  const TopicSettingsPtr settings = settings_of(topic);
+  for (size_t index = 0; index < topic.partitions.size(); ++index) {
+    const PartitionIndex partition(static_cast<int32_t>(index));
+    if (Replica** known = by_partition_.find({topic.id, partition})) {
+      (*known)->apply_settings(*settings);
+    } else if (Log* log = place_of(topic, partition).log) {
+      log->set_settings(settings->log);
+    }
+  }
+}
+
+// --- Replication
+//
+// A replica of a replicated partition is always in use: a follower must not wait until a request looks it up.
+
+void ReplicaManager::start_replication(const TopicImage& topic, PartitionIndex index) {
+  if (obtain(topic, index) != nullptr || stopping_) return;
+  to_replicate_.emplace_back(topic.id, index);
+  load_again_ = std::min(load_again_, now_ + kReplicationRetryAfter);
+}
+
+Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
+  Replica** replica = by_partition_.find({topic, index});
+  return replica == nullptr ? nullptr : *replica;
+}
+
+void ReplicaManager::run_replica_timers() {
+  context_.next_deadline = Instant::never();
+  for (auto& [number, replica] : replicas_) {
+    if (replica->has_request_due()) replica->mark_changed();  // it is sent at the end of the turn
+    if (replica->has_other_replicas()) replica->poll();
+  }
+}
+
+std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
+  std::vector<ReplicaLogInfo> infos;
+  for (size_t left = std::min(leaderless_.size(), kLogInfosReportedMax); left > 0; --left) {
+    auto at = leaderless_.upper_bound(last_reported_);
+    if (at == leaderless_.end()) at = leaderless_.begin();
+    last_reported_ = *at;
+    const Replica* replica = find(at->first, at->second);
+    if (replica == nullptr || !replica->ready()) continue;
+    const LeaderEpochs& epochs = replica->log().epochs();
+    const Offset end = replica->log_end();
+    infos.push_back({.topic = at->first,
+                     .index = at->second,
+                     .leader_epoch = replica->leader_epoch(),
+                     // An epoch may have begun without a batch. If all batches are deleted, it is all that is known.
+                     .last_epoch = end > replica->log_start() ? epochs.at(end - 1) : epochs.latest(),
+                     .log_end = end});
+  }
+  return infos;
+}
+
+void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
+  if (!stopping_) traffic_.receive(from, message, wall_);
+}
+
+void ReplicaManager::peer_closed(BrokerId peer) {
+  traffic_.peer_closed(peer);
+  for (auto& [number, replica] : replicas_) {
+    if (replica->has_other_replicas()) replica->on_disconnect(peer);
+  }
+}
+
+void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
+  if (stopping_) return;
+  const BrokerImage* self = image_->find_broker(options_.self);
+  traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
+}
+
+void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result) {
+  Replica* replica = find(request.topic, request.index);
+  if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
+  replica->as_leader_->on_alter_isr_result(request.partition_epoch, result, now_);
+  replica->mark_changed();
+}
+
+// --- Idle logs
+//
+// Unused logs become dormant, so that a broker's memory grows with the partitions in use and not with all of them. A
+// scan goes over all logs every kIdleScanInterval, a few at a time. It takes two scans: the first one begins to write
+// what a shutdown would write.
+
+void ReplicaManager::unload_idle_logs(Timestamp wall) {
+  next_idle_scan_ = now_ + kIdleScanStep;
+  size_t begun = 0;
+  for (size_t count = 0; count < kIdleScanLogsMax && begun < kIdleScanFlushesMax; ++count) {
+    if (idle_scan_directory_ == directories_.size()) {
+      const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
+      idle_scan_directory_ = 0;
+      next_idle_scan_ = now_ + std::min(kIdleScanInterval, idle);
+      return;
+    }
+    Log* log = directories_[idle_scan_directory_].logs->next_after(idle_scan_after_);
+    if (log == nullptr) {
+      ++idle_scan_directory_;
+      idle_scan_after_ = {};
+      continue;
+    }
+    idle_scan_after_ = log->partition();
+    if (!is_idle(*log, wall)) continue;
+    if (log->sleep(now_)) {
+      forget(log->number());
+    } else if (log->waits_for_jobs()) {
+      ++begun;
+    }
+  }
+}
+
+// A log without a replica is idle. The metadata log never is: it belongs to no topic.
+bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
+  if (log.state() != LogState::ready || image_->find_topic(log.topic_id()) == nullptr) return false;
+  const Replica* replica = find(log.number());
+  if (replica == nullptr) return true;
+  const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
+  if (replica->has_other_replicas() || leaderless_.contains({replica->topic_id(), log.partition().partition}))
+    return false;
+  if (replica->replicated_ != nullptr || (replica->used_.has_value() && now_ - *replica->used_ < idle)) return false;
+  return !maintenance_.needs(log, replica->high_watermark(), wall);
 }
 
 }  // namespace ottla

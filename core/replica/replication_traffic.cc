@@ -71,7 +71,7 @@ void ReplicationTraffic::gather(Replica& replica) {
       const bool can_wait = update == PendingUpdate::high_watermark && !context_.fetch_from_follower;
       window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkDelay : context_.now);
     };
-    replica.as_leader_->wake_followers(replica.own(), wake);
+    replica.as_leader_->wake_followers(replica.local_state(), wake);
   }
   if (replica.as_follower_ == nullptr) return;
   PartitionFollower& following = *replica.as_follower_;

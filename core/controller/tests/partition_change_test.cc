@@ -124,8 +124,8 @@ TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
 TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::serves, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
-  const auto leader = [&](int32_t most) {
-    return change(partition, live, {.needed = 2, .allow_unclean = true, .most = BrokerId(most)}, {What::election})
+  const auto leader = [&](int32_t best) {
+    return change(partition, live, {.needed = 2, .allow_unclean = true, .best = BrokerId(best)}, {What::election})
         ->leader;
   };
   EXPECT_EQ(leader(3), BrokerId(3));

@@ -1,20 +1,17 @@
-// Random histories of a controller that keeps losing to another one. At each offset its images must equal a replay of
-// the log. And brokers keep coming back, now and then with a new disk: a partition must not be led without the
-// directory that has its copy. A controller with a planted bug must break that, and the sound one must not.
+// Random histories of a controller that keeps losing the leadership, and of brokers that keep restarting.
 #include <gtest/gtest.h>
 
-#include <cstdio>
+#include <algorithm>
 #include <string>
 
 #include "core/base/prng.h"
-#include "core/base/tests/planted_testing.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/wire/messages/19_create_topics.h"
 
 namespace ottla {
 namespace {
 
-using namespace controller_testing;
+using controller_testing::TestCluster;
 
 constexpr uint64_t kHistories = 50;
 
@@ -78,15 +75,17 @@ bool leaders_have_their_replicas(uint64_t seed) {
   return true;
 }
 
-TEST(PlantedBug, breaks_a_history) {
+TEST(ControllerHistory, every_published_image_equals_a_replay_of_the_log) {
   for (uint64_t seed = 1; seed <= kHistories; ++seed) {
-    if (images_equal_the_log(seed) && leaders_have_their_replicas(seed)) continue;
-    ASSERT_FALSE(kPlantedBug.empty()) << "seed " << seed;
-    std::printf("[ CAUGHT   ] %lu of %lu histories\n", static_cast<unsigned long>(seed),
-                static_cast<unsigned long>(kHistories));
-    return;
+    ASSERT_TRUE(images_equal_the_log(seed)) << "seed " << seed << ": an image differs from the log";
   }
-  EXPECT_TRUE(kPlantedBug.empty()) << "not noticed within " << kHistories << " histories";
+}
+
+// Now and then a broker restarts with a new disk.
+TEST(ControllerHistory, every_leader_has_the_log_directory_of_its_replica) {
+  for (uint64_t seed = 1; seed <= kHistories; ++seed) {
+    ASSERT_TRUE(leaders_have_their_replicas(seed)) << "seed " << seed << ": a leader lacks its replica";
+  }
 }
 
 }  // namespace

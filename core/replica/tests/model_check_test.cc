@@ -1,45 +1,39 @@
-// Checks that broken replication is noticed: this file is built with each bug of rules.cc and some others, and without
-// any.
+// Model checking of the replication rules: the invariants hold in every state within the bounds of each model.
 #include <gtest/gtest.h>
 
-#include <algorithm>
+#include <cstdio>
 
-#include "core/base/tests/planted_testing.h"
-#include "core/replica/tests/replication_testing.h"
 #include "core/replica/tests/model_check_testing.h"
 
-namespace ottla::replica_testing {
+namespace ottla {
 namespace {
 
-// With two records there are too many orders to try all of them, so this looks at the shortest ones.
-constexpr uint64_t kStatesMax = 3'000'000;
-
-// A bug outside of rules.cc needs logs, disks and links.
-constexpr uint64_t kLivesMax = 200;
-
-std::string find_in_lives() {
-  ReplicationCounts counts;
-  for (uint64_t seed = 1; seed <= kLivesMax; ++seed) {
-    const std::string broken = run_replication(seed, counts);
-    if (!broken.empty()) return std::to_string(seed) + " of " + std::to_string(kLivesMax) + " lives: " + broken;
-  }
-  return {};
+void expect_model_holds(const replica_testing::ModelOptions& options) {
+  const auto result = replica_testing::check_model(options);
+  ASSERT_TRUE(result.invariant.empty()) << describe("counterexample after", result);
+  EXPECT_TRUE(result.holds()) << "the search is incomplete";
+  std::fputs(describe("checked", result).c_str(), stdout);
 }
 
-TEST(PlantedBug, breaks_a_promise) {
-  const std::vector<NamedModel>& all = orders_that_show_bugs();
-  const std::string_view name = kPlantedBug.empty() ? "believes_earlier_epochs" : kPlantedBug;
-  const auto tried = std::ranges::find(all, name, &NamedModel::name);
-  if (tried == all.end()) {
-    const std::string broken = find_in_lives();
-    EXPECT_NE(broken, "") << name << " was not noticed";
-    std::puts(broken.c_str());
-    return;
-  }
-  const auto found = check_model(tried->options, kStatesMax);
-  EXPECT_EQ(found.policy.empty(), kPlantedBug.empty()) << found.policy;
-  std::puts(describe(tried->name, found).c_str());
+TEST(ReplicationModel, replicated_topic) { expect_model_holds({}); }
+
+TEST(ReplicationModel, replicated_topic_with_disk_losses) { expect_model_holds({.disk_losses = true}); }
+
+TEST(ReplicationModel, persisted_topic_with_disk_losses) {
+  expect_model_holds({.persisted = true, .disk_losses = true});
+}
+
+TEST(ReplicationModel, reassignments) { expect_model_holds({.reassignments = true}); }
+
+TEST(ReplicationModel, min_isr_changes) { expect_model_holds({.power_cuts = false, .min_changes = true}); }
+
+TEST(ReplicationModel, durability_changes) { expect_model_holds({.durability_changes = true}); }
+
+// With two records there are too many states to visit all, so this visits those that the shortest traces reach.
+TEST(ReplicationModel, two_records) {
+  const auto result = replica_testing::check_model({.records = 2}, 3'000'000);
+  EXPECT_TRUE(result.invariant.empty()) << describe("counterexample after", result);
 }
 
 }  // namespace
-}  // namespace ottla::replica_testing
+}  // namespace ottla

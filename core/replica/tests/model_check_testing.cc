@@ -487,27 +487,6 @@ explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t 
   return explore_testing::explore(first, steps, is_broken, states_max, canonical);
 }
 
-const std::vector<NamedModel>& orders_that_show_bugs() {
-  static const std::vector<NamedModel> kAll = {
-      {"believes_earlier_epochs", {.records = 2}},
-      {"asked_do_not_count", {}},
-      {"ignores_restarts", {}},
-      {"believes_every_memory", {}},
-      {"moves_below_min", {}},
-      {"tells_one_end", {.durability_changes = true}},
-      {"asked_are_enough", {}},
-      {"forgets_its_request", {}},
-      {"joins_below_epoch", {}},
-      {"joins_before_sync", {.persisted = true}},
-      {"ignores_synced_logs", {.persisted = true, .disk_losses = true}},
-      {"believes_disks_at_once", {.durability_changes = true}},
-      {"eligible_outlive_min", {.power_cuts = false, .min_changes = true}},
-      {"moves_to_too_few", {.reassignments = true}},
-      {"moves_in_old_epoch", {.reassignments = true}},
-  };
-  return kAll;
-}
-
 }  // namespace ottla::replica_testing
 
 #pragma GCC diagnostic pop

@@ -39,15 +39,7 @@ struct ModelOptions {
   bool min_changes = false;  // min.insync.replicas becomes 1, and 2 again
 };
 
-struct NamedModel {
-  const char* name;
-  ModelOptions options;
-};
-
 // Stops at the first violated invariant.
 explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t states_max = 30'000'000);
-
-// The orders that show each planted bug of the rules; without the bug, every promise holds in them.
-const std::vector<NamedModel>& orders_that_show_bugs();
 
 }  // namespace ottla::replica_testing

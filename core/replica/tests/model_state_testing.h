@@ -113,7 +113,8 @@ inline size_t needed(const Partition& partition) {
 inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Partition& partition) {
   std::array<KnownReplica, kBrokers> known;
   for (int b = 0; b < kBrokers; ++b) {
-    known[b] = {.ends = ends(leader.said[b]), .in_sync = has(partition.in_sync, b), .asked = has(leader.asked, b)};
+    known[b] = {
+        .ends = ends(leader.said[b]), .in_sync = has(partition.in_sync, b), .in_pending_isr = has(leader.asked, b)};
   }
   return known;
 }

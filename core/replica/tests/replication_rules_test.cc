@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "core/base/prng.h"
-#include "core/replica/tests/model_check_testing.h"
 
 namespace ottla {
 namespace {
@@ -98,24 +97,6 @@ TEST(ReplicaRules, let_a_single_replica_wait_for_its_broker) {
   on_broker_restart(partition, BrokerId(1), ShutdownKind::power_lost);
   EXPECT_EQ(partition.leader, kNoBroker);
   EXPECT_EQ(choose_leader(partition), BrokerId(1));
-}
-
-// Every state within the bounds of each line was seen.
-TEST(ReplicaRules, keep_their_invariants_in_every_order) {
-  const replica_testing::NamedModel kModels[] = {
-      {"a replicated topic", {}},
-      {"a replicated topic, lost disks", {.disk_losses = true}},
-      {"a persisted topic, lost disks", {.persisted = true, .disk_losses = true}},
-      {"replicas are reassigned", {.reassignments = true}},
-      {"min.insync.replicas changes", {.power_cuts = false, .min_changes = true}},
-      {"the durability changes", {.durability_changes = true}},
-  };
-  for (const auto& [name, options] : kModels) {
-    const auto found = replica_testing::check_model(options);
-    const std::string told = describe(name, found);
-    std::fputs(told.c_str(), stdout);
-    EXPECT_TRUE(found.holds()) << told;
-  }
 }
 
 }  // namespace

@@ -2,11 +2,16 @@
 
 #include <algorithm>
 
+#include <gtest/gtest.h>
+
+#include "core/controller/partition_change.h"
+#include "core/metadata/delta.h"
+#include "core/wire/codec.h"
+#include "core/wire/messages/44_incremental_alter_configs.h"
 #include "core/wire/records/metadata_settings.h"
 #include "core/wire/records/metadata_topics.h"
 
 namespace ottla::replica_testing {
-
 namespace {
 
 // In every third run a follower receives only a few batches at a time.
@@ -93,7 +98,7 @@ void ReplicationWorld::start(size_t broker) {
   registration.last_shutdown = it.last_shutdown;
   sessions_.forget(id(broker));
   it.epoch = std::get<BrokerRegistered>(call_controller({.what = registration}).what).epoch;
-  sessions_.heard(id(broker), it.epoch, Offset(0));
+  sessions_.on_request(id(broker), it.epoch, Offset(0));
   if (std::exchange(it.has_new_disk, false)) take_new_disk(broker);
   it.world->image = latest_;
   it.world->now = now_;
@@ -220,7 +225,7 @@ void ReplicationWorld::live(size_t broker) {
 void ReplicationWorld::send_messages(size_t broker) {
   ReplicaManager& replicas = brokers_[broker].world->replicas();
   std::vector<ReplicationEnvelope> said;
-  replicas.send_messages(said);
+  replicas.drain_messages(said);
   for (ReplicationEnvelope& one : said) {
     const size_t to = place(one.to);
     if (!brokers_[to].is_up) {
@@ -265,6 +270,228 @@ std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
   counts.elections += world.elections;
   counts.isr_changes += world.isr_changes;
   return wrong;
+}
+
+// --- The controller: the real decisions, and a metadata log that is only a list
+
+OperationContext ReplicationWorld::context() { return {*latest_, node_, sessions_, entropy_, latest_->end()}; }
+
+ControllerResponse ReplicationWorld::call_controller(const ControllerRequest& request) {
+  Outcome outcome = perform(context(), request);
+  EXPECT_EQ(outcome.response.error, ErrorCode::none) << outcome.response.message;
+  commit(std::move(outcome.records));
+  return std::move(outcome.response);
+}
+
+void ReplicationWorld::commit(RecordList records) {
+  if (records.empty()) return;
+  const ImagePtr before = latest_;
+  MetadataDelta delta(latest_);
+  for (size_t i = 0; i < records.size(); ++i) {
+    const auto applied = delta.apply(latest_->end() + static_cast<int64_t>(i), LeaderEpoch(1), records[i]);
+    OTTLA_ASSERT(applied.ok(), applied.ok() ? std::string() : applied.error().text);
+  }
+  latest_ = *delta.finish();
+  log_.push_back(std::move(records));
+  if (before->find_topic(kTopic) == nullptr) return;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const PartitionImage& old = partition(*before, index);
+    const PartitionImage& now = partition(*latest_, index);
+    elections += old.leader_epoch == now.leader_epoch ? 0 : 1;
+    isr_changes += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
+    for (const BrokerId member : now.isr()) {
+      if (!contains(old.isr(), member)) check_replica(place(member), index, "is in sync in");
+    }
+  }
+  forget_recovered_brokers();
+}
+
+// A broker counts as lost until it is in sync everywhere, in a new incarnation.
+void ReplicationWorld::forget_recovered_brokers() {
+  std::erase_if(lost_, [&](const auto& lost) {
+    if (latest_->find_broker(id(lost.first))->epoch == lost.second.epoch) return false;
+    for (int32_t index = 0; index < kPartitions; ++index) {
+      const auto in_sync = partition(*latest_, index).isr();
+      if (std::ranges::find(in_sync, id(lost.first)) == in_sync.end()) return false;
+    }
+    return true;
+  });
+}
+
+AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
+  std::vector<AlterPartition::Replica> members;
+  for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
+  AlterPartition asked{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
+  asked.partitions.push_back({.topic = request.topic,
+                              .index = request.index,
+                              .leader_epoch = request.leader_epoch,
+                              .partition_epoch = request.partition_epoch,
+                              .isr = std::move(members),
+                              .on_disk = request.on_disk});
+  const ControllerResponse response = call_controller({.what = std::move(asked)});
+  const ErrorCode error = std::get<AlterPartitionResult>(response.what).errors.front();
+  const bool is_refused = error == ErrorCode::ineligible_replica || error == ErrorCode::eligible_leaders_not_available;
+  return is_refused ? AlterIsrResult::refused : AlterIsrResult::outdated;
+}
+
+// Requests and responses get lost, too. Then the leader learns that the outcome is unknown.
+void ReplicationWorld::deliver_alter_isr() {
+  for (size_t left = alter_isr_calls_.size(); left > 0; --left) {
+    AlterIsrCall question = std::move(alter_isr_calls_.front());
+    alter_isr_calls_.pop_front();
+    if (question.arrives > now_) {
+      alter_isr_calls_.push_back(std::move(question));
+      continue;
+    }
+    const bool is_lost = !faults_off_ && prng.chance(1, 10);
+    if (!question.answer.has_value()) {
+      question.answer = is_lost ? AlterIsrResult::none : decide(id(question.broker), question.request);
+      question.arrives = now_ + delay();
+      alter_isr_calls_.push_back(std::move(question));
+      continue;
+    }
+    Broker& broker = brokers_[question.broker];
+    if (!broker.is_up || broker.incarnation != question.incarnation) continue;
+    broker.world->replicas().on_alter_isr_result(question.request, is_lost ? AlterIsrResult::none : *question.answer);
+  }
+}
+
+// Assigns the broker's replicas to its new disk.
+void ReplicationWorld::take_new_disk(size_t broker) {
+  RecordList records;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const PartitionImage& now = partition(*latest_, index);
+    std::vector<Uuid> directories(now.directories().begin(), now.directories().end());
+    const auto place = std::ranges::find(now.replicas(), id(broker)) - now.replicas().begin();
+    directories[static_cast<size_t>(place)] = brokers_[broker].directory;
+    wire::PartitionChangeRecord change;
+    change.topic_id = latest_->find_topic(kTopic)->id;
+    change.partition_id = index;
+    change.directories = directories;
+    records.add(change);
+  }
+  commit(std::move(records));
+}
+
+// A replicated topic has a weaker guarantee, for older records, too.
+bool ReplicationWorld::change_durability() {
+  if (persisted_ && lost_.size() >= kMinIsr) return false;
+  persisted_ = !persisted_;
+  using Request = wire::IncrementalAlterConfigsRequest;
+  Request::Config config;
+  config.name = "ottla.durability";
+  config.value = wire::String(persisted_ ? std::string_view("persisted") : std::string_view("replicated"));
+  Request::Resource topic;
+  topic.resource_type = 2;
+  topic.resource_name = std::string_view(kTopic);
+  topic.configs = std::span(&config, 1);
+  Request request;
+  request.resources = std::span(&topic, 1);
+  BytesBuffer body;
+  OTTLA_ASSERT(wire::encode(request, 1, body).ok());
+  call_controller({ForwardedRequest{.api_key = 44,
+                                    .api_version = 1,
+                                    .body = body.freeze(),
+                                    .principal = {},
+                                    .client_id = {},
+                                    .client_host = {},
+                                    .timeout_ms = 1'000}});
+  return true;
+}
+
+// --- The producers, and the checks of their acknowledged records
+
+void ReplicationWorld::produce(size_t broker) {
+  ReplicaWorld& world = *brokers_[broker].world;
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    if (!prng.chance(1, 4)) continue;
+    Replica* replica = world.find(kTopic, index);
+    if (replica == nullptr || !replica->leads() || !replica->ready() || !replica->has_min_isr()) continue;
+    const std::string value = std::to_string(++written_);
+    const auto appended =
+        replica->append({.batch = batch_of({value}, {}, world.wall), .max_timestamp = world.wall, .now = world.wall});
+    if (!appended.ok()) continue;
+    sent_.push_back({.broker = broker,
+                     .incarnation = brokers_[broker].incarnation,
+                     .partition = index,
+                     .epoch = replica->leader_epoch(),
+                     .offset = appended->last_offset,
+                     .value = value});
+  }
+}
+
+void ReplicationWorld::check_producers() {
+  std::erase_if(sent_, [&](const Sent& sent) {
+    const Broker& broker = brokers_[sent.broker];
+    if (!broker.is_up || broker.incarnation != sent.incarnation) return true;
+    const Replica* replica = broker.world->find(kTopic, sent.partition);
+    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != sent.epoch) return true;
+    if (replica->high_watermark() <= sent.offset) return false;
+    ++acknowledged;
+    const auto [stored, is_new] = stored_[static_cast<size_t>(sent.partition)].emplace(sent.offset.value(), sent.value);
+    if (!is_new) violate("record " + sent.value + " was acknowledged in the place of " + stored->second);
+    return true;
+  });
+}
+
+// A new leader must have all acknowledged records, and so must a replica that joins the ISR.
+void ReplicationWorld::check_leaders(size_t broker) {
+  Broker& it = brokers_[broker];
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    const Replica* replica = it.world->find(kTopic, index);
+    if (replica == nullptr || !replica->leads() || !replica->ready()) continue;
+    const auto [known, is_new] = it.led.try_emplace(index, replica->leader_epoch());
+    if (!is_new && known->second == replica->leader_epoch()) continue;
+    known->second = replica->leader_epoch();
+    check_replica(broker, index, "leads");
+  }
+}
+
+void ReplicationWorld::check_replica(size_t broker, int32_t index, const std::string& part) {
+  Broker& it = brokers_[broker];
+  Replica* replica = it.is_up ? it.world->find(kTopic, index) : nullptr;
+  if (replica == nullptr || !replica->ready()) return;
+  const Values there = it.world->values(*replica, replica->log_end());
+  for (const auto& [offset, value] : stored_[static_cast<size_t>(index)]) {
+    const auto found = there.find(offset);
+    if (found != there.end() && found->second == value) continue;
+    return violate("broker " + std::to_string(id(broker).value()) + " " + part + " partition " + std::to_string(index) +
+                   ", whose epoch is " + std::to_string(replica->leader_epoch().value()) + ", without record " + value +
+                   " at " + std::to_string(offset));
+  }
+}
+
+std::string ReplicationWorld::recover() {
+  produces = false;
+  faults_off_ = true;
+  for (size_t broker = 0; broker < kBrokers; ++broker) {
+    if (!brokers_[broker].is_up) start(broker);
+  }
+  const auto trouble = [&]() -> std::string {
+    for (int32_t index = 0; index < kPartitions; ++index) {
+      const PartitionImage& image = partition(*latest_, index);
+      const std::string name = "partition " + std::to_string(index);
+      if (image.leader == kNoBroker) return name + " has no leader";
+      if (image.isr().size() != kBrokers) return name + ": not all are in sync";
+      if (image.on_disk != persisted_) return name + ": the metadata are wrong about the disks";
+      std::optional<Values> all;
+      for (Broker& broker : brokers_) {
+        Replica* replica = broker.world->find(kTopic, index);
+        if (replica == nullptr || !replica->ready()) return name + ": a log is not ready";
+        if (replica->high_watermark() != replica->log_end()) return name + ": not everything is readable";
+        const Values values = broker.world->values(*replica, replica->log_end());
+        if (all.has_value() && *all != values) return name + ": the logs differ";
+        all = values;
+      }
+    }
+    return {};
+  };
+  std::string wrong = trouble();
+  for (int round = 0; round < 100 && !wrong.empty() && violation_.empty(); ++round) {
+    run(Duration::from_ms(100));
+    wrong = trouble();
+  }
+  return violation_.empty() ? wrong : violation_;
 }
 
 }  // namespace ottla::replica_testing

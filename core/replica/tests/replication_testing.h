@@ -126,7 +126,7 @@ class ReplicationWorld {
   [[nodiscard]] bool all_on_disk() const;
   [[nodiscard]] bool tolerates_loss(size_t broker, bool disk) const;
 
-  // copies_controller_testing.cc
+  // The controller.
   [[nodiscard]] OperationContext context();
   ControllerResponse call_controller(const ControllerRequest& request);
   void commit(RecordList records);
