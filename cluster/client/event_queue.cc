@@ -8,10 +8,10 @@
 
 namespace ottla {
 
-size_t EventQueue::promise(size_t wanted) {
-  const size_t before = promised_.fetch_add(wanted);
+size_t EventQueue::reserve(size_t wanted) {
+  const size_t before = reserved_.fetch_add(wanted);
   const size_t granted = std::min(wanted, limit_ - std::min(before, limit_));
-  promised_ -= wanted - granted;
+  reserved_ -= wanted - granted;
   return granted;
 }
 
@@ -23,7 +23,7 @@ void EventQueue::add(uint64_t tag, ErrorCode code, std::string text) {
   events_.codes.push_back(static_cast<int32_t>(code));
   events_.partitions.push_back(-1);
   events_.offsets.push_back(-1);
-  tell(was_empty);
+  notify(was_empty);
 }
 
 void EventQueue::add(const std::vector<Delivery>& deliveries) {
@@ -42,10 +42,10 @@ void EventQueue::add(const std::vector<Delivery>& deliveries) {
     events_.offsets[at] = one.offset.value();
     ++at;
   }
-  tell(was_empty);
+  notify(was_empty);
 }
 
-void EventQueue::tell(bool was_empty) {
+void EventQueue::notify(bool was_empty) {
   if (!was_empty) return;
   added_.notify_all();
   const uint64_t one = 1;
@@ -60,7 +60,7 @@ bool EventQueue::take(Events& events, Instant deadline) {
   if (events_.tags.empty() && std::chrono::steady_clock::now() >= until) return false;
   if (!added_.wait_until(lock, until, [&] { return !events_.tags.empty(); })) return false;
   std::swap(events, events_);
-  promised_ -= events.tags.size();
+  reserved_ -= events.tags.size();
   uint64_t count = 0;
   if (descriptor_.is_open()) (void)!::read(descriptor_.number(), &count, sizeof(count));
   return true;

@@ -35,8 +35,8 @@ class EventQueue {
   EventQueue& operator=(const EventQueue&) = delete;
 
   // Makes room for the results of up to `wanted` operations, and returns for how many. The results must follow.
-  size_t promise(size_t wanted = 1);
-  void release(size_t count = 1) { promised_ -= count; }
+  size_t reserve(size_t wanted = 1);
+  void release(size_t count = 1) { reserved_ -= count; }
 
   void add(uint64_t tag, ErrorCode code, std::string text);
   void add(const std::vector<Delivery>& deliveries);
@@ -47,10 +47,10 @@ class EventQueue {
   int descriptor();
 
  private:
-  void tell(bool was_empty);
+  void notify(bool was_empty);
 
   const size_t limit_;
-  std::atomic<size_t> promised_ = 0;
+  std::atomic<size_t> reserved_ = 0;
   std::mutex mutex_;  // guards everything below
   std::condition_variable added_;
   Events events_;

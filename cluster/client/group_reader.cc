@@ -10,7 +10,8 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kLook = Duration::from_ms(50);  // how long it may take until a new assignment is noticed
+constexpr Duration kAssignmentCheckInterval =
+    Duration::from_ms(50);  // how long it may take until a new assignment is noticed
 constexpr Duration kCommitMin = Duration::from_s(5);
 
 GroupConsumerOptions consumer_options(const GroupReader::Options& options, const ClientSettings& settings) {
@@ -21,14 +22,14 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   made.member.topics = options.topics;
   made.follows = options.follows;
   made.wall_clock = wall_now;
-  made.member.chooses = made.reports_rebalances = options.steers;
+  made.member.manual_assignment = made.reports_rebalances = options.is_manual;
   made.auto_commit &= options.auto_commit && !options.group.empty();
   return made;
 }
 
 }  // namespace
 
-std::string GroupReader::refusal(const std::string& group, ErrorCode error) {
+std::string GroupReader::commit_error_text(const std::string& group, ErrorCode error) {
   return "group " + group + " cannot commit its offsets: " + std::string(error_info(error).meaning);
 }
 
@@ -41,50 +42,50 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
       poll_records_max_(settings.poll_records_max()) {
   SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_consumer(consumer_options(options, settings));
-  locked.join(*this);
-  options.steers ? (void)locked.await_turn(monotonic_now() + kCommitMin) : locked.wake();  // time must have begun
+  locked.add_observer(*this);
+  options.is_manual ? (void)locked.await_turn(monotonic_now() + kCommitMin) : locked.wake();  // time must have begun
 }
 
 GroupReader::~GroupReader() {
   const SharedClient::Locked client = client_->lock();
-  client.leave(*this);
+  client.remove_observer(*this);
   for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::closed, {});
-  for (const auto& [queue, tag] : leaving_) queue->add(tag, ErrorCode::closed, {});
-  for (const auto& [partition, waiter] : locating_) waiter.first->add(waiter.second, ErrorCode::closed, {});
+  for (const auto& [queue, tag] : close_waiters_) queue->add(tag, ErrorCode::closed, {});
+  for (const auto& [partition, waiter] : position_waiters_) waiter.first->add(waiter.second, ErrorCode::closed, {});
   client->remove(*consumer_);
 }
 
-Result<GroupReader::Outcome, ClientError> GroupReader::take(RecordColumns& records, Instant deadline) {
+Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& records, Instant deadline) {
   while (true) {
     records = RecordColumns();
     GroupConsumer::Taken taken;
     {
       SharedClient::Locked client = client_->lock();
       client->notice_time(monotonic_now());
-      while (!has_news()) {
+      while (!is_readable()) {
         if (monotonic_now() >= deadline) return Outcome::none_yet;
-        client.await_turn(std::min(deadline, monotonic_now() + kLook));
+        client.await_turn(std::min(deadline, monotonic_now() + kAssignmentCheckInterval));
       }
-      if (!announced_) {
+      if (!prefetched_) {
         if (consumer_->has_changes()) return Outcome::none_yet;
-        if (trouble_.code == ErrorCode::none) return Outcome::end;
-        ConsumerError trouble = std::exchange(trouble_, {});
-        return Failure(ClientError{trouble.code, std::move(trouble.text)});
+        if (error_.code == ErrorCode::none) return Outcome::end;
+        ConsumerError last_error = std::exchange(error_, {});
+        return Failure(ClientError{last_error.code, std::move(last_error.text)});
       }
-      taken = *std::exchange(announced_, std::nullopt);
+      taken = *std::exchange(prefetched_, std::nullopt);
       client.wake();  // there is room for more now
     }
     auto read = read_some(taken, records);
     const SharedClient::Locked client = client_->lock();
     client->notice_time(monotonic_now());
     if (!read.ok() && records.size() == 0) {
-      consumer_->take_back();  // otherwise the group would go on behind it as if it were read
+      consumer_->rewind();  // otherwise the group would go on behind it as if it were read
       client.wake();
       return Failure(std::move(read).error());
     }
     const bool is_own = read.ok() && *read ? consumer_->deliver_first(records.offsets, std::move(taken.fetched))
                                            : consumer_->deliver(records.offsets, read.ok());
-    records.stay = consumer_->stay();
+    records.member_incarnation = consumer_->member_incarnation();
     if (is_own && records.size() > 0) return Outcome::records;
   }
 }
@@ -108,9 +109,9 @@ Result<bool, ClientError> GroupReader::read_some(const GroupConsumer::Taken& tak
   return false;
 }
 
-void GroupReader::done(const TopicPartition& partition, Offset next) {
+void GroupReader::store_offset(const TopicPartition& partition, Offset next) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->done(partition, next);
+  consumer_->store_offset(partition, next);
 }
 
 void GroupReader::ack(const TopicPartition& partition, Offset one) {
@@ -128,24 +129,24 @@ bool GroupReader::is_assignment_valid() const {
   return consumer_->is_assignment_valid();
 }
 
-std::function<ConsumerGroupMetadata()> GroupReader::who() const {
+std::function<ConsumerGroupMetadata()> GroupReader::group_metadata() const {
   const SharedClient::Locked locked = client_->lock();
-  return [client = client_, who = consumer_->who()] {
+  return [client = client_, get = consumer_->group_metadata()] {
     const SharedClient::Locked here = client->lock();
-    return who();
+    return get();
   };
 }
 
 Result<void, ClientError> GroupReader::commit(Instant deadline) {
-  const auto answer = std::make_shared<std::optional<ErrorCode>>();
+  const auto result = std::make_shared<std::optional<ErrorCode>>();
   const Instant until = std::max(deadline, monotonic_now() + kCommitMin);
   SharedClient::Locked client = client_->lock();
-  consumer_->commit(until - monotonic_now(), [answer](ErrorCode error) { *answer = error; });
-  while (!*answer && client.await_turn(until)) {
+  consumer_->commit(until - monotonic_now(), [result](ErrorCode error) { *result = error; });
+  while (!*result && client.await_turn(until)) {
   }
-  const ErrorCode error = answer->value_or(ErrorCode::timed_out);
+  const ErrorCode error = result->value_or(ErrorCode::timed_out);
   if (error == ErrorCode::none) return {};
-  return Failure(ClientError{error, refusal(group_, error)});
+  return Failure(ClientError{error, commit_error_text(group_, error)});
 }
 
 Result<void, ClientError> GroupReader::close(Instant deadline) {
@@ -160,39 +161,40 @@ Result<void, ClientError> GroupReader::close(Instant deadline) {
 
 // --- For callers that do not wait
 
-bool GroupReader::has_news() {
-  if (announced_ || trouble_.code != ErrorCode::none) return true;
+bool GroupReader::is_readable() {
+  if (prefetched_ || error_.code != ErrorCode::none) return true;
   GroupConsumer::Taken taken;
-  if (consumer_->take(taken)) {
-    announced_ = std::move(taken);
+  if (consumer_->poll(taken)) {
+    prefetched_ = std::move(taken);
     return true;
   }
-  trouble_ = consumer_->take_error();
-  if (trouble_.code == ErrorCode::none && consumer_->is_leaving()) {
-    trouble_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
+  error_ = consumer_->take_error();
+  if (error_.code == ErrorCode::none && consumer_->is_leaving()) {
+    error_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
   }
-  return trouble_.code != ErrorCode::none || consumer_->has_changes() || (!follows_ && consumer_->has_read_all());
+  return error_.code != ErrorCode::none || consumer_->has_changes() || (!follows_ && consumer_->has_read_all());
 }
 
-void GroupReader::turned() {
-  const auto absence = consumer_->take_poll_timeout();
-  if (absence && on_poll_timeout_) client_->call_later([tell = on_poll_timeout_, absence] { tell(*absence); });
-  if (!waiting_.empty() && (announced_ || trouble_.code != ErrorCode::none || consumer_->has_some())) {
+void GroupReader::on_turn() {
+  const auto poll_timeout = consumer_->take_poll_timeout();
+  if (poll_timeout && on_poll_timeout_)
+    client_->call_later([callback = on_poll_timeout_, poll_timeout] { callback(*poll_timeout); });
+  if (!waiting_.empty() && (prefetched_ || error_.code != ErrorCode::none || consumer_->is_readable())) {
     consumer_->set_waiting(false);
     for (const auto& [queue, tag] : std::exchange(waiting_, {})) queue->add(tag, ErrorCode::none, {});
   }
-  tell_positions();
-  if (!leaving_.empty() && consumer_->has_left()) {
+  report_positions();
+  if (!close_waiters_.empty() && consumer_->has_left()) {
     const ErrorCode error = *last_commit_;
-    for (const auto& [queue, tag] : std::exchange(leaving_, {})) {
-      queue->add(tag, error, error == ErrorCode::none ? std::string() : refusal(group_, error));
+    for (const auto& [queue, tag] : std::exchange(close_waiters_, {})) {
+      queue->add(tag, error, error == ErrorCode::none ? std::string() : commit_error_text(group_, error));
     }
   }
 }
 
-void GroupReader::announce(Waiter waiter) {
+void GroupReader::notify_readable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  if (has_news()) return waiter.first->add(waiter.second, ErrorCode::none, {});
+  if (is_readable()) return waiter.first->add(waiter.second, ErrorCode::none, {});
   waiting_.push_back(std::move(waiter));
   consumer_->set_waiting(true);
   client.wake();
@@ -201,7 +203,7 @@ void GroupReader::announce(Waiter waiter) {
 void GroupReader::commit(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   consumer_->commit(kCommitMin, [waiter = std::move(waiter), group = group_](ErrorCode error) {
-    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
+    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : commit_error_text(group, error));
   });
   client.wake();
 }
@@ -215,7 +217,7 @@ void GroupReader::close(Waiter waiter) {
     });
   }
   consumer_->leave();
-  leaving_.push_back(std::move(waiter));
+  close_waiters_.push_back(std::move(waiter));
   client.wake();
 }
 

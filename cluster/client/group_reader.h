@@ -18,7 +18,7 @@
 
 namespace ottla {
 
-class GroupReader final : SharedClient::Member {
+class GroupReader final : SharedClient::Observer {
  public:
   struct Options {
     std::string group;
@@ -27,7 +27,7 @@ class GroupReader final : SharedClient::Member {
     // Called on the client's thread when the caller has been away for so long that the group goes on without it.
     std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout{};
     // The caller subscribes later or chooses partitions itself, and hears of changes. Without a group it cannot commit.
-    bool steers = false;
+    bool is_manual = false;
     bool auto_commit = true;  // unless the settings say otherwise
   };
 
@@ -41,9 +41,9 @@ class GroupReader final : SharedClient::Member {
   using Outcome = RecordReader::Outcome;
   // The next records of one partition. Waits for them until the deadline. One thread at a time may call it; any thread
   // may call the others, and close() ends the wait.
-  Result<Outcome, ClientError> take(RecordColumns& records, Instant deadline);
+  Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
   // The caller is done with all records of the partition below `next`.
-  void done(const TopicPartition& partition, Offset next);
+  void store_offset(const TopicPartition& partition, Offset next);
   // The caller is done with this record, and perhaps not with those before it.
   void ack(const TopicPartition& partition, Offset one);
   // A transaction has committed that.
@@ -52,7 +52,7 @@ class GroupReader final : SharedClient::Member {
   // As GroupConsumer says.
   [[nodiscard]] bool is_assignment_valid() const;
   // Tells who this member is, from any thread and also when it has gone.
-  [[nodiscard]] std::function<ConsumerGroupMetadata()> who() const;
+  [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
   // Commits what is done.
   Result<void, ClientError> commit(Instant deadline);
   // Commits what is done, and leaves the group.
@@ -62,15 +62,15 @@ class GroupReader final : SharedClient::Member {
 
   Result<void, ClientError> subscribe(std::vector<std::string> topics);
   Result<void, ClientError> subscribe(const std::string& pattern);
-  Result<void, ClientError> choose(MemberPartitions partitions);
-  std::vector<GroupConsumer::PartitionChange> take_changes();
+  Result<void, ClientError> assign(MemberPartitions partitions);
+  std::vector<GroupConsumer::PartitionChange> poll_rebalance();
   // These fail if the member does not have the partition.
   Result<void, ClientError> seek(const TopicPartition& partition, Offset to);
   Result<void, ClientError> seek(const TopicPartition& partition, Timestamp to);
   Result<void, ClientError> pause(const TopicPartition& partition, bool pauses);
 
   // The same for callers that do not wait. An event tells the outcome.
-  void announce(Waiter waiter);  // there is a reason to call take() again
+  void notify_readable(Waiter waiter);  // there is a reason to call poll() again
   void commit(Waiter waiter);
   void close(Waiter waiter);
   // The event tells the offset of the next record, once that is known.
@@ -78,15 +78,15 @@ class GroupReader final : SharedClient::Member {
   void commit(const TopicPartition& partition, Offset next, Waiter waiter);
 
  private:
-  Result<void, ClientError> begin_to(bool subscribe);
+  Result<void, ClientError> set_subscription_type(bool subscribe);
   template <class Act>
-  Result<void, ClientError> steer(const TopicPartition& partition, Act&& act);
-  void tell_positions();
+  Result<void, ClientError> with_partition(const TopicPartition& partition, Act&& act);
+  void report_positions();
   // Decodes up to max.poll.records records. Returns whether there are more.
   Result<bool, ClientError> read_some(const GroupConsumer::Taken& taken, RecordColumns& records);
-  void turned() override;
-  bool has_news();
-  static std::string refusal(const std::string& group, ErrorCode error);
+  void on_turn() override;
+  bool is_readable();
+  static std::string commit_error_text(const std::string& group, ErrorCode error);
 
   const std::shared_ptr<SharedClient> client_;
   const std::string group_;
@@ -104,12 +104,12 @@ class GroupReader final : SharedClient::Member {
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
-  std::optional<GroupConsumer::Taken> announced_;
-  ConsumerError trouble_;
+  std::optional<GroupConsumer::Taken> prefetched_;
+  ConsumerError error_;
   std::vector<Waiter> waiting_;  // for news
-  std::vector<Waiter> leaving_;
-  std::vector<std::pair<TopicPartition, Waiter>> locating_;  // for a position
-  std::optional<bool> subscribes_;                           // or chooses its partitions itself
+  std::vector<Waiter> close_waiters_;
+  std::vector<std::pair<TopicPartition, Waiter>> position_waiters_;  // for a position
+  std::optional<bool> subscribes_;                                   // or chooses its partitions itself
   std::shared_ptr<ErrorCode> last_commit_;
 };
 

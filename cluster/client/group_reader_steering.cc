@@ -12,13 +12,13 @@ constexpr Pattern::Bounds kPatternBounds{.text_size_max = limits::kPatternSizeMa
                                          .depth_max = limits::kPatternDepthMax};
 constexpr Duration kCommitTimeout = Duration::from_s(30);
 
-ClientError not_here(const TopicPartition& partition) {
+ClientError not_assigned(const TopicPartition& partition) {
   return {ErrorCode::invalid_state, "this consumer does not have " + partition.text()};
 }
 
 }  // namespace
 
-Result<void, ClientError> GroupReader::begin_to(bool subscribe) {
+Result<void, ClientError> GroupReader::set_subscription_type(bool subscribe) {
   if (subscribe && group_.empty()) {
     return Failure(ClientError{ErrorCode::invalid_group_id, "only a member of a group can subscribe; name the group"});
   }
@@ -32,7 +32,7 @@ Result<void, ClientError> GroupReader::begin_to(bool subscribe) {
 
 Result<void, ClientError> GroupReader::subscribe(std::vector<std::string> topics) {
   const SharedClient::Locked client = client_->lock();
-  OTTLA_TRY_DONE(begin_to(true));
+  OTTLA_TRY_DONE(set_subscription_type(true));
   consumer_->subscribe(std::move(topics));
   client.wake();
   return {};
@@ -45,60 +45,60 @@ Result<void, ClientError> GroupReader::subscribe(const std::string& pattern) {
                                "cannot read the expression " + pattern + ": " + compiled.error().text});
   }
   const SharedClient::Locked client = client_->lock();
-  OTTLA_TRY_DONE(begin_to(true));
+  OTTLA_TRY_DONE(set_subscription_type(true));
   consumer_->subscribe(std::move(compiled).value());
   client.wake();
   return {};
 }
 
-Result<void, ClientError> GroupReader::choose(MemberPartitions partitions) {
+Result<void, ClientError> GroupReader::assign(MemberPartitions partitions) {
   const SharedClient::Locked client = client_->lock();
-  OTTLA_TRY_DONE(begin_to(false));
-  consumer_->choose(std::move(partitions));
+  OTTLA_TRY_DONE(set_subscription_type(false));
+  consumer_->assign(std::move(partitions));
   client.wake();
   return {};
 }
 
-std::vector<GroupConsumer::PartitionChange> GroupReader::take_changes() {
+std::vector<GroupConsumer::PartitionChange> GroupReader::poll_rebalance() {
   const SharedClient::Locked client = client_->lock();
-  return consumer_->take_changes();
+  return consumer_->poll_rebalance();
 }
 
 template <class Act>
-Result<void, ClientError> GroupReader::steer(const TopicPartition& partition, Act&& act) {
+Result<void, ClientError> GroupReader::with_partition(const TopicPartition& partition, Act&& act) {
   const SharedClient::Locked client = client_->lock();
-  if (!act()) return Failure(not_here(partition));
+  if (!act()) return Failure(not_assigned(partition));
   client.wake();
   return {};
 }
 
 Result<void, ClientError> GroupReader::seek(const TopicPartition& partition, Offset to) {
-  return steer(partition, [&] { return consumer_->seek(partition, to); });
+  return with_partition(partition, [&] { return consumer_->seek(partition, to); });
 }
 
 Result<void, ClientError> GroupReader::seek(const TopicPartition& partition, Timestamp to) {
-  return steer(partition, [&] { return consumer_->seek(partition, to); });
+  return with_partition(partition, [&] { return consumer_->seek(partition, to); });
 }
 
 Result<void, ClientError> GroupReader::pause(const TopicPartition& partition, bool pauses) {
-  return steer(partition, [&] { return consumer_->pause(partition, pauses); });
+  return with_partition(partition, [&] { return consumer_->pause(partition, pauses); });
 }
 
 // --- For callers that do not wait
 
 void GroupReader::find_position(const TopicPartition& partition, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  locating_.emplace_back(partition, std::move(waiter));
-  tell_positions();
+  position_waiters_.emplace_back(partition, std::move(waiter));
+  report_positions();
   client.wake();
 }
 
-void GroupReader::tell_positions() {
-  std::erase_if(locating_, [this](const auto& one) {
+void GroupReader::report_positions() {
+  std::erase_if(position_waiters_, [this](const auto& one) {
     const auto& [partition, waiter] = one;
     const auto& [queue, tag] = waiter;
-    if (!consumer_->has(partition)) {
-      const ClientError error = not_here(partition);
+    if (!consumer_->owns(partition)) {
+      const ClientError error = not_assigned(partition);
       queue->add(tag, error.code, error.text);
       return true;
     }
@@ -114,7 +114,7 @@ void GroupReader::tell_positions() {
 void GroupReader::commit(const TopicPartition& partition, Offset next, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   consumer_->commit({{partition, next}}, kCommitTimeout, [waiter = std::move(waiter), group = group_](ErrorCode error) {
-    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : refusal(group, error));
+    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : commit_error_text(group, error));
   });
   client.wake();
 }

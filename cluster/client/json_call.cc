@@ -35,14 +35,14 @@ std::optional<ClientTarget> read_target(std::string_view to) {
 }
 
 // The answer as JSON; nothing if its bytes are malformed.
-std::optional<std::string> text_of(const wire::Message& message, const ClientResponse& answer) {
+std::optional<std::string> text_of(const wire::Message& message, const ClientResponse& received) {
   wire::Arena arena;
   void* response = arena.take(message.schema->size);
   message.schema->set_defaults(response);
-  if (!wire::decode(message, answer.body, answer.version, arena, response).ok()) return std::nullopt;
+  if (!wire::decode(message, received.body, received.version, arena, response).ok()) return std::nullopt;
   std::string text;
   JsonWriter json(text);
-  wire::write_json(message, response, answer.version, json);
+  wire::write_json(message, response, received.version, json);
   return text;
 }
 
@@ -72,7 +72,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   } catch (const BadJson& error) {
     return refuse(std::string(api) + ": " + error.what());
   }
-  if (!queue->promise())
+  if (!queue->reserve())
     return Failure(ClientError{ErrorCode::queue_full, "too many results wait in the queue; take them first"});
 
   const auto why = std::make_shared<std::string>();
@@ -87,9 +87,9 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     }
     return request;
   };
-  const auto done = [queue = std::move(queue), tag, why, row](ErrorCode error, const ClientResponse& answer) {
+  const auto done = [queue = std::move(queue), tag, why, row](ErrorCode error, const ClientResponse& received) {
     if (error != ErrorCode::none) return queue->add(tag, error, *why);
-    auto text = text_of(row->response(), answer);
+    auto text = text_of(row->response(), received);
     queue->add(tag, text ? ErrorCode::none : ErrorCode::malformed, text ? std::move(*text) : std::string());
   };
   const SharedClient::Locked locked = client.lock();

@@ -20,8 +20,8 @@ using wire::Version;
 using wire::View;
 
 // Where the reader is in the JSON, for error messages.
-struct Place {
-  const Place* outer = nullptr;
+struct JsonPath {
+  const JsonPath* outer = nullptr;
   const char* name = nullptr;  // null for an element of the array `outer`
   size_t index = 0;
 
@@ -32,14 +32,14 @@ struct Place {
   }
 };
 
-[[noreturn]] void refuse(const Place& at, const std::string& what) { throw BadJson(at.text() + ": " + what); }
-[[noreturn]] void refuse_type(const Place& at, const char* wanted, const json& value) {
+[[noreturn]] void refuse(const JsonPath& at, const std::string& what) { throw BadJson(at.text() + ": " + what); }
+[[noreturn]] void refuse_type(const JsonPath& at, const char* wanted, const json& value) {
   refuse(at, std::string("must be ") + wanted + ", not " +
                  (value.is_null() ? "null" : "a value of type " + std::string(value.type_name())));
 }
 
 template <class T>
-void read_integer(const json& value, const Place& at, void* to) {
+void read_integer(const json& value, const JsonPath& at, void* to) {
   constexpr auto kLeast = std::numeric_limits<T>::min();
   constexpr auto kMost = std::numeric_limits<T>::max();
   if (!value.is_number_integer()) refuse_type(at, "a whole number", value);
@@ -51,7 +51,7 @@ void read_integer(const json& value, const Place& at, void* to) {
   wire::set_value(to, value.get<T>());
 }
 
-void read_double(const json& value, const Place& at, void* to) {
+void read_double(const json& value, const JsonPath& at, void* to) {
   double number = 0;
   if (value.is_number()) {
     number = value.get<double>();
@@ -73,28 +73,28 @@ View copy_bytes(BytesView bytes, Arena& arena) {
   return {to, bytes.size()};
 }
 
-void read_string(const json& value, const Place& at, Arena& arena, void* to) {
+void read_string(const json& value, const JsonPath& at, Arena& arena, void* to) {
   if (!value.is_string()) refuse_type(at, "a string", value);
   wire::set_value(to, copy_bytes(BytesView::of(value.get_ref<const std::string&>()), arena));
 }
 
-void read_bytes(const json& value, const Place& at, Arena& arena, void* to) {
+void read_bytes(const json& value, const JsonPath& at, Arena& arena, void* to) {
   if (!value.is_string()) refuse_type(at, "a string of base64", value);
   const auto bytes = base64_decode(value.get_ref<const std::string&>());
   if (!bytes) refuse(at, "must be base64 with padding, not " + value.dump());
   wire::set_value(to, copy_bytes(*bytes, arena));
 }
 
-void read_uuid(const json& value, const Place& at, void* to) {
+void read_uuid(const json& value, const JsonPath& at, void* to) {
   if (!value.is_string()) refuse_type(at, "an id of 22 characters", value);
   const auto id = Uuid::parse(value.get_ref<const std::string&>());
   if (!id) refuse(at, "must be an id of 22 URL-safe base64 characters, not " + value.dump());
   wire::set_value(to, *id);
 }
 
-void read_struct(const json& object, const Schema& schema, Version version, const Place& at, Arena& arena, void* to);
+void read_struct(const json& object, const Schema& schema, Version version, const JsonPath& at, Arena& arena, void* to);
 
-void read_one(const json& value, const Field& field, Version version, const Place& at, Arena& arena, void* to) {
+void read_one(const json& value, const Field& field, Version version, const JsonPath& at, Arena& arena, void* to) {
   switch (field.kind) {
     case Kind::boolean:
       if (!value.is_boolean()) refuse_type(at, "true or false", value);
@@ -115,7 +115,7 @@ void read_one(const json& value, const Field& field, Version version, const Plac
   }
 }
 
-void read_null(const Field& field, Version version, const Place& at, void* member) {
+void read_null(const Field& field, Version version, const JsonPath& at, void* member) {
   if (!field.nullable_type || !field.null_versions.contains(version)) {
     refuse(at, "may not be null in version " + std::to_string(version));
   }
@@ -126,18 +126,20 @@ void read_null(const Field& field, Version version, const Place& at, void* membe
   }
 }
 
-void read_array(const json& value, const Field& field, Version version, const Place& at, Arena& arena, void* member) {
+void read_array(const json& value, const Field& field, Version version, const JsonPath& at, Arena& arena,
+                void* member) {
   if (!value.is_array()) refuse_type(at, "an array", value);
   const size_t size = wire::element_size(field);
   auto* elements = static_cast<std::byte*>(arena.take(size * value.size()));
   for (size_t i = 0; i < value.size(); ++i) {
-    const Place element{&at, nullptr, i};
+    const JsonPath element{&at, nullptr, i};
     read_one(value[i], field, version, element, arena, elements + size * i);
   }
   wire::set_value(member, View(elements, value.size()));
 }
 
-void read_member(const json& value, const Field& field, Version version, const Place& at, Arena& arena, void* member) {
+void read_member(const json& value, const Field& field, Version version, const JsonPath& at, Arena& arena,
+                 void* member) {
   if (value.is_null()) {
     read_null(field, version, at, member);
   } else if (field.array) {
@@ -166,12 +168,13 @@ std::string names_of(const Schema& schema, Version version) {
   return names.empty() ? "no fields" : names;
 }
 
-void read_struct(const json& object, const Schema& schema, Version version, const Place& at, Arena& arena, void* to) {
+void read_struct(const json& object, const Schema& schema, Version version, const JsonPath& at, Arena& arena,
+                 void* to) {
   if (!object.is_object()) refuse_type(at, "an object", object);
   schema.set_defaults(to);
   for (const auto& [name, value] : object.items()) {
     const Field* field = schema.find(name);
-    const Place member{&at, field == nullptr ? name.c_str() : field->name};
+    const JsonPath member{&at, field == nullptr ? name.c_str() : field->name};
     if (field == nullptr) {
       refuse(member, std::string(schema.name) + " has no such field; in version " + std::to_string(version) +
                          " it has " + names_of(schema, version));
@@ -186,7 +189,7 @@ void read_struct(const json& object, const Schema& schema, Version version, cons
 }  // namespace
 
 void read_json(const json& json, const wire::Message& message, Version version, Arena& arena, void* out) {
-  read_struct(json, *message.schema, version, Place{}, arena, out);
+  read_struct(json, *message.schema, version, JsonPath{}, arena, out);
 }
 
 json parse_json(const std::string& text) {

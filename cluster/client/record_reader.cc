@@ -10,12 +10,12 @@ RecordReader::RecordReader(std::shared_ptr<SharedClient> client, const ClientSet
   options.sessions = false;  // otherwise a broker says nothing of a partition that has no more records
   const SharedClient::Locked locked = client_->lock();
   fetcher_ = &locked->add_fetcher(options);
-  locked.join(*this);
+  locked.add_observer(*this);
 }
 
 RecordReader::~RecordReader() {
   const SharedClient::Locked client = client_->lock();
-  client.leave(*this);
+  client.remove_observer(*this);
   for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::closed, {});
   for (const auto& [partition, end] : ends_) fetcher_->remove(partition);
   client->remove(*fetcher_);
@@ -29,9 +29,9 @@ void RecordReader::add(const TopicPartition& partition, Offset start, std::optio
   client.wake();
 }
 
-Result<RecordReader::Outcome, ClientError> RecordReader::take(RecordColumns& records, Instant deadline) {
+Result<RecordReader::Outcome, ClientError> RecordReader::poll(RecordColumns& records, Instant deadline) {
   records = RecordColumns();
-  if (trouble_) return Failure(*std::exchange(trouble_, std::nullopt));
+  if (error_) return Failure(*std::exchange(error_, std::nullopt));
   while (!ends_.empty()) {
     Fetched fetched;
     {
@@ -47,27 +47,27 @@ Result<RecordReader::Outcome, ClientError> RecordReader::take(RecordColumns& rec
   return Outcome::end;
 }
 
-void RecordReader::announce(std::shared_ptr<EventQueue> queue, uint64_t tag) {
+void RecordReader::notify_readable(std::shared_ptr<EventQueue> queue, uint64_t tag) {
   const SharedClient::Locked client = client_->lock();
   if (ends_.empty()) return queue->add(tag, ErrorCode::none, {});
   waiting_.emplace_back(std::move(queue), tag);
-  turned();
+  on_turn();
 }
 
-void RecordReader::turned() {
+void RecordReader::on_turn() {
   if (waiting_.empty()) return;
-  if (!announced_) {
+  if (!prefetched_) {
     Fetched fetched;
     if (!fetcher_->take(fetched)) return;
-    announced_ = std::move(fetched);
+    prefetched_ = std::move(fetched);
   }
   for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::none, {});
   waiting_.clear();
 }
 
 bool RecordReader::next(Fetched& fetched) {
-  if (!announced_) return fetcher_->take(fetched);
-  fetched = *std::exchange(announced_, std::nullopt);
+  if (!prefetched_) return fetcher_->take(fetched);
+  fetched = *std::exchange(prefetched_, std::nullopt);
   return true;
 }
 
@@ -77,7 +77,7 @@ Result<bool, ClientError> RecordReader::read(const Fetched& fetched, RecordColum
   auto is_read = read_columns(fetched, range->second, scratch_, records);
   if (!is_read.ok() && records.size() == 0) return Failure(std::move(is_read).error());
   if (!is_read.ok()) {
-    trouble_ = std::move(is_read).error();
+    error_ = std::move(is_read).error();
   } else if (*is_read) {
     const SharedClient::Locked client = client_->lock();
     fetcher_->remove(fetched.partition);

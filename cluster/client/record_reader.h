@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-class RecordReader final : SharedClient::Member {
+class RecordReader final : SharedClient::Observer {
  public:
   RecordReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings);
   ~RecordReader() override;  // whoever waits for an announcement gets `closed`
@@ -28,12 +28,12 @@ class RecordReader final : SharedClient::Member {
 
   enum class Outcome : uint8_t { records, none_yet, end };
   // The next records of one partition. Waits for them until the deadline.
-  Result<Outcome, ClientError> take(RecordColumns& records, Instant deadline);
-  // Adds an event with the tag once there is a reason to call take() again. The queue must have promised room for it.
-  void announce(std::shared_ptr<EventQueue> queue, uint64_t tag);
+  Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
+  // Adds an event with the tag once there is a reason to call poll() again. The queue must have promised room for it.
+  void notify_readable(std::shared_ptr<EventQueue> queue, uint64_t tag);
 
  private:
-  void turned() override;
+  void on_turn() override;
   bool next(Fetched& fetched);
   // Whether there is a record or an error to tell.
   Result<bool, ClientError> read(const Fetched& fetched, RecordColumns& records);
@@ -42,9 +42,9 @@ class RecordReader final : SharedClient::Member {
   std::map<TopicPartition, std::optional<Offset>> ends_;  // of the ranges that are not read yet
   // Guarded by the client's lock:
   Fetcher* fetcher_;
-  std::optional<Fetched> announced_;
+  std::optional<Fetched> prefetched_;
   std::vector<std::pair<std::shared_ptr<EventQueue>, uint64_t>> waiting_;  // for an announcement
-  std::optional<ClientError> trouble_;  // that the next take() tells, because there were good records before it
+  std::optional<ClientError> error_;  // that the next poll() tells, because there were good records before it
   DecompressionScratch scratch_;
 };
 

@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kCreationWait = Duration::from_s(10);
 constexpr int8_t kBrokerResource = 4;
 
-ClientError no_room(std::string_view why) { return {ErrorCode::queue_full, std::string(why)}; }
+ClientError queue_full_error(std::string_view why) { return {ErrorCode::queue_full, std::string(why)}; }
 
 ProducerOptions options_of(const ClientSettings& settings, std::string transactional_id) {
   ProducerOptions options = settings.producer();
@@ -29,43 +29,43 @@ RecordWriter::RecordWriter(std::shared_ptr<SharedClient> client, const ClientSet
     : client_(std::move(client)),
       queue_(std::move(queue)),
       options_(options_of(settings, std::move(transactional_id))),
-      patience_(settings.block_max()),
+      block_max_(settings.block_max()),
       prng_(static_cast<uint64_t>(monotonic_now().ns())) {
   const SharedClient::Locked locked = client_->lock();
   producer_ = &locked->add_producer(options_);
   metadata_ = &locked->metadata();
-  locked.join(*this);
+  locked.add_observer(*this);
 }
 
 RecordWriter::~RecordWriter() {
   const SharedClient::Locked locked = client_->lock();
-  locked.leave(*this);
-  *is_here_ = false;
+  locked.remove_observer(*this);
+  *is_alive_ = false;
   producer_->abandon(ErrorCode::closed);
   producer_->forget_ending(ErrorCode::closed);
-  if (announced_) queue_->add(*std::exchange(announced_, std::nullopt), ErrorCode::closed, {});
+  if (init_tag_) queue_->add(*std::exchange(init_tag_, std::nullopt), ErrorCode::closed, {});
   for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::closed, {});
-  turned();
+  on_turn();
   locked->remove(*producer_);
 }
 
-void RecordWriter::turned() {
+void RecordWriter::on_turn() {
   producer_->take_deliveries(deliveries_);
   queue_->add(deliveries_);
-  if (announced_ && (producer_->is_ready() || producer_->refusal() != ErrorCode::none)) {
-    queue_->add(*std::exchange(announced_, std::nullopt), producer_->refusal(), {});
+  if (init_tag_ && (producer_->is_ready() || producer_->refusal() != ErrorCode::none)) {
+    queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->refusal(), {});
   }
-  if (!waiters_.empty() && may_go_on()) {
+  if (!waiters_.empty() && can_retry_send()) {
     for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
   }
 }
 
 // --- Transactions
 
-Result<void, ClientError> RecordWriter::announce(uint64_t tag) {
-  if (queue_->promise() == 0) return Failure(no_room("too many results wait in the queue; take them first"));
+Result<void, ClientError> RecordWriter::notify_initialized(uint64_t tag) {
+  if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
   const SharedClient::Locked client = client_->lock();
-  announced_ = tag;
+  init_tag_ = tag;
   client.wake();
   return {};
 }
@@ -87,22 +87,22 @@ Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, co
                                                       " has gone on without this member, so others get these "
                                                       "records; take new ones"});
   }
-  auto who = reader.who();
+  auto group_metadata = reader.group_metadata();
   const SharedClient::Locked client = client_->lock();
-  if (!progress_.offsets.empty() && progress_.group != reader.group()) {
-    return Failure(ClientError{ErrorCode::invalid_state, "this transaction has offsets of group " + progress_.group +
+  if (!offsets_.offsets.empty() && offsets_.group != reader.group()) {
+    return Failure(ClientError{ErrorCode::invalid_state, "this transaction has offsets of group " + offsets_.group +
                                                              " already; expects one group in a transaction"});
   }
-  progress_.group = reader.group();
-  progress_.who = std::move(who);
-  progress_.offsets[partition] = next;
+  offsets_.group = reader.group();
+  offsets_.group_metadata = std::move(group_metadata);
+  offsets_.offsets[partition] = next;
   return {};
 }
 
 Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t tag) {
-  if (queue_->promise() == 0) return Failure(no_room("too many results wait in the queue; take them first"));
+  if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
   const SharedClient::Locked client = client_->lock();
-  producer_->end_transaction(commit, std::exchange(progress_, {}), monotonic_now() + patience_,
+  producer_->end_transaction(commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
                              [queue = queue_, tag](ErrorCode error) { queue->add(tag, error, {}); });
   client.wake();
   return {};
@@ -110,7 +110,7 @@ Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t ta
 
 // --- Records
 
-Instant RecordWriter::Patience::deadline() {
+Instant RecordWriter::LazyDeadline::deadline() {
   if (!deadline_) deadline_ = monotonic_now() + wait_;
   return *deadline_;
 }
@@ -119,8 +119,8 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
                                              std::span<const RecordToAppend> records, uint64_t first_tag, Duration wait,
                                              size_t& taken) {
   taken = 0;
-  const size_t granted = queue_->promise(records.size());
-  Patience patience(wait);
+  const size_t granted = queue_->reserve(records.size());
+  LazyDeadline deadline(wait);
   Result<void, ClientError> sent;
   SharedClient::Locked client = client_->lock();
   auto at = routes_.find(topic);
@@ -131,8 +131,8 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   const ClientTopic* known = nullptr;  // unknown, because the lock was open
   while (taken < granted) {
     Producer::Run run = first_run(records.subspan(taken, granted - taken), partition.has_value());
-    run.is_of_many = records.size() > 1;
-    sent = send(client, *at, known, partition, run, first_tag + taken, patience);
+    run.has_more = records.size() > 1;
+    sent = send(client, *at, known, partition, run, first_tag + taken, deadline);
     if (!sent.ok()) break;
     taken += run.records.size();
   }
@@ -140,7 +140,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   if (!sent.ok() && sent.error().code == ErrorCode::queue_full) refused_ = topic;
   if (producer_->wants_tick()) client.wake();
   if (taken == granted && granted < records.size()) {
-    return Failure(no_room("too many results wait in the queue; take them first"));
+    return Failure(queue_full_error("too many results wait in the queue; take them first"));
   }
   return sent;
 }
@@ -148,14 +148,14 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
 // Small records that need no choice of their own go to one partition together. A run is a small part of a batch, so
 // that batches still get full.
 Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
-  const auto goes_anywhere = [&](const RecordToAppend& record) {
+  const auto is_unkeyed = [&](const RecordToAppend& record) {
     return has_partition || options_.partitioning == Partitioning::batch_by_batch ||
            (options_.partitioning == Partitioning::by_key && !record.key);
   };
-  const size_t room = goes_anywhere(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;
+  const size_t room = is_unkeyed(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;
   size_t size = BatchBuilder::record_size_max(records.front());
   size_t count = 1;
-  for (; size < room && count < records.size() && goes_anywhere(records[count]); ++count) {
+  for (; size < room && count < records.size() && is_unkeyed(records[count]); ++count) {
     const size_t next = BatchBuilder::record_size_max(records[count]);
     if (size + next > room) break;
     size += next;
@@ -165,7 +165,7 @@ Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, b
 
 Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Routes::value_type& route,
                                              const ClientTopic*& known, std::optional<PartitionIndex> partition,
-                                             const Producer::Run& run, uint64_t tag, Patience& patience) {
+                                             const Producer::Run& run, uint64_t tag, LazyDeadline& deadline) {
   const size_t size = run.size_max;
   if (size > options_.request_size_max) {
     return Failure(ClientError{ErrorCode::message_too_large, "the record takes " + std::to_string(size) +
@@ -174,7 +174,7 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
   }
   while (true) {
     if (known == nullptr) {
-      OTTLA_TRY(known, find_partitions(client, route, patience));
+      OTTLA_TRY(known, find_partitions(client, route, deadline));
     }
     OTTLA_TRY(const TopicPartition* const chosen, choose(route, *known, partition, run.records.front(), size));
     const ErrorCode error = producer_->append(*chosen, run, tag);
@@ -185,8 +185,8 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
                                             : std::string(error_info(error).meaning)});
     }
     known = nullptr;
-    if (!client.await_turn(patience.deadline())) {
-      return Failure(no_room("buffer.memory is full of records that are not stored yet"));
+    if (!client.await_turn(deadline.deadline())) {
+      return Failure(queue_full_error("buffer.memory is full of records that are not stored yet"));
     }
   }
 }
@@ -194,11 +194,11 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
 void RecordWriter::notify_writable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   waiters_.push_back(std::move(waiter));
-  turned();
+  on_turn();
 }
 
 // As send() and find_partitions() would find out.
-bool RecordWriter::may_go_on() const {
+bool RecordWriter::can_retry_send() const {
   if (refused_.empty()) return true;
   const ClientTopic* known = metadata_->find(refused_);
   if (known == nullptr) return false;
@@ -207,7 +207,7 @@ bool RecordWriter::may_go_on() const {
   if (known->error != ErrorCode::unknown_topic_or_partition || route == routes_.end())
     return !is_retriable(known->error);
   return route->second.creation == Creation::none ||
-         (route->second.creation == Creation::answered && monotonic_now() >= route->second.patience_end);
+         (route->second.creation == Creation::responded && monotonic_now() >= route->second.creation_deadline);
 }
 
 void RecordWriter::flush() {
@@ -235,14 +235,15 @@ Result<const TopicPartition*, ClientError> RecordWriter::choose(Routes::value_ty
 }
 
 Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClient::Locked& client,
-                                                                      Routes::value_type& topic, Patience& patience) {
+                                                                      Routes::value_type& topic,
+                                                                      LazyDeadline& deadline) {
   auto& [name, route] = topic;
   while (true) {
     const ClientTopic* known = client->metadata().find(name);
     if (known != nullptr && !known->partitions.empty()) return known;
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
       const bool is_forbidden = route.creation == Creation::forbidden;
-      if (is_forbidden || (route.creation == Creation::answered && monotonic_now() >= route.patience_end)) {
+      if (is_forbidden || (route.creation == Creation::responded && monotonic_now() >= route.creation_deadline)) {
         route.creation = Creation::none;
         client->metadata().forget(name);  // otherwise it would ask for the topic again and again
         const char* why = is_forbidden ? "this user may not create it" : "the cluster does not create topics by itself";
@@ -256,8 +257,8 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).meaning)});
     }
     client->metadata().want(name);
-    if (!client.await_turn(patience.deadline())) {
-      return Failure(no_room("the cluster has not told yet who leads topic " + name));
+    if (!client.await_turn(deadline.deadline())) {
+      return Failure(queue_full_error("the cluster has not told yet who leads topic " + name));
     }
   }
 }
@@ -265,8 +266,8 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
 // Asks a broker for the topic in the way that creates it, if the cluster allows that.
 void RecordWriter::create(SharedClient::Locked& client, const std::string& topic) {
   Route& route = routes_.find(topic)->second;
-  route.creation = Creation::asked;
-  route.patience_end = monotonic_now() + kCreationWait;
+  route.creation = Creation::requested;
+  route.creation_deadline = monotonic_now() + kCreationWait;
   client->admin().call<wire::MetadataRequest, wire::MetadataResponse>(
       kCreationWait,
       [topic](wire::MetadataRequest& request, wire::Arena& arena, wire::Version) {
@@ -275,24 +276,24 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
         request.topics = topics;
         request.allow_auto_topic_creation = true;
       },
-      [this, topic, is_here = is_here_, &metadata = client->metadata()](ErrorCode error,
-                                                                        const wire::MetadataResponse& response) {
-        if (!*is_here) return;
+      [this, topic, is_alive = is_alive_, &metadata = client->metadata()](ErrorCode error,
+                                                                          const wire::MetadataResponse& response) {
+        if (!*is_alive) return;
         const auto found = routes_.find(topic);
         if (found == routes_.end()) return;
-        const bool is_told = error == ErrorCode::none && response.topics.size() == 1;
-        const ErrorCode told = is_told ? error_from_wire(response.topics[0].error_code) : ErrorCode::none;
-        found->second.creation = told == ErrorCode::unknown_topic_or_partition   ? Creation::answered
-                                 : told == ErrorCode::topic_authorization_failed ? Creation::forbidden
-                                                                                 : Creation::none;
+        const bool has_topic = error == ErrorCode::none && response.topics.size() == 1;
+        const ErrorCode topic_error = has_topic ? error_from_wire(response.topics[0].error_code) : ErrorCode::none;
+        found->second.creation = topic_error == ErrorCode::unknown_topic_or_partition   ? Creation::responded
+                                 : topic_error == ErrorCode::topic_authorization_failed ? Creation::forbidden
+                                                                                        : Creation::none;
         metadata.refresh();
       });
   const auto& brokers = client->metadata().brokers();
-  if (!brokers.empty()) ask_whether_topics_are_created(client->admin(), brokers.begin()->first, topic);
+  if (!brokers.empty()) request_auto_create_setting(client->admin(), brokers.begin()->first, topic);
 }
 
 // Kafka answers that there is no such topic both while it creates one and when it will not. Its setting tells which.
-void RecordWriter::ask_whether_topics_are_created(ClientAdmin& admin, BrokerId broker, const std::string& topic) {
+void RecordWriter::request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic) {
   using Request = wire::DescribeConfigsRequest;
   using Response = wire::DescribeConfigsResponse;
   admin.call<Request, Response>(
@@ -306,12 +307,12 @@ void RecordWriter::ask_whether_topics_are_created(ClientAdmin& admin, BrokerId b
         resources[0].configuration_keys = keys;
         request.resources = resources;
       },
-      [this, topic, is_here = is_here_](ErrorCode, const Response& response) {
-        if (!*is_here) return;
+      [this, topic, is_alive = is_alive_](ErrorCode, const Response& response) {
+        if (!*is_alive) return;
         const auto found = routes_.find(topic);
         if (found == routes_.end() || response.results.size() != 1) return;
         for (const Response::Config& config : response.results[0].configs) {
-          if (config.value.or_empty().view() == "false") found->second.patience_end = Instant();
+          if (config.value.or_empty().view() == "false") found->second.creation_deadline = Instant();
         }
       },
       wire::kVersionLast, broker);

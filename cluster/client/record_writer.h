@@ -17,7 +17,7 @@
 
 namespace ottla {
 
-class RecordWriter final : SharedClient::Member {
+class RecordWriter final : SharedClient::Observer {
  public:
   // With a transactional id it sends records only in transactions.
   RecordWriter(std::shared_ptr<SharedClient> client, const ClientSettings& settings, std::shared_ptr<EventQueue> queue,
@@ -42,7 +42,7 @@ class RecordWriter final : SharedClient::Member {
   void flush();
 
   // An event with the tag tells when older producers of the same transactional id are fenced.
-  Result<void, ClientError> announce(uint64_t tag);
+  Result<void, ClientError> notify_initialized(uint64_t tag);
   Result<void, ClientError> begin_transaction();
   // Adds an offset to the open transaction: the group is done with everything below `next`.
   Result<void, ClientError> add_offset(const GroupReader& reader, const TopicPartition& partition, Offset next);
@@ -52,19 +52,19 @@ class RecordWriter final : SharedClient::Member {
 
  private:
   // How a topic that the cluster does not have yet is being created.
-  enum class Creation : uint8_t { none, asked, answered, forbidden };
+  enum class Creation : uint8_t { none, requested, responded, forbidden };
   struct Route {
     std::vector<TopicPartition> partitions{};  // as many as were written to
     Partitioner partitioner;
     Creation creation = Creation::none;
-    Instant patience_end{};  // until when the topic may still appear
+    Instant creation_deadline{};  // until when the topic may still appear
   };
   using Routes = std::map<std::string, Route, std::less<>>;
 
   // How long a call may still wait. It reads the clock only if it has to wait.
-  class Patience {
+  class LazyDeadline {
    public:
-    explicit Patience(Duration wait) : wait_(wait) {}
+    explicit LazyDeadline(Duration wait) : wait_(wait) {}
     Instant deadline();
 
    private:
@@ -72,35 +72,35 @@ class RecordWriter final : SharedClient::Member {
     std::optional<Instant> deadline_;
   };
 
-  void turned() override;
-  [[nodiscard]] bool may_go_on() const;
+  void on_turn() override;
+  [[nodiscard]] bool can_retry_send() const;
   [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition) const;
   Result<void, ClientError> send(SharedClient::Locked& client, Routes::value_type& route, const ClientTopic*& known,
                                  std::optional<PartitionIndex> partition, const Producer::Run& run, uint64_t tag,
-                                 Patience& patience);
+                                 LazyDeadline& deadline);
   Result<const TopicPartition*, ClientError> choose(Routes::value_type& topic, const ClientTopic& known,
                                                     std::optional<PartitionIndex> wanted, const RecordToAppend& record,
                                                     size_t record_size);
   // Waits until the topic's partitions are known. The result is valid until the lock is opened.
   Result<const ClientTopic*, ClientError> find_partitions(SharedClient::Locked& client, Routes::value_type& topic,
-                                                          Patience& patience);
+                                                          LazyDeadline& deadline);
   void create(SharedClient::Locked& client, const std::string& topic);
-  void ask_whether_topics_are_created(ClientAdmin& admin, BrokerId broker, const std::string& topic);
+  void request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic);
 
   const std::shared_ptr<SharedClient> client_;
   const std::shared_ptr<EventQueue> queue_;
   const ProducerOptions options_;
-  const Duration patience_;  // with the end of a transaction
+  const Duration block_max_;  // with the end of a transaction
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
   const ClientMetadata* metadata_ = nullptr;
   Routes routes_;
-  std::shared_ptr<bool> is_here_ = std::make_shared<bool>(true);  // for answers that come later
+  std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for answers that come later
   std::vector<Delivery> deliveries_;
-  std::string refused_;                // the topic of the last record that was refused with queue_full
-  std::vector<Waiter> waiters_;        // for the moment in which it may go on
-  TransactionOffsets progress_;             // that the open transaction commits
-  std::optional<uint64_t> announced_;  // the tag of the event that is still to come
+  std::string refused_;               // the topic of the last record that was refused with queue_full
+  std::vector<Waiter> waiters_;       // for the moment in which it may go on
+  TransactionOffsets offsets_;        // that the open transaction commits
+  std::optional<uint64_t> init_tag_;  // the tag of the event that is still to come
   Prng prng_;
 };
 

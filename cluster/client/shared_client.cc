@@ -9,8 +9,8 @@
 #include <system_error>
 #include <utility>
 
-#include "cluster/net/thread_without_signals.h"
 #include "cluster/net/socket.h"
+#include "cluster/net/thread_without_signals.h"
 #include "core/os/posix_clock.h"
 #include "core/wire/messages/03_metadata.h"
 
@@ -28,9 +28,9 @@ std::string text_of(const ClientEndpoint& endpoint) { return address_text(endpoi
 }  // namespace
 
 Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::Options options) {
-  FileDescriptor bell(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  if (!bell.is_open()) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
-  std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(bell)));
+  FileDescriptor wakeup(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+  if (!wakeup.is_open()) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
+  std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(wakeup)));
   try {
     made->thread_ = start_thread_without_signals([self = made.get()] { self->run(); });
   } catch (const std::system_error& error) {
@@ -39,8 +39,8 @@ Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::O
   return made;
 }
 
-SharedClient::SharedClient(Client::Options options, FileDescriptor bell)
-    : bootstrap_(options.network.bootstrap), bell_(std::move(bell)) {
+SharedClient::SharedClient(Client::Options options, FileDescriptor wakeup)
+    : bootstrap_(options.network.bootstrap), wakeup_(std::move(wakeup)) {
   client_.emplace(ClientHost::with_entropy(std::move(options)));
   host_.emplace(*client_, static_cast<ClientHost::Sharing*>(this));
 }
@@ -49,7 +49,7 @@ SharedClient::~SharedClient() {
   if (!thread_.joinable()) return;
   {
     const std::lock_guard lock(mutex_);
-    OTTLA_ASSERT(members_.empty());
+    OTTLA_ASSERT(observers_.empty());
     stopping_ = true;
     wake();
   }
@@ -61,8 +61,8 @@ void SharedClient::run() {
   const std::lock_guard lock(mutex_);  // which sleep() opens
   host_->run_until(
       [this] {
-        for (Member* member : members_) member->turned();
-        if (!waiters_.empty()) tell_of_connection();
+        for (Observer* observer : observers_) observer->on_turn();
+        if (!waiters_.empty()) notify_waiters_if_connected();
         ++turns_;
         if (waiting_ > 0) turned_.notify_all();
         return stopping_;
@@ -71,8 +71,8 @@ void SharedClient::run() {
 }
 
 int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
-  sockets.push_back({bell_.number(), POLLIN, 0});
-  if (std::exchange(called_, false)) ms = 0;
+  sockets.push_back({wakeup_.number(), POLLIN, 0});
+  if (std::exchange(turn_requested_, false)) ms = 0;
   asleep_ = true;
   const auto calls = std::exchange(calls_, {});
   mutex_.unlock();
@@ -80,18 +80,18 @@ int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
   const int found = ::poll(sockets.data(), sockets.size(), ms);
   mutex_.lock();
   asleep_ = false;
-  if (std::exchange(called_, false)) {
-    uint64_t rings = 0;
-    (void)!::read(bell_.number(), &rings, sizeof(rings));
+  if (std::exchange(turn_requested_, false)) {
+    uint64_t count = 0;
+    (void)!::read(wakeup_.number(), &count, sizeof(count));
   }
   sockets.pop_back();
   return found;
 }
 
 void SharedClient::wake() {
-  if (std::exchange(called_, true) || !asleep_) return;
-  const uint64_t ring = 1;
-  (void)!::write(bell_.number(), &ring, sizeof(ring));
+  if (std::exchange(turn_requested_, true) || !asleep_) return;
+  const uint64_t one = 1;
+  (void)!::write(wakeup_.number(), &one, sizeof(one));
 }
 
 bool SharedClient::Locked::await_turn(Instant deadline) {
@@ -119,21 +119,21 @@ bool SharedClient::is_connected() {
                              [this](const auto& one) { return client_->network().ready(one.first); });
 }
 
-void SharedClient::announce(Waiter waiter) {
+void SharedClient::notify_connected(Waiter waiter) {
   const Locked client = lock();
   waiters_.push_back(std::move(waiter));
-  tell_of_connection();
+  notify_waiters_if_connected();
 }
 
-void SharedClient::tell_of_connection() {
+void SharedClient::notify_waiters_if_connected() {
   if (!is_connected()) return;
   for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
 }
 
 std::string SharedClient::why_not_connected() {
-  const auto trouble = [&](const ClientEndpoint& endpoint) -> std::string {
-    const auto found = host_->troubles().find(endpoint);
-    return found == host_->troubles().end() ? std::string("does not answer") : found->second;
+  const auto last_error = [&](const ClientEndpoint& endpoint) -> std::string {
+    const auto found = host_->connect_errors().find(endpoint);
+    return found == host_->connect_errors().end() ? std::string("does not answer") : found->second;
   };
   if (const std::string& refusal = client_->network().refusal(); !refusal.empty())
     return "the broker refuses the login: " + refusal;
@@ -148,17 +148,17 @@ std::string SharedClient::why_not_connected() {
           client_->network().ready(node) && !client_->network().version_for<wire::MetadataRequest>(node);
       text += "; " + text_of(endpoint) + ": " +
               (is_controller ? "is a port for nodes and administrators; the node's log names the one for clients"
-                             : trouble(endpoint));
+                             : last_error(endpoint));
     }
     if (client_->network().malformed_count() > 0) text += "; what answers there does not speak Kafka's protocol";
-    if (host_->troubles().empty() && !client_->network().encryption())
+    if (host_->connect_errors().empty() && !client_->network().encryption())
       text += "; a secure cluster answers only with TLS and a login (security.protocol)";
     return text;
   }
   text = text_of(bootstrap_.front()) + " answers, but the cluster's own addresses cannot be reached";
   for (const auto& [broker, endpoint] : brokers) {
     text += "; broker " + std::to_string(broker.value()) + " calls itself " + text_of(endpoint) + " (" +
-            trouble(endpoint) + ")";
+            last_error(endpoint) + ")";
   }
   return text + "; the brokers' setting advertised.listeners must name addresses that work here";
 }

@@ -34,12 +34,12 @@ struct ClientError {
 class SharedClient final : ClientHost::Sharing {
  public:
   // Something that looks at the client after each of its turns, while the lock is held.
-  class Member {
+  class Observer {
    public:
-    virtual ~Member() = default;
-    virtual void turned() = 0;
+    virtual ~Observer() = default;
+    virtual void on_turn() = 0;
   };
-  // For a member in turned(): has the client's thread make a call soon, without the lock. So the call may wait for
+  // For a member in on_turn(): has the client's thread make a call soon, without the lock. So the call may wait for
   // other threads that need the client.
   void call_later(std::function<void()> call) { calls_.push_back(std::move(call)); }
 
@@ -58,8 +58,8 @@ class SharedClient final : ClientHost::Sharing {
     void wake() const { shared_.wake(); }
     // Releases the lock until the client has taken a turn. False if the deadline has passed.
     bool await_turn(Instant deadline);
-    void join(Member& member) const { shared_.members_.push_back(&member); }
-    void leave(Member& member) const { std::erase(shared_.members_, &member); }
+    void add_observer(Observer& observer) const { shared_.observers_.push_back(&observer); }
+    void remove_observer(Observer& observer) const { std::erase(shared_.observers_, &observer); }
 
    private:
     SharedClient& shared_;
@@ -71,10 +71,10 @@ class SharedClient final : ClientHost::Sharing {
   // the step that failed.
   Result<void, ClientError> connect(Instant deadline);
   // An event tells when it has one.
-  void announce(Waiter waiter);
+  void notify_connected(Waiter waiter);
 
  private:
-  SharedClient(Client::Options options, FileDescriptor bell);
+  SharedClient(Client::Options options, FileDescriptor wakeup);
 
   void run();
   void wake();
@@ -82,22 +82,22 @@ class SharedClient final : ClientHost::Sharing {
   void release_lock() override { mutex_.unlock(); }
   void acquire_lock() override { mutex_.lock(); }
   [[nodiscard]] bool is_connected();
-  void tell_of_connection();
+  void notify_waiters_if_connected();
   [[nodiscard]] std::string why_not_connected();
 
   const std::vector<ClientEndpoint> bootstrap_;
-  const FileDescriptor bell_;  // wakes the thread from its sleep
-  std::mutex mutex_;           // guards everything below
+  const FileDescriptor wakeup_;  // wakes the thread from its sleep
+  std::mutex mutex_;             // guards everything below
   std::optional<Client> client_;
   std::optional<ClientHost> host_;
-  std::vector<Member*> members_;
+  std::vector<Observer*> observers_;
   std::vector<std::function<void()>> calls_;
   std::vector<Waiter> waiters_;  // for a connection
   std::condition_variable turned_;
   uint64_t turns_ = 0;
   int waiting_ = 0;  // for a turn
   bool asleep_ = false;
-  bool called_ = false;  // a turn is wanted
+  bool turn_requested_ = false;  // a turn is wanted
   bool stopping_ = false;
   std::thread thread_;
 };

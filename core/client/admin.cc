@@ -17,24 +17,24 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kPause = Duration::from_ms(50);
+constexpr Duration kAdminRetryBackoff = Duration::from_ms(50);
 
 int32_t ms_of(Duration duration) { return static_cast<int32_t>(std::clamp<int64_t>(duration.ms(), 0, INT32_MAX)); }
 
 // Requests that change nothing, and that every broker answers from the metadata.
-bool any_broker_answers(const wire::Message& message) {
-  constexpr int16_t kQuestions[] = {wire::MetadataRequest::kApi.key, wire::FindCoordinatorRequest::kApi.key,
-                                    wire::DescribeConfigsRequest::kApi.key, wire::DescribeClusterRequest::kApi.key,
-                                    wire::DescribeTopicPartitionsRequest::kApi.key};
-  return std::ranges::find(kQuestions, message.key) != std::end(kQuestions);
+bool is_served_by_any_broker(const wire::Message& message) {
+  constexpr int16_t kReadOnlyApis[] = {wire::MetadataRequest::kApi.key, wire::FindCoordinatorRequest::kApi.key,
+                                       wire::DescribeConfigsRequest::kApi.key, wire::DescribeClusterRequest::kApi.key,
+                                       wire::DescribeTopicPartitionsRequest::kApi.key};
+  return std::ranges::find(kReadOnlyApis, message.key) != std::end(kReadOnlyApis);
 }
 
 // Why no broker will be found for a request; `none` if one may be.
 ErrorCode refusal_of(const ClientTarget& to, ClientMetadata& metadata,
                      const std::map<CoordinatorKey, ErrorCode>& refusals) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.refusal(partition->topic);
-  const auto* in_lane = std::get_if<CoordinatorInLane>(&to);
-  const auto* key = in_lane != nullptr ? &in_lane->key : std::get_if<CoordinatorKey>(&to);
+  const auto* on_channel = std::get_if<CoordinatorChannel>(&to);
+  const auto* key = on_channel != nullptr ? &on_channel->key : std::get_if<CoordinatorKey>(&to);
   const auto found = key == nullptr ? refusals.end() : refusals.find(*key);
   return found == refusals.end() ? ErrorCode::none : found->second;
 }
@@ -62,8 +62,8 @@ const typename Response::Partition* only_partition(const Response& response) {
 }  // namespace
 
 template <class Request, class Response, class Outcome, class Build, class Read>
-void ClientAdmin::ask(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
-                      std::function<void(const Outcome&)> done) {
+void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
+                                    std::function<void(const Outcome&)> done) {
   if (partition) metadata_.want(partition->topic);
   auto send = [this, build = std::move(build), read = std::move(read), done](BrokerId broker, TaskAt task) {
     const auto version = network_.version_for<Request>(broker);
@@ -71,12 +71,12 @@ void ClientAdmin::ask(std::optional<TopicPartition> partition, Duration timeout,
     wire::Arena arena;
     Request request;
     build(request, arena, *version);
-    return network_.send(broker, request, *version, [this, task, read, done](const ClientResponse& answer) {
+    return network_.send(broker, request, *version, [this, task, read, done](const ClientResponse& raw_response) {
       wire::Arena memory;
       Response response;
       Outcome outcome;
-      outcome.error = answer.error == ErrorCode::none ? ErrorCode::malformed : answer.error;
-      if (answer.read(memory, response)) read(response, outcome);
+      outcome.error = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
+      if (raw_response.read(memory, response)) read(response, outcome);
       ++task->attempts;
       if (retry(task, outcome.error)) return;
       if constexpr (requires { outcome.attempts; }) outcome.attempts = task->attempts;
@@ -102,10 +102,10 @@ bool ClientAdmin::retry(TaskAt task, ErrorCode error) {
   if (!is_retriable(error) || is_local(error)) return false;
   const bool may_be_done = error == ErrorCode::request_timed_out || error == ErrorCode::unknown_topic_or_partition;
   if (may_be_done && !task->repeatable) return false;
-  if (network_.now() + kPause >= task->deadline) return false;
+  if (network_.now() + kAdminRetryBackoff >= task->deadline) return false;
   if (needs_metadata_refresh(error)) metadata_.refresh();
   task->sent = false;
-  task->not_before = network_.now() + kPause;
+  task->not_before = network_.now() + kAdminRetryBackoff;
   return true;
 }
 
@@ -127,15 +127,15 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
     broker = *one;
   } else if (const auto* key = std::get_if<CoordinatorKey>(&to)) {
     broker = coordinators_.find(*key);
-  } else if (const auto* in_lane = std::get_if<CoordinatorInLane>(&to)) {
-    broker = ClientNetwork::in_lane(coordinators_.find(in_lane->key), in_lane->lane);
+  } else if (const auto* on_channel = std::get_if<CoordinatorChannel>(&to)) {
+    broker = ClientNetwork::on_channel(coordinators_.find(on_channel->key), on_channel->channel);
   } else {
     return network_.any();
   }
   return network_.ready(broker) ? broker : kNoBroker;
 }
 
-void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer build, ResponseHandler done,
+void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,
                        wire::Version highest, ClientTarget to) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) metadata_.want(partition->topic);
   auto send = [this, &message, build = std::move(build), done, highest](BrokerId broker, TaskAt task) {
@@ -143,26 +143,26 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer 
     if (!version) return false;
     wire::Arena arena;
     const void* request = build(*version, arena);
-    const bool question = std::holds_alternative<std::monostate>(task->to) && any_broker_answers(message);
-    task->answer_by = question ? network_.now() + kUnresponsiveAfter : Instant::never();
-    const auto answered = [this, task, done](const ClientResponse& answer) {
-      const bool last = --task->asked == 0;
-      const bool counts = !task->answered && (last || answer.error == ErrorCode::none);
-      task->answered |= counts;
+    const bool may_hedge = std::holds_alternative<std::monostate>(task->to) && is_served_by_any_broker(message);
+    task->response_deadline = may_hedge ? network_.now() + kUnresponsiveAfter : Instant::never();
+    const auto on_response = [this, task, done](const ClientResponse& raw_response) {
+      const bool last = --task->in_flight_count == 0;
+      const bool counts = !task->has_response && (last || raw_response.error == ErrorCode::none);
+      task->has_response |= counts;
       if (last) tasks_.erase(task);
       if (!counts) return;
-      if (answer.error != ErrorCode::none) refresh_metadata();
-      done(answer.error, answer);
+      if (raw_response.error != ErrorCode::none) refresh_metadata();
+      done(raw_response.error, raw_response);
     };
-    const auto* in_lane = std::get_if<CoordinatorInLane>(&task->to);
-    const Duration patience = in_lane == nullptr ? Duration() : in_lane->patience;
+    const auto* on_channel = std::get_if<CoordinatorChannel>(&task->to);
+    const Duration extra_timeout = on_channel == nullptr ? Duration() : on_channel->extra_timeout;
     if (request != nullptr) {
-      const bool sent = network_.send(broker, message, request, *version, answered, patience);
-      task->asked += sent ? 1 : 0;
+      const bool sent = network_.send(broker, message, request, *version, on_response, extra_timeout);
+      task->in_flight_count += sent ? 1 : 0;
       return sent;
     }
-    if (task->asked > 0) return true;  // another broker, which knows a newer version, may still answer
-    const ResponseHandler refused = done;   // a copy, because the task owns it
+    if (task->in_flight_count > 0) return true;  // another broker, which knows a newer version, may still answer
+    const ResponseHandler refused = done;        // a copy, because the task owns it
     tasks_.erase(task);
     refused(ErrorCode::invalid_argument, {.error = ErrorCode::invalid_argument, .frame = {}, .body = {}});
     return true;
@@ -172,9 +172,9 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, Composer 
 }
 
 // The first answer counts. Those that come later find the task still there.
-void ClientAdmin::ask_another(TaskAt task) {
+void ClientAdmin::send_hedged_request(TaskAt task) {
   const BrokerId broker = network_.any();
-  if (broker == kNoBroker || network_.is_silent(broker)) return;
+  if (broker == kNoBroker || network_.is_unresponsive(broker)) return;
   task->send(broker, task);
 }
 
@@ -182,7 +182,7 @@ void ClientAdmin::tick() {
   const auto refusals = coordinators_.take_refusals();
   for (auto task = tasks_.begin(); task != tasks_.end();) {
     const auto at = task++;
-    if (at->sent && !at->answered && at->answer_by <= network_.now()) ask_another(at);
+    if (at->sent && !at->has_response && at->response_deadline <= network_.now()) send_hedged_request(at);
     if (at->sent || (at->not_before > network_.now() && at->deadline > network_.now())) continue;
     ErrorCode error = ErrorCode::timed_out;
     if (const ErrorCode refusal = refusal_of(at->to, metadata_, refusals); refusal != ErrorCode::none) {
@@ -206,40 +206,41 @@ Instant ClientAdmin::next_deadline() const {
   Instant next = coordinators_.next_deadline();
   for (const Task& task : tasks_) {
     if (!task.sent) next = std::min(next, task.not_before > network_.now() ? task.not_before : task.deadline);
-    if (task.sent && !task.answered && task.answer_by > network_.now()) next = std::min(next, task.answer_by);
+    if (task.sent && !task.has_response && task.response_deadline > network_.now())
+      next = std::min(next, task.response_deadline);
   }
   return next;
 }
 
 void ClientAdmin::create_topic(NewTopic topic, Duration timeout, TopicDone done) {
-  ask<wire::CreateTopicsRequest, wire::CreateTopicsResponse, TopicOutcome>(
+  send_with_retries<wire::CreateTopicsRequest, wire::CreateTopicsResponse, TopicOutcome>(
       std::nullopt, timeout,
       [topic = std::move(topic), timeout](wire::CreateTopicsRequest& request, wire::Arena& arena, wire::Version) {
-        const auto asked = arena.array<wire::CreateTopicsRequest::Topic>(1);
+        const auto entry = arena.array<wire::CreateTopicsRequest::Topic>(1);
         const auto configs = arena.array<wire::CreateTopicsRequest::Config>(topic.settings.size());
         size_t index = 0;
         for (const auto& [name, value] : topic.settings) {
           configs[index].name = std::string_view(name);
           configs[index++].value = std::string_view(value);
         }
-        asked[0].name = std::string_view(topic.name);
-        asked[0].num_partitions = topic.partition_count;
-        asked[0].replication_factor = topic.replication_factor;
-        asked[0].configs = configs;
-        request.topics = asked;
+        entry[0].name = std::string_view(topic.name);
+        entry[0].num_partitions = topic.partition_count;
+        entry[0].replication_factor = topic.replication_factor;
+        entry[0].configs = configs;
+        request.topics = entry;
         request.timeout_ms = ms_of(timeout);
       },
       [](const wire::CreateTopicsResponse& response, TopicOutcome& outcome) {
         if (response.topics.size() != 1) return;
-        const auto& told = response.topics[0];
-        outcome = {error_from_wire(told.error_code), std::string(told.error_message.or_empty().view()), told.topic_id,
-                   told.num_partitions, 1};
+        const auto& result = response.topics[0];
+        outcome = {error_from_wire(result.error_code), std::string(result.error_message.or_empty().view()),
+                   result.topic_id, result.num_partitions, 1};
       },
       std::move(done));
 }
 
 void ClientAdmin::delete_topic(std::string name, Duration timeout, TopicDone done) {
-  ask<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse, TopicOutcome>(
+  send_with_retries<wire::DeleteTopicsRequest, wire::DeleteTopicsResponse, TopicOutcome>(
       std::nullopt, timeout,
       [name = std::move(name), timeout](wire::DeleteTopicsRequest& request, wire::Arena& arena, wire::Version version) {
         if (version >= 6) {
@@ -255,63 +256,64 @@ void ClientAdmin::delete_topic(std::string name, Duration timeout, TopicDone don
       },
       [](const wire::DeleteTopicsResponse& response, TopicOutcome& outcome) {
         if (response.responses.size() != 1) return;
-        const auto& told = response.responses[0];
-        outcome = {error_from_wire(told.error_code), std::string(told.error_message.or_empty().view()), told.topic_id,
-                   -1, 1};
+        const auto& result = response.responses[0];
+        outcome = {error_from_wire(result.error_code), std::string(result.error_message.or_empty().view()),
+                   result.topic_id, -1, 1};
       },
       std::move(done));
 }
 
 void ClientAdmin::delete_records(TopicPartition partition, Offset offset, Duration timeout, OffsetDone done) {
-  ask<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse, OffsetOutcome>(
+  send_with_retries<wire::DeleteRecordsRequest, wire::DeleteRecordsResponse, OffsetOutcome>(
       partition, timeout,
       [partition, offset, timeout](wire::DeleteRecordsRequest& request, wire::Arena& arena, wire::Version) {
-        auto& asked = only_partition(request, arena, partition);
-        asked.partition_index = partition.partition.value();
-        asked.offset = offset.value();
+        auto& entry = only_partition(request, arena, partition);
+        entry.partition_index = partition.partition.value();
+        entry.offset = offset.value();
         request.timeout_ms = ms_of(timeout);
       },
       [](const wire::DeleteRecordsResponse& response, OffsetOutcome& outcome) {
-        if (const auto* told = only_partition(response))
-          outcome = {error_from_wire(told->error_code), Offset(told->low_watermark), Timestamp::none(), kNoLeaderEpoch};
+        if (const auto* result = only_partition(response))
+          outcome = {error_from_wire(result->error_code), Offset(result->low_watermark), Timestamp::none(),
+                     kNoLeaderEpoch};
       },
       std::move(done));
 }
 
 void ClientAdmin::list_offset(TopicPartition partition, Timestamp at, Duration timeout, OffsetDone done,
                               bool committed) {
-  ask<wire::ListOffsetsRequest, wire::ListOffsetsResponse, OffsetOutcome>(
+  send_with_retries<wire::ListOffsetsRequest, wire::ListOffsetsResponse, OffsetOutcome>(
       partition, timeout,
       [this, partition, at, committed](wire::ListOffsetsRequest& request, wire::Arena& arena, wire::Version) {
-        auto& asked = only_partition(request, arena, partition);
-        asked.partition_index = partition.partition.value();
-        asked.current_leader_epoch = epoch_of(partition);
-        asked.timestamp = at.ms();
+        auto& entry = only_partition(request, arena, partition);
+        entry.partition_index = partition.partition.value();
+        entry.current_leader_epoch = epoch_of(partition);
+        entry.timestamp = at.ms();
         request.isolation_level = committed ? 1 : 0;
         request.replica_id = -1;
       },
       [](const wire::ListOffsetsResponse& response, OffsetOutcome& outcome) {
-        if (const auto* told = only_partition(response))
-          outcome = {error_from_wire(told->error_code), Offset(told->offset), Timestamp::from_ms(told->timestamp),
-                     LeaderEpoch(told->leader_epoch)};
+        if (const auto* result = only_partition(response))
+          outcome = {error_from_wire(result->error_code), Offset(result->offset), Timestamp::from_ms(result->timestamp),
+                     LeaderEpoch(result->leader_epoch)};
       },
       std::move(done));
 }
 
 void ClientAdmin::end_of_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done) {
-  ask<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse, OffsetOutcome>(
+  send_with_retries<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse, OffsetOutcome>(
       partition, timeout,
       [this, partition, epoch](wire::OffsetForLeaderEpochRequest& request, wire::Arena& arena, wire::Version) {
-        auto& asked = only_partition(request, arena, partition);
-        asked.partition = partition.partition.value();
-        asked.current_leader_epoch = epoch_of(partition);
-        asked.leader_epoch = epoch.value();
+        auto& entry = only_partition(request, arena, partition);
+        entry.partition = partition.partition.value();
+        entry.current_leader_epoch = epoch_of(partition);
+        entry.leader_epoch = epoch.value();
         request.replica_id = -1;
       },
       [](const wire::OffsetForLeaderEpochResponse& response, OffsetOutcome& outcome) {
-        if (const auto* told = only_partition(response))
-          outcome = {error_from_wire(told->error_code), Offset(told->end_offset), Timestamp::none(),
-                     LeaderEpoch(told->leader_epoch)};
+        if (const auto* result = only_partition(response))
+          outcome = {error_from_wire(result->error_code), Offset(result->end_offset), Timestamp::none(),
+                     LeaderEpoch(result->leader_epoch)};
       },
       std::move(done));
 }

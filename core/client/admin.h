@@ -48,7 +48,7 @@ struct OffsetOutcome {
 
 // Who gets a request: any broker, a certain one, the leader of a partition, or the coordinator of a group or a
 // transactional id.
-using ClientTarget = std::variant<std::monostate, BrokerId, TopicPartition, CoordinatorKey, CoordinatorInLane>;
+using ClientTarget = std::variant<std::monostate, BrokerId, TopicPartition, CoordinatorKey, CoordinatorChannel>;
 
 inline constexpr Timestamp kOffsetLatest = Timestamp::from_ms(-1);
 inline constexpr Timestamp kOffsetEarliest = Timestamp::from_ms(-2);
@@ -85,9 +85,9 @@ class ClientAdmin {
             ClientTarget to = {});
   // The same for a message that only the running program knows. build returns the request, which lies in the arena, or
   // null if it cannot be expressed in this version. Then the error is invalid_argument.
-  using Composer = std::function<const void*(wire::Version, wire::Arena&)>;
+  using RequestBuilder = std::function<const void*(wire::Version, wire::Arena&)>;
   using ResponseHandler = std::function<void(ErrorCode, const ClientResponse&)>;
-  void call(const wire::Message& message, Duration timeout, Composer build, ResponseHandler done,
+  void call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,
             wire::Version highest = wire::kVersionLast, ClientTarget to = {});
   // An answer to call() had an error for which it may be worth to ask another broker. Looks for leaders and
   // coordinators again.
@@ -113,18 +113,18 @@ class ClientAdmin {
     bool sent = false;
     uint32_t attempts = 0;
     // For what any broker can answer: when another one is asked, how many were, and whether one has answered.
-    Instant answer_by = Instant::never();
-    uint32_t asked = 0;
-    bool answered = false;
+    Instant response_deadline = Instant::never();
+    uint32_t in_flight_count = 0;
+    bool has_response = false;
   };
 
   // build(request, arena, version) fills in the request; read(response, outcome) makes an outcome of the answer.
   template <class Request, class Response, class Outcome, class Build, class Read>
-  void ask(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
-           std::function<void(const Outcome&)> done);
+  void send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
+                         std::function<void(const Outcome&)> done);
   bool retry(TaskAt task, ErrorCode error);
   [[nodiscard]] int32_t epoch_of(const TopicPartition& partition) const;
-  void ask_another(TaskAt task);
+  void send_hedged_request(TaskAt task);
   BrokerId find(const ClientTarget& to);  // kNoBroker: it is not known or not ready yet
 
   ClientNetwork& network_;
@@ -143,10 +143,10 @@ void ClientAdmin::call(Duration timeout, std::function<void(Request&, wire::Aren
         build(*request, arena, version);
         return request;
       },
-      [done = std::move(done)](ErrorCode error, const ClientResponse& answer) {
+      [done = std::move(done)](ErrorCode error, const ClientResponse& raw_response) {
         wire::Arena memory;
         Response response;
-        const bool read = answer.read(memory, response);
+        const bool read = raw_response.read(memory, response);
         done(read || error != ErrorCode::none ? error : ErrorCode::malformed, response);
       },
       highest, std::move(to));

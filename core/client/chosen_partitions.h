@@ -6,12 +6,12 @@
 
 namespace ottla {
 
-class ChosenPartitions final : public GroupProtocol {
+class ManualAssignment final : public GroupProtocol {
  public:
-  explicit ChosenPartitions(Membership& me) {
-    me.id.clear();
-    me.is_in = me.has_assignment = true;
-    me.kept_until = Instant::never();
+  explicit ManualAssignment(Membership& membership) {
+    membership.id.clear();
+    membership.is_joined = membership.has_assignment = true;
+    membership.session_valid_until = Instant::never();
   }
 
   void tick() override {}

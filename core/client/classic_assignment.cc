@@ -12,9 +12,6 @@
 namespace ottla {
 namespace {
 
-using Said = wire::ConsumerProtocolSubscription;
-using Given = wire::ConsumerProtocolAssignment;
-
 constexpr wire::Version kGenerationSince = 2;
 
 template <class M>
@@ -31,9 +28,9 @@ template <class M>
 std::optional<wire::Version> read_front(std::string_view text, wire::Arena& arena, M& into) {
   const BytesView bytes = BytesView::of(text);
   if (bytes.size() < sizeof(int16_t)) return std::nullopt;
-  const auto said = load_be<int16_t>(bytes.data());
-  if (said < 0) return std::nullopt;
-  const wire::Version version = std::min<wire::Version>(said, M::kRecord.versions.last);
+  const auto prefix = load_be<int16_t>(bytes.data());
+  if (prefix < 0) return std::nullopt;
+  const wire::Version version = std::min<wire::Version>(prefix, M::kRecord.versions.last);
   const auto decoded = wire::decode_front(wire::message_of<M>(), bytes.from(sizeof(int16_t)), version, arena, &into);
   return decoded.ok() ? std::optional(version) : std::nullopt;
 }
@@ -86,53 +83,56 @@ std::optional<ClassicAssignor> find_classic_assignor(std::string_view name) {
   return std::nullopt;
 }
 
-std::string write_interest(const MemberInterest& interest) {
+std::string write_subscription(const MemberSubscription& subscription) {
   wire::Arena arena;
-  const auto names = arena.array<wire::String>(interest.topics.size());
-  for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(interest.topics[i]);
-  Said said;
-  said.topics = names;
-  said.owned_partitions = topics_of<Said::TopicPartitions>(interest.owned, arena);
-  said.generation_id = interest.generation;
-  if (interest.rack) said.rack_id = std::string_view(*interest.rack);
-  return written(said, Said::kRecord.versions.last);
+  const auto names = arena.array<wire::String>(subscription.topics.size());
+  for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(subscription.topics[i]);
+  wire::ConsumerProtocolSubscription message;
+  message.topics = names;
+  message.owned_partitions = topics_of<wire::ConsumerProtocolSubscription::TopicPartitions>(subscription.owned, arena);
+  message.generation_id = subscription.generation;
+  if (subscription.rack) message.rack_id = std::string_view(*subscription.rack);
+  return written(message, wire::ConsumerProtocolSubscription::kRecord.versions.last);
 }
 
-std::optional<MemberInterest> read_interest(std::string_view bytes) {
+std::optional<MemberSubscription> read_subscription(std::string_view bytes) {
   wire::Arena arena;
-  Said said;
-  const auto version = read_front(bytes, arena, said);
+  wire::ConsumerProtocolSubscription message;
+  const auto version = read_front(bytes, arena, message);
   if (!version) return std::nullopt;
-  MemberInterest interest;
-  for (const wire::String& topic : said.topics) interest.topics.emplace_back(topic.view());
-  std::ranges::sort(interest.topics);
-  interest.topics.erase(std::unique(interest.topics.begin(), interest.topics.end()), interest.topics.end());
-  interest.owned = partitions_of(said.owned_partitions);
-  interest.generation = said.generation_id;
+  MemberSubscription subscription;
+  for (const wire::String& topic : message.topics) subscription.topics.emplace_back(topic.view());
+  std::ranges::sort(subscription.topics);
+  subscription.topics.erase(std::unique(subscription.topics.begin(), subscription.topics.end()),
+                            subscription.topics.end());
+  subscription.owned = partitions_of(message.owned_partitions);
+  subscription.generation = message.generation_id;
   // Older members of cooperative-sticky have the generation in the assignor's own data.
-  const BytesView own = said.user_data.or_empty().view();
-  if (*version < kGenerationSince && own.size() == sizeof(int32_t)) interest.generation = load_be<int32_t>(own.data());
-  if (!said.rack_id.or_empty().empty()) interest.rack = std::string(said.rack_id->view());
-  return interest;
+  const BytesView own = message.user_data.or_empty().view();
+  if (*version < kGenerationSince && own.size() == sizeof(int32_t))
+    subscription.generation = load_be<int32_t>(own.data());
+  if (!message.rack_id.or_empty().empty()) subscription.rack = std::string(message.rack_id->view());
+  return subscription;
 }
 
 std::string write_assignment(const MemberPartitions& partitions) {
   wire::Arena arena;
-  Given given;
-  given.assigned_partitions = topics_of<Given::TopicPartitions>(partitions, arena);
-  return written(given, 0);  // later versions have the same fields, and old members may refuse them
+  wire::ConsumerProtocolAssignment message;
+  message.assigned_partitions = topics_of<wire::ConsumerProtocolAssignment::TopicPartitions>(partitions, arena);
+  return written(message, 0);  // later versions have the same fields, and old members may refuse them
 }
 
 std::optional<MemberPartitions> read_assignment(std::string_view bytes) {
   if (bytes.empty()) return MemberPartitions();  // the leader has given nothing to this member
   wire::Arena arena;
-  Given given;
-  if (!read_front(bytes, arena, given)) return std::nullopt;
-  return partitions_of(given.assigned_partitions);
+  wire::ConsumerProtocolAssignment message;
+  if (!read_front(bytes, arena, message)) return std::nullopt;
+  return partitions_of(message.assigned_partitions);
 }
 
-std::vector<MemberPartitions> share_out(ClassicAssignor assignor, const std::vector<MemberInterest>& members,
-                                        const std::map<std::string, int32_t>& partition_counts) {
+std::vector<MemberPartitions> assign_partitions(ClassicAssignor assignor,
+                                                const std::vector<MemberSubscription>& members,
+                                                const std::map<std::string, int32_t>& partition_counts) {
   std::vector<assignor::Topic> topics;
   std::vector<std::string> names;
   for (const auto& [name, count] : partition_counts) {
@@ -147,7 +147,7 @@ std::vector<MemberPartitions> share_out(ClassicAssignor assignor, const std::vec
   // The assignors get views of these, which must not move.
   std::vector<std::vector<assignor::TopicIndex>> wanted(members.size());
   std::vector<std::vector<assignor::Partition>> owned(members.size());
-  std::vector<assignor::Member> asking;
+  std::vector<assignor::Member> specs;
   for (size_t i = 0; i < members.size(); ++i) {
     for (const std::string& topic : members[i].topics) {
       if (const auto index = index_of(topic)) wanted[i].push_back(*index);
@@ -155,18 +155,18 @@ std::vector<MemberPartitions> share_out(ClassicAssignor assignor, const std::vec
     for (const TopicPartition& partition : members[i].owned) {
       if (const auto index = index_of(partition.topic)) owned[i].push_back({*index, partition.partition});
     }
-    asking.push_back({.id = members[i].id,
-                      .instance_id = members[i].instance,
-                      .topics = wanted[i],
-                      .owned = owned[i],
-                      .generation = members[i].generation});
+    specs.push_back({.id = members[i].id,
+                     .instance_id = members[i].instance,
+                     .topics = wanted[i],
+                     .owned = owned[i],
+                     .generation = members[i].generation});
   }
-  const assignor::Assignment assigned = assign(assignor, {.topics = topics, .members = asking});
-  std::vector<MemberPartitions> shares(members.size());
+  const assignor::Assignment assigned = assign(assignor, {.topics = topics, .members = specs});
+  std::vector<MemberPartitions> assignments(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
-    for (const assignor::Partition& one : assigned[i]) shares[i].insert({names[one.topic.value()], one.partition});
+    for (const assignor::Partition& one : assigned[i]) assignments[i].insert({names[one.topic.value()], one.partition});
   }
-  return shares;
+  return assignments;
 }
 
 }  // namespace ottla

@@ -16,7 +16,7 @@ namespace ottla {
 [[nodiscard]] std::string_view name_of(ClassicAssignor assignor);
 [[nodiscard]] std::optional<ClassicAssignor> find_classic_assignor(std::string_view name);
 
-struct MemberInterest {
+struct MemberSubscription {
   std::string id;
   std::optional<std::string> instance{};
   std::vector<std::string> topics;  // ascending, each once
@@ -25,16 +25,16 @@ struct MemberInterest {
   std::optional<std::string> rack{};
 };
 
-[[nodiscard]] std::string write_interest(const MemberInterest& interest);
+[[nodiscard]] std::string write_subscription(const MemberSubscription& subscription);
 // Nothing: the bytes cannot be read. Id and instance are not in them.
-[[nodiscard]] std::optional<MemberInterest> read_interest(std::string_view bytes);
+[[nodiscard]] std::optional<MemberSubscription> read_subscription(std::string_view bytes);
 
 [[nodiscard]] std::string write_assignment(const MemberPartitions& partitions);
 [[nodiscard]] std::optional<MemberPartitions> read_assignment(std::string_view bytes);
 
 // The partitions of each member, in the order of `members`. `partition_counts` has every topic that a member wants.
-[[nodiscard]] std::vector<MemberPartitions> share_out(ClassicAssignor assignor,
-                                                      const std::vector<MemberInterest>& members,
-                                                      const std::map<std::string, int32_t>& partition_counts);
+[[nodiscard]] std::vector<MemberPartitions> assign_partitions(ClassicAssignor assignor,
+                                                              const std::vector<MemberSubscription>& members,
+                                                              const std::map<std::string, int32_t>& partition_counts);
 
 }  // namespace ottla

@@ -141,8 +141,8 @@ Result<void, SettingError> ClientSettings::check() const {
                                                                  "neither TLS nor authentication"});
     }
   }
-  const bool said_idempotence = producer_.origin(settings::kEnableIdempotence.name) != SettingOrigin::default_value;
-  if (said_idempotence && producer_.get(settings::kEnableIdempotence) &&
+  const bool sets_idempotence = producer_.origin(settings::kEnableIdempotence.name) != SettingOrigin::default_value;
+  if (sets_idempotence && producer_.get(settings::kEnableIdempotence) &&
       acks_of(producer_.get(settings::kAcks)) != -1) {
     return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});
   }
@@ -177,12 +177,12 @@ std::vector<std::string> ClientSettings::warnings() const {
   return found;
 }
 
-void ClientSettings::secure(Client::Options& options) const {
+void ClientSettings::configure_security(Client::Options& options) const {
   const std::string_view protocol = producer_.get(settings::kSecurityProtocol);
   if (has_word(protocol, "SASL")) {
     const std::string_view jaas = producer_.get(settings::kSaslJaasConfig);
     const std::string mechanism(producer_.get(settings::kSaslMechanism));
-    options.network.connection.login = {
+    options.network.connection.credentials = {
         .mechanism = mechanism,
         .user = read_jaas(jaas, "username").value_or(""),
         .password = *read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password")};
@@ -223,9 +223,9 @@ Client::Options ClientSettings::client() const {
   options.network.backoff_min = milliseconds(producer_, settings::kReconnectBackoffMs);
   options.network.backoff_max =
       std::max(options.network.backoff_min, milliseconds(producer_, settings::kReconnectBackoffMaxMs));
-  secure(options);
+  configure_security(options);
   options.metadata.age_max = milliseconds(producer_, settings::kMetadataMaxAgeMs);
-  options.metadata.pause = std::min(milliseconds(producer_, settings::kRetryBackoffMs), Duration::from_ms(50));
+  options.metadata.retry_backoff = std::min(milliseconds(producer_, settings::kRetryBackoffMs), Duration::from_ms(50));
   return options;
 }
 
@@ -245,7 +245,7 @@ ProducerOptions ClientSettings::producer() const {
       static_cast<size_t>(std::clamp<int64_t>(producer_.get(settings::kMaxInFlightRequests), 1, 5));
   options.buffer_size_max = static_cast<size_t>(producer_.get(settings::kBufferMemory));
   options.request_size_max = static_cast<size_t>(producer_.get(settings::kMaxRequestSize));
-  options.pause = milliseconds(producer_, settings::kRetryBackoffMs);
+  options.retry_backoff = milliseconds(producer_, settings::kRetryBackoffMs);
   options.request_timeout = milliseconds(producer_, settings::kRequestTimeoutMs);
   options.delivery_timeout = milliseconds(producer_, settings::kDeliveryTimeoutMs);
   options.retries = producer_.get(settings::kRetries) > 0;

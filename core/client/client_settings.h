@@ -36,7 +36,7 @@ class ClientSettings {
   [[nodiscard]] size_t poll_records_max() const;
 
  private:
-  void secure(Client::Options& options) const;
+  void configure_security(Client::Options& options) const;
 
   SettingValues producer_{SettingScope::producer, SettingProfile::node};
   SettingValues consumer_{SettingScope::consumer, SettingProfile::node};

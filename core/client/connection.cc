@@ -15,28 +15,29 @@ namespace {
 
 constexpr auto kUnsupportedVersion = static_cast<int16_t>(ErrorCode::unsupported_version);
 
-std::unique_ptr<SaslClient> make_login(const ClientCredentials& who, Entropy& entropy) {
-  if (const auto scram = find_scram_mechanism(who.mechanism))
-    return std::make_unique<ScramClient>(*scram, who.user, who.password, entropy);
-  return std::make_unique<SingleMessageSaslClient>(who.mechanism == kPlainMechanism ? plain_message(who.user, who.password)
-                                                                             : bearer_message(who.password));
+std::unique_ptr<SaslClient> make_sasl_client(const ClientCredentials& credentials, Entropy& entropy) {
+  if (const auto scram = find_scram_mechanism(credentials.mechanism))
+    return std::make_unique<ScramClient>(*scram, credentials.user, credentials.password, entropy);
+  return std::make_unique<SingleMessageSaslClient>(credentials.mechanism == kPlainMechanism
+                                                       ? plain_message(credentials.user, credentials.password)
+                                                       : bearer_message(credentials.password));
 }
 
 }  // namespace
 
 void ClientConnection::opened(Instant now) {
-  ask_versions(wire::message_of<wire::ApiVersionsRequest>().versions.last, now);
+  send_api_versions(wire::message_of<wire::ApiVersionsRequest>().versions.last, now);
 }
 
-void ClientConnection::ask_versions(wire::Version version, Instant now) {
+void ClientConnection::send_api_versions(wire::Version version, Instant now) {
   wire::ApiVersionsRequest request;
   request.client_software_name = "ottla";
   request.client_software_version = OTTLA_VERSION;
-  if (send(request, version, now)) in_flight_.back().own = true;
+  if (send(request, version, now)) in_flight_.back().is_internal = true;
 }
 
 bool ClientConnection::send(const wire::Message& message, const void* request, wire::Version version, Instant now,
-                            Duration timeout, bool answered) {
+                            Duration timeout, bool expects_response) {
   OTTLA_ASSERT(message.versions.contains(version), message.key, version);
   if (broken_) return false;
   const wire::RequestHeader header{
@@ -46,7 +47,7 @@ bool ClientConnection::send(const wire::Message& message, const void* request, w
       .client_id = std::string_view(options_.client_id),
   };
   if (!wire::encode_request(message, request, header, output_).ok()) return false;
-  if (answered) in_flight_.push_back({next_correlation_id_, message.key, version, now + timeout, false});
+  if (expects_response) in_flight_.push_back({next_correlation_id_, message.key, version, now + timeout, false});
   next_correlation_id_ = next_correlation_id_ == INT32_MAX ? 0 : next_correlation_id_ + 1;
   return true;
 }
@@ -61,7 +62,7 @@ void ClientConnection::received(BytesView bytes, Instant now) {
     if (!size.ok()) return fail(ErrorCode::malformed, ErrorCode::transport);
     if (!size.value().has_value() || rest.size() - wire::kFramePrefixSize < *size.value()) break;
     used += wire::kFramePrefixSize + *size.value();
-    take_frame(Bytes::copy_of(rest.slice(wire::kFramePrefixSize, *size.value())), now);
+    on_frame(Bytes::copy_of(rest.slice(wire::kFramePrefixSize, *size.value())), now);
   }
   if (used == 0 || broken_) return;
   const size_t left = input_.size() - used;
@@ -69,99 +70,101 @@ void ClientConnection::received(BytesView bytes, Instant now) {
   input_.resize(left);
 }
 
-void ClientConnection::take_frame(Bytes frame, Instant now) {
+void ClientConnection::on_frame(Bytes frame, Instant now) {
   if (in_flight_.empty()) return fail(ErrorCode::malformed, ErrorCode::transport);
-  const InFlight asked = in_flight_.front();
+  const InFlight sent = in_flight_.front();
   int32_t correlation_id = 0;
-  const auto body = wire::decode_response_header(asked.api_key, asked.version, frame.view(), correlation_id);
-  if (!body.ok() || correlation_id != asked.correlation_id) return fail(ErrorCode::malformed, ErrorCode::transport);
+  const auto body = wire::decode_response_header(sent.api_key, sent.version, frame.view(), correlation_id);
+  if (!body.ok() || correlation_id != sent.correlation_id) return fail(ErrorCode::malformed, ErrorCode::transport);
   in_flight_.pop_front();
-  ClientResponse answer{.error = ErrorCode::none,
-                      .api_key = asked.api_key,
-                      .version = asked.version,
-                      .frame = std::move(frame),
-                      .body = body.value()};
-  if (asked.own) {
-    take_own(answer, now);
+  ClientResponse raw_response{.error = ErrorCode::none,
+                              .api_key = sent.api_key,
+                              .version = sent.version,
+                              .frame = std::move(frame),
+                              .body = body.value()};
+  if (sent.is_internal) {
+    on_internal_response(raw_response, now);
   } else {
-    answers_.push_back(std::move(answer));
+    responses_.push_back(std::move(raw_response));
   }
 }
 
 // A broker that does not know our version of ApiVersions answers in version 0, and says which versions it knows.
-void ClientConnection::take_versions(const ClientResponse& answer, Instant now) {
-  if (answer.body.size() < sizeof(int16_t)) return fail(ErrorCode::malformed, ErrorCode::transport);
-  const auto error = load_be<int16_t>(answer.body.data());
+void ClientConnection::on_api_versions(const ClientResponse& raw_response, Instant now) {
+  if (raw_response.body.size() < sizeof(int16_t)) return fail(ErrorCode::malformed, ErrorCode::transport);
+  const auto error = load_be<int16_t>(raw_response.body.data());
   const bool unknown = error == kUnsupportedVersion;
   wire::Arena arena;
   wire::ApiVersionsResponse response;
-  const bool read = wire::decode(answer.body, unknown ? wire::Version(0) : answer.version, arena, response).ok();
-  if (unknown && answer.version > 0) {
+  const bool read =
+      wire::decode(raw_response.body, unknown ? wire::Version(0) : raw_response.version, arena, response).ok();
+  if (unknown && raw_response.version > 0) {
     wire::Version lower = 0;
     for (const auto& row : response.api_keys) {
-      if (read && row.api_key == answer.api_key) lower = std::min<wire::Version>(row.max_version, answer.version - 1);
+      if (read && row.api_key == raw_response.api_key)
+        lower = std::min<wire::Version>(row.max_version, raw_response.version - 1);
     }
-    return ask_versions(std::max<wire::Version>(lower, 0), now);
+    return send_api_versions(std::max<wire::Version>(lower, 0), now);
   }
   if (!read || error != 0) return fail(ErrorCode::malformed, ErrorCode::transport);
   for (const auto& row : response.api_keys) versions_[row.api_key] = {row.min_version, row.max_version};
   for (const auto& row : response.finalized_features) {
     features_[std::string(row.name.view())] = row.max_version_level;
   }
-  if (!options_.login) {
+  if (!options_.credentials) {
     ready_ = true;
     return;
   }
   wire::SaslHandshakeRequest request;
-  request.mechanism = std::string_view(options_.login->mechanism);
-  ask_own(request, now);
+  request.mechanism = std::string_view(options_.credentials->mechanism);
+  send_internal(request, now);
 }
 
 // --- The login
 
-void ClientConnection::take_own(const ClientResponse& answer, Instant now) {
-  if (answer.api_key == wire::SaslHandshakeRequest::kApi.key) return take_mechanisms(answer, now);
-  if (answer.api_key == wire::SaslAuthenticateRequest::kApi.key) return take_login_step(answer, now);
-  take_versions(answer, now);
+void ClientConnection::on_internal_response(const ClientResponse& raw_response, Instant now) {
+  if (raw_response.api_key == wire::SaslHandshakeRequest::kApi.key) return on_sasl_handshake(raw_response, now);
+  if (raw_response.api_key == wire::SaslAuthenticateRequest::kApi.key) return on_sasl_authenticate(raw_response, now);
+  on_api_versions(raw_response, now);
 }
 
 template <class Request>
-void ClientConnection::ask_own(const Request& request, Instant now) {
+void ClientConnection::send_internal(const Request& request, Instant now) {
   const auto version = version_for(wire::message_of<Request>());
   if (!version) return refuse("it knows no logins of this kind");
-  if (send(request, *version, now)) in_flight_.back().own = true;
+  if (send(request, *version, now)) in_flight_.back().is_internal = true;
 }
 
-void ClientConnection::take_mechanisms(const ClientResponse& answer, Instant now) {
+void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Instant now) {
   wire::Arena arena;
   wire::SaslHandshakeResponse response;
-  if (!answer.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
+  if (!raw_response.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
   if (response.error_code != 0) {
     std::string offered;
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
     return refuse(offered.empty() ? "its listener asks for no login"
-                                  : "its listener offers " + offered + ", and not " + options_.login->mechanism);
+                                  : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
   }
   OTTLA_ASSERT(options_.entropy != nullptr);
-  login_ = make_login(*options_.login, *options_.entropy);
-  say(login_->begin(), now);
+  sasl_ = make_sasl_client(*options_.credentials, *options_.entropy);
+  send_sasl_authenticate(sasl_->begin(), now);
 }
 
-void ClientConnection::say(const std::string& message, Instant now) {
+void ClientConnection::send_sasl_authenticate(const std::string& message, Instant now) {
   wire::SaslAuthenticateRequest request;
   request.auth_bytes = wire::Bytes(BytesView::of(message));
-  ask_own(request, now);
+  send_internal(request, now);
 }
 
-void ClientConnection::take_login_step(const ClientResponse& answer, Instant now) {
+void ClientConnection::on_sasl_authenticate(const ClientResponse& raw_response, Instant now) {
   wire::Arena arena;
   wire::SaslAuthenticateResponse response;
-  if (!answer.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
+  if (!raw_response.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
   if (response.error_code != 0) return refuse(std::string(response.error_message.or_empty().view()));
-  const SaslStep step = login_->take(response.auth_bytes.view().text());
-  if (step.outcome == SaslStep::Outcome::goes_on) return say(step.answer, now);
+  const SaslStep step = sasl_->evaluate(response.auth_bytes.view().text());
+  if (step.outcome == SaslStep::Outcome::in_progress) return send_sasl_authenticate(step.response, now);
   if (step.outcome == SaslStep::Outcome::refused) return refuse(step.why);
-  login_.reset();
+  sasl_.reset();
   ready_ = true;
 }
 
@@ -183,10 +186,10 @@ std::optional<wire::Version> ClientConnection::version_for(const wire::Message& 
   return version;
 }
 
-bool ClientConnection::take_response(ClientResponse& answer) {
-  if (answers_.empty()) return false;
-  answer = std::move(answers_.front());
-  answers_.pop_front();
+bool ClientConnection::take_response(ClientResponse& raw_response) {
+  if (responses_.empty()) return false;
+  raw_response = std::move(responses_.front());
+  responses_.pop_front();
   return true;
 }
 
@@ -196,7 +199,7 @@ void ClientConnection::tick(Instant now) {
 
 Instant ClientConnection::next_deadline() const {
   Instant first = Instant::never();
-  for (const InFlight& asked : in_flight_) first = std::min(first, asked.deadline);
+  for (const InFlight& sent : in_flight_) first = std::min(first, sent.deadline);
   return broken_ ? Instant::never() : first;
 }
 
@@ -208,9 +211,9 @@ void ClientConnection::fail(ErrorCode first, ErrorCode others) {
   input_.clear();
   output_.clear();
   ErrorCode error = first;
-  for (const InFlight& asked : in_flight_) {
-    if (!asked.own)
-      answers_.push_back({.error = error, .api_key = asked.api_key, .version = asked.version, .frame = {}, .body = {}});
+  for (const InFlight& sent : in_flight_) {
+    if (!sent.is_internal)
+      responses_.push_back({.error = error, .api_key = sent.api_key, .version = sent.version, .frame = {}, .body = {}});
     error = others;
   }
   in_flight_.clear();

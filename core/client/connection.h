@@ -62,7 +62,7 @@ class ClientConnection {
  public:
   struct Options {
     std::string client_id = "ottla";
-    std::optional<ClientCredentials> login{};  // needs the entropy
+    std::optional<ClientCredentials> credentials{};  // needs the entropy
     Entropy* entropy = nullptr;
     Duration request_timeout = Duration::from_s(30);
     size_t frame_size_max = limits::kFrameSizeMax;
@@ -102,14 +102,14 @@ class ClientConnection {
     return send(wire::message_of<M>(), &request, version, now, Duration(), false);
   }
   bool send(const wire::Message& message, const void* request, wire::Version version, Instant now, Duration timeout,
-            bool answered);
+            bool expects_response);
 
   // The bytes to send, if any.
   [[nodiscard]] Bytes take_output() { return output_.empty() ? Bytes() : output_.freeze(); }
-  bool take_response(ClientResponse& answer);
+  bool take_response(ClientResponse& raw_response);
   [[nodiscard]] size_t in_flight_count() const { return in_flight_.size(); }
   // When the broker is taken for silent; never if it owes no answer.
-  [[nodiscard]] Instant silent_at() const {
+  [[nodiscard]] Instant unresponsive_at() const {
     return in_flight_.empty() ? Instant::never()
                               : in_flight_.front().deadline - options_.request_timeout + kUnresponsiveAfter;
   }
@@ -120,29 +120,29 @@ class ClientConnection {
     int16_t api_key;
     wire::Version version;
     Instant deadline;
-    bool own;  // ApiVersions and the login, whose answers are not handed out
+    bool is_internal;  // ApiVersions and the login, whose answers are not handed out
   };
 
-  void ask_versions(wire::Version version, Instant now);
-  void take_own(const ClientResponse& answer, Instant now);
-  void take_versions(const ClientResponse& answer, Instant now);
+  void send_api_versions(wire::Version version, Instant now);
+  void on_internal_response(const ClientResponse& raw_response, Instant now);
+  void on_api_versions(const ClientResponse& raw_response, Instant now);
   template <class Request>
-  void ask_own(const Request& request, Instant now);
-  void say(const std::string& message, Instant now);
-  void take_mechanisms(const ClientResponse& answer, Instant now);
-  void take_login_step(const ClientResponse& answer, Instant now);
+  void send_internal(const Request& request, Instant now);
+  void send_sasl_authenticate(const std::string& message, Instant now);
+  void on_sasl_handshake(const ClientResponse& raw_response, Instant now);
+  void on_sasl_authenticate(const ClientResponse& raw_response, Instant now);
   void refuse(std::string why);
-  void take_frame(Bytes frame, Instant now);
+  void on_frame(Bytes frame, Instant now);
   void fail(ErrorCode first, ErrorCode others);
 
   Options options_;
   BytesBuffer input_;
   BytesBuffer output_;
   std::deque<InFlight> in_flight_;
-  std::deque<ClientResponse> answers_;
+  std::deque<ClientResponse> responses_;
   std::map<int16_t, wire::Versions> versions_;  // that the broker knows
   std::map<std::string, int16_t, std::less<>> features_;
-  std::unique_ptr<SaslClient> login_;
+  std::unique_ptr<SaslClient> sasl_;
   std::string refusal_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;

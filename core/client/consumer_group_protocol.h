@@ -9,7 +9,10 @@ namespace ottla {
 
 class ConsumerGroupProtocol final : public GroupProtocol {
  public:
-  ConsumerGroupProtocol(GroupTalk& talk, Membership& me) : talk_(talk), me_(me) { join(false); }
+  ConsumerGroupProtocol(CoordinatorClient& coordinator, Membership& membership)
+      : coordinator_(coordinator), membership_(membership) {
+    join(false);
+  }
 
   void tick() override;
   [[nodiscard]] Instant next_deadline() const override;
@@ -17,27 +20,27 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void resubscribed() override;
   void leave() override;
   [[nodiscard]] bool has_left() const override { return has_left_; }
-  [[nodiscard]] bool is_unknown() const override { return is_unknown_; }
+  [[nodiscard]] bool is_unsupported() const override { return is_unsupported_; }
 
  private:
   void join(bool was_lost);
-  void beat();
-  void describe(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena, bool says_all) const;
-  void answered(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& told);
-  bool take_assignment(const wire::ConsumerGroupHeartbeatResponse& told);
-  void ask_whether_that_is_all();
+  void send_heartbeat();
+  void fill_request(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena, bool is_full) const;
+  void on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response);
+  bool apply_assignment(const wire::ConsumerGroupHeartbeatResponse& response);
+  void check_empty_assignment();
   [[nodiscard]] bool is_settled(const wire::ConsumerGroupDescribeResponse::Group& group) const;
 
-  GroupTalk& talk_;
-  Membership& me_;
-  bool says_all_ = true;   // the next heartbeat says everything, because an earlier one may have been lost
-  bool has_news_ = false;  // its partitions are others than it said last
-  bool talking_ = false;
-  bool asking_ = false;  // whether that is all
+  CoordinatorClient& coordinator_;
+  Membership& membership_;
+  bool needs_full_request_ = true;  // the next heartbeat says everything, because an earlier one may have been lost
+  bool owned_changed_ = false;      // its partitions are others than it said last
+  bool in_flight_ = false;
+  bool describe_in_flight_ = false;  // whether that is all
   bool leaving_ = false;
   bool has_left_ = false;
-  bool is_unknown_ = false;
-  Instant next_beat_;
+  bool is_unsupported_ = false;
+  Instant next_heartbeat_;
 };
 
 }  // namespace ottla

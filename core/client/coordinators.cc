@@ -6,37 +6,37 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kPause = Duration::from_ms(50);  // after a question that was in vain
-constexpr wire::Version kOneKey = 3;                // the last version that asks for one key
+constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a question that was in vain
+constexpr wire::Version kOneKey = 3;                                 // the last version that asks for one key
 
 }  // namespace
 
 BrokerId ClientCoordinators::find(const CoordinatorKey& key) {
   if (std::exchange(failed_seen_, network_.failed_count()) != network_.failed_count()) forget();
   if (const auto found = known_.find(key); found != known_.end()) return found->second;
-  if (answer_by_ <= network_.now() && not_before_ <= network_.now()) ask(key);
+  if (response_deadline_ <= network_.now() && not_before_ <= network_.now()) send_find_coordinator(key);
   return kNoBroker;
 }
 
 Instant ClientCoordinators::next_deadline() const {
-  const Instant next = std::max(not_before_, answer_by_);
+  const Instant next = std::max(not_before_, response_deadline_);
   return next > network_.now() ? next : Instant::never();
 }
 
-void ClientCoordinators::ask(const CoordinatorKey& key) {
+void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
   const BrokerId broker = network_.any();
   const auto version = network_.version_for<wire::FindCoordinatorRequest>(broker, kOneKey);
   if (!version) return;
   wire::FindCoordinatorRequest request;
   request.key = std::string_view(key.name);
   request.key_type = key.type;
-  const bool sent = network_.send(broker, request, *version, [this, key](const ClientResponse& answer) {
-    answer_by_ = Instant();
+  const bool sent = network_.send(broker, request, *version, [this, key](const ClientResponse& raw_response) {
+    response_deadline_ = Instant();
     wire::Arena arena;
     wire::FindCoordinatorResponse response;
-    const bool is_read = answer.read(arena, response);
+    const bool is_read = raw_response.read(arena, response);
     if (!is_read || response.error_code != 0) {
-      not_before_ = network_.now() + kPause;
+      not_before_ = network_.now() + kFindCoordinatorBackoff;
       const ErrorCode error = error_from_wire(response.error_code);
       if (is_read && !is_retriable(error)) refusals_[key] = error;
       return;
@@ -45,7 +45,7 @@ void ClientCoordinators::ask(const CoordinatorKey& key) {
     network_.add_broker(found, {std::string(response.host.view()), static_cast<uint16_t>(response.port)});
     known_.try_emplace(key, found);  // a silent broker that wakes up may tell what was true before
   });
-  answer_by_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
+  response_deadline_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
 }
 
 }  // namespace ottla

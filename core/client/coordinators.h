@@ -20,10 +20,10 @@ struct CoordinatorKey {
 };
 
 // A coordinator, on a connection of a lane. It may take so much longer than others to answer.
-struct CoordinatorInLane {
+struct CoordinatorChannel {
   CoordinatorKey key;
-  ClientLane lane;
-  Duration patience{};
+  ClientChannel channel;
+  Duration extra_timeout{};
 };
 
 class ClientCoordinators {
@@ -40,13 +40,13 @@ class ClientCoordinators {
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  void ask(const CoordinatorKey& key);
+  void send_find_coordinator(const CoordinatorKey& key);
 
   ClientNetwork& network_;
   std::map<CoordinatorKey, BrokerId> known_;
   std::map<CoordinatorKey, ErrorCode> refusals_;
-  uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
-  Instant answer_by_;         // one question at a time, until then
+  uint64_t failed_seen_ = 0;   // connections that had failed when it last looked
+  Instant response_deadline_;  // one question at a time, until then
   Instant not_before_;
 };
 

@@ -8,11 +8,12 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kSearchTimeout = Duration::from_s(10);
-constexpr Duration kCopyMax = Duration::from_s(5);  // for which a copy is read before the leader is asked again
+constexpr Duration kResetTimeout = Duration::from_s(10);
+constexpr Duration kPreferredReplicaLease =
+    Duration::from_s(5);  // for which a copy is read before the leader is asked again
 
 // The broker has lost the session. The next fetch begins a new one, and no records are lost.
-bool is_about_session(ErrorCode error) {
+bool is_session_error(ErrorCode error) {
   return error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch ||
          error == ErrorCode::fetch_session_topic_id_error || error == ErrorCode::inconsistent_topic_id;
 }
@@ -24,8 +25,8 @@ BytesView whole_batches(BytesView bytes) {
   while (!rest.empty()) {
     const auto batch = BatchView::first_of(rest);
     if (!batch.ok()) {
-      const bool is_cut = batch.error().flaw == BatchFlaw::truncated && rest.size() < bytes.size();
-      return is_cut ? bytes.first(bytes.size() - rest.size()) : bytes;
+      const bool is_partial = batch.error().flaw == BatchFlaw::truncated && rest.size() < bytes.size();
+      return is_partial ? bytes.first(bytes.size() - rest.size()) : bytes;
     }
     rest = rest.from(batch->size());
   }
@@ -51,9 +52,9 @@ void Fetcher::remove(const TopicPartition& partition) {
 }
 
 void Fetcher::drop_fetched(const TopicPartition& partition) {
-  std::erase_if(inbox_, [&](const Fetched& fetched) {
+  std::erase_if(buffer_, [&](const Fetched& fetched) {
     const bool drops = fetched.partition == partition;
-    if (drops) inbox_size_ -= fetched.records.size();
+    if (drops) buffer_size_ -= fetched.records.size();
     return drops;
   });
 }
@@ -64,26 +65,26 @@ std::optional<Offset> Fetcher::position(const TopicPartition& partition) const {
 }
 
 bool Fetcher::awaits_response() const {
-  return searches_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
+  return pending_resets_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
 }
 
 bool Fetcher::take(Fetched& fetched) {
-  if (inbox_.empty()) return false;
-  fetched = std::move(inbox_.front());
-  inbox_.pop_front();
-  inbox_size_ -= fetched.records.size();
+  if (buffer_.empty()) return false;
+  fetched = std::move(buffer_.front());
+  buffer_.pop_front();
+  buffer_size_ -= fetched.records.size();
   return true;
 }
 
 void Fetcher::put_back(Fetched fetched) {
-  inbox_size_ += fetched.records.size();
-  inbox_.push_front(std::move(fetched));
+  buffer_size_ += fetched.records.size();
+  buffer_.push_front(std::move(fetched));
 }
 
 void Fetcher::refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error) {
   ++failures_;
   cursor.refused = true;
-  Fetched& fetched = inbox_.emplace_back();
+  Fetched& fetched = buffer_.emplace_back();
   fetched.partition = partition;
   fetched.error = error;
   fetched.position = cursor.position.value_or(Offset(0));
@@ -96,11 +97,11 @@ void Fetcher::tick() {
       const ErrorCode refusal = metadata_.refusal(partition.topic);
       if (refusal != ErrorCode::none) refuse(partition, cursor, refusal);
     }
-    if (!cursor.position && !cursor.searching && !cursor.refused && cursor.not_before <= network_.now())
-      search(partition, cursor);
+    if (!cursor.position && !cursor.resetting && !cursor.refused && cursor.not_before <= network_.now())
+      reset_position(partition, cursor);
     if (known != nullptr) sessions_.try_emplace(source_of(cursor, *known));
   }
-  if (inbox_size_ >= options_.buffer_size_max) return;
+  if (buffer_size_ >= options_.buffer_size_max) return;
   for (auto& [broker, session] : sessions_) {
     if (!session.in_flight && session.not_before <= network_.now() && network_.ready(broker)) fetch(broker, session);
   }
@@ -111,7 +112,7 @@ Instant Fetcher::next_deadline() const {
   const Instant now = network_.now();
   for (const auto& [partition, cursor] : cursors_) {
     if (cursor.not_before > now) next = std::min(next, cursor.not_before);
-    if (cursor.copy_until > now) next = std::min(next, cursor.copy_until);
+    if (cursor.preferred_replica_until > now) next = std::min(next, cursor.preferred_replica_until);
   }
   for (const auto& [broker, session] : sessions_) {
     if (session.not_before > now) next = std::min(next, session.not_before);
@@ -120,24 +121,26 @@ Instant Fetcher::next_deadline() const {
 }
 
 BrokerId Fetcher::source_of(const Cursor& cursor, const ClientPartition& known) const {
-  return cursor.copy != kNoBroker && network_.now() < cursor.copy_until ? cursor.copy : known.leader;
+  return cursor.preferred_replica != kNoBroker && network_.now() < cursor.preferred_replica_until
+             ? cursor.preferred_replica
+             : known.leader;
 }
 
-void Fetcher::search(const TopicPartition& partition, Cursor& cursor) {
-  cursor.searching = true;
-  ++searches_;
+void Fetcher::reset_position(const TopicPartition& partition, Cursor& cursor) {
+  cursor.resetting = true;
+  ++pending_resets_;
   const auto done = [this, partition, generation = cursor.generation](const OffsetOutcome& outcome) {
-    --searches_;
+    --pending_resets_;
     const auto found = cursors_.find(partition);
     if (found == cursors_.end() || found->second.generation != generation) return;
-    found->second.searching = false;
+    found->second.resetting = false;
     if (outcome.error == ErrorCode::none) {
       found->second.position = outcome.offset;
     } else {
-      found->second.not_before = network_.now() + options_.pause;
+      found->second.not_before = network_.now() + options_.retry_backoff;
     }
   };
-  admin_.list_offset(partition, *options_.reset, kSearchTimeout, done);
+  admin_.list_offset(partition, *options_.reset, kResetTimeout, done);
 }
 
 void Fetcher::fetch(BrokerId broker, Session& session) {
@@ -145,9 +148,9 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   if (!version) return;
   constexpr wire::Version kRackSince = 11;
   const bool sessions = options_.sessions && *version >= 7;
-  if (!sessions) session.told.clear();
-  AskedMap asked;
-  std::map<TopicPartition, Told> wanted;
+  if (!sessions) session.partitions.clear();
+  RequestedPositions requested;
+  std::map<TopicPartition, SessionPartition> wanted;
   bool waits = false;    // for records that are still to come
   bool has_end = false;  // a follower cannot tell whether there is anything left before an end
   for (const auto& [partition, cursor] : cursors_) {
@@ -158,7 +161,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
     if (*version >= 13 && id.is_zero()) continue;
     waits |= !cursor.end;
     has_end |= cursor.end.has_value();
-    asked[partition] = {*cursor.position, cursor.generation};
+    requested[partition] = {*cursor.position, cursor.generation};
     wanted[partition] = {*cursor.position, known->leader_epoch, id};
   }
   if (wanted.empty()) return;
@@ -168,11 +171,11 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   std::vector<int32_t> gone;
   std::vector<wire::FetchRequest::ForgottenTopic> forgotten;
   partitions.reserve(wanted.size());
-  gone.reserve(session.told.size());
+  gone.reserve(session.partitions.size());
   const bool incremental = sessions && session.epoch > 0;
   for (const auto& [partition, now] : wanted) {
-    const auto before = session.told.find(partition);
-    if (incremental && before != session.told.end() && before->second == now) continue;
+    const auto before = session.partitions.find(partition);
+    if (incremental && before != session.partitions.end() && before->second == now) continue;
     if (topics.empty() || topics.back().topic.view() != partition.topic) {
       topics.emplace_back();
       topics.back().topic = std::string_view(partition.topic);
@@ -186,7 +189,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
     part.partition_max_bytes = options_.partition_bytes_max;
     ++topics.back().partitions.count;
   }
-  for (const auto& [partition, before] : session.told) {
+  for (const auto& [partition, before] : session.partitions) {
     const auto still = wanted.find(partition);
     // Sessions know topics by their ids. So a topic that was deleted and created again is another one.
     if (!incremental || (still != wanted.end() && still->second.topic_id == before.topic_id)) continue;
@@ -208,29 +211,30 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   if (*version >= kRackSince && !has_end) request.rack_id = std::string_view(options_.rack);
   session.in_flight = network_.send(
       broker, request, *version,
-      [this, broker, asked](const ClientResponse& answer) { answered(broker, answer, asked); },
+      [this, broker, requested](const ClientResponse& raw_response) { on_response(broker, raw_response, requested); },
       Duration::from_ms(request.max_wait_ms));
-  session.told = std::move(wanted);
+  session.partitions = std::move(wanted);
 }
 
-void Fetcher::answered(BrokerId broker, const ClientResponse& answer, const AskedMap& asked) {
+void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested) {
   Session& session = sessions_[broker];
   session.in_flight = false;
   wire::Arena arena;
   wire::FetchResponse response;
-  ErrorCode error = answer.error;
+  ErrorCode error = raw_response.error;
   if (error == ErrorCode::none) {
-    error = answer.read(arena, response) ? error_from_wire(response.error_code) : ErrorCode::malformed;
+    error = raw_response.read(arena, response) ? error_from_wire(response.error_code) : ErrorCode::malformed;
   }
   if (error != ErrorCode::none) {
     ++failures_;
     session.id = session.epoch = 0;
-    session.told.clear();
-    if (!is_about_session(error)) session.not_before = network_.now() + options_.pause;
+    session.partitions.clear();
+    if (!is_session_error(error)) session.not_before = network_.now() + options_.retry_backoff;
     if (needs_metadata_refresh(error)) metadata_.refresh();
-    for (const auto& [partition, position] : asked) {
+    for (const auto& [partition, position] : requested) {
       const auto cursor = cursors_.find(partition);
-      if (cursor != cursors_.end() && cursor->second.copy == broker) cursor->second.copy = kNoBroker;
+      if (cursor != cursors_.end() && cursor->second.preferred_replica == broker)
+        cursor->second.preferred_replica = kNoBroker;
     }
     return;
   }
@@ -238,50 +242,51 @@ void Fetcher::answered(BrokerId broker, const ClientResponse& answer, const Aske
   session.epoch = response.session_id == 0 ? 0 : session.epoch == INT32_MAX ? 1 : session.epoch + 1;
   bool is_empty = true;
   for (const auto& topic : response.responses) {
-    for (const auto& told : topic.partitions) is_empty &= told.records.or_empty().view().empty();
+    for (const auto& data : topic.partitions) is_empty &= data.records.or_empty().view().empty();
   }
   for (const auto& topic : response.responses) {
-    const std::string* name = answer.version >= 13 ? metadata_.name_of(topic.topic_id) : nullptr;
-    if (answer.version >= 13 && name == nullptr) continue;
-    for (const auto& told : topic.partitions) {
+    const std::string* name = raw_response.version >= 13 ? metadata_.name_of(topic.topic_id) : nullptr;
+    if (raw_response.version >= 13 && name == nullptr) continue;
+    for (const auto& data : topic.partitions) {
       Fetched fetched;
       fetched.partition = {name != nullptr ? *name : std::string(topic.topic.view()),
-                           PartitionIndex(told.partition_index)};
-      fetched.error = error_from_wire(told.error_code);
+                           PartitionIndex(data.partition_index)};
+      fetched.error = error_from_wire(data.error_code);
       fetched.checks_crcs = options_.checks_crcs;
-      fetched.high_watermark = Offset(told.high_watermark);
-      fetched.log_start = Offset(told.log_start_offset);
-      for (const auto& one : told.aborted_transactions.or_empty()) {
+      fetched.high_watermark = Offset(data.high_watermark);
+      fetched.log_start = Offset(data.log_start_offset);
+      for (const auto& one : data.aborted_transactions.or_empty()) {
         fetched.aborted.push_back({ProducerId(one.producer_id), Offset(one.first_offset)});
       }
-      fetched.records = answer.frame.slice_of(whole_batches(told.records.or_empty().view()));
+      fetched.records = raw_response.frame.slice_of(whole_batches(data.records.or_empty().view()));
       const TopicPartition partition = fetched.partition;
       const auto cursor = cursors_.find(partition);
-      if (cursor != cursors_.end() && told.preferred_read_replica >= 0) {
-        cursor->second.copy = BrokerId(told.preferred_read_replica);
-        cursor->second.copy_until = network_.now() + kCopyMax;
+      if (cursor != cursors_.end() && data.preferred_read_replica >= 0) {
+        cursor->second.preferred_replica = BrokerId(data.preferred_read_replica);
+        cursor->second.preferred_replica_until = network_.now() + kPreferredReplicaLease;
         continue;
       }
-      const bool is_copy = cursor != cursors_.end() && cursor->second.copy == broker;
-      if (is_copy && fetched.error != ErrorCode::none) {
-        cursor->second.copy = kNoBroker;  // the leader knows better whether this is an error
+      const bool is_preferred_replica = cursor != cursors_.end() && cursor->second.preferred_replica == broker;
+      if (is_preferred_replica && fetched.error != ErrorCode::none) {
+        cursor->second.preferred_replica = kNoBroker;  // the leader knows better whether this is an error
         continue;
       }
-      fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_copy;
-      take_partition(partition, std::move(fetched), asked);
+      fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
+      on_partition_data(partition, std::move(fetched), requested);
     }
   }
 }
 
-void Fetcher::take_partition(const TopicPartition& partition, Fetched&& fetched, const AskedMap& asked) {
+void Fetcher::on_partition_data(const TopicPartition& partition, Fetched&& fetched,
+                                const RequestedPositions& requested) {
   const auto cursor_at = cursors_.find(partition);
-  const auto asked_at = asked.find(partition);
-  if (cursor_at == cursors_.end() || asked_at == asked.end()) return;
+  const auto requested_at = requested.find(partition);
+  if (cursor_at == cursors_.end() || requested_at == requested.end()) return;
   Cursor& cursor = cursor_at->second;
-  if (cursor.generation != asked_at->second.generation) return;  // the caller has assigned it again meanwhile
+  if (cursor.generation != requested_at->second.generation) return;  // the caller has assigned it again meanwhile
   // When the leader changes, both brokers may answer for the same offset.
-  if (cursor.position != asked_at->second.position) return;
-  fetched.position = asked_at->second.position;
+  if (cursor.position != requested_at->second.position) return;
+  fetched.position = requested_at->second.position;
   if (fetched.error == ErrorCode::none) {
     cursor.position = std::max(*cursor.position, fetched.next());
     if (fetched.is_drained && cursor.end) cursor.position = cursor.end;
@@ -291,15 +296,15 @@ void Fetcher::take_partition(const TopicPartition& partition, Fetched&& fetched,
     if (fetched.error == ErrorCode::offset_out_of_range && options_.reset) {
       cursor.position.reset();
     } else if (is_retriable(fetched.error)) {
-      cursor.not_before = network_.now() + options_.pause;
+      cursor.not_before = network_.now() + options_.retry_backoff;
       if (needs_metadata_refresh(fetched.error)) metadata_.refresh();
       return;
     } else {
       cursor.refused = true;
     }
   }
-  inbox_size_ += fetched.records.size();
-  inbox_.push_back(std::move(fetched));
+  buffer_size_ += fetched.records.size();
+  buffer_.push_back(std::move(fetched));
 }
 
 Offset Fetched::next() const {
@@ -314,15 +319,15 @@ Offset Fetched::next() const {
 }
 
 bool AbortedBatches::contain(const BatchView& batch) {
-  const auto is_in = [&](const FetchedAbort& one) {
+  const auto covers = [&](const FetchedAbort& one) {
     return one.producer == batch.producer_id() && one.first <= batch.base_offset();
   };
   if (left_.empty() || !batch.attributes().transactional()) return false;
   if (batch.attributes().control()) {
-    std::erase_if(left_, is_in);  // the marker ends the transaction; the producer's next batch belongs to another one
+    std::erase_if(left_, covers);  // the marker ends the transaction; the producer's next batch belongs to another one
     return false;
   }
-  return std::any_of(left_.begin(), left_.end(), is_in);
+  return std::any_of(left_.begin(), left_.end(), covers);
 }
 
 }  // namespace ottla

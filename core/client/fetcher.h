@@ -34,7 +34,7 @@ struct FetcherOptions {
   bool checks_crcs = true;
   bool sessions = true;
   size_t buffer_size_max = size_t{64} * 1024 * 1024;
-  Duration pause = Duration::from_ms(50);  // after a failure
+  Duration retry_backoff = Duration::from_ms(50);  // after a failure
   std::string rack{};
   // Where a cursor outside of the log goes. Without this it stays, and the caller gets offset_out_of_range.
   std::optional<Timestamp> reset = kOffsetEarliest;
@@ -94,7 +94,7 @@ class Fetcher {
   bool take(Fetched& fetched);
   // The next take() returns this.
   void put_back(Fetched fetched);
-  [[nodiscard]] bool has_some() const { return !inbox_.empty(); }
+  [[nodiscard]] bool has_buffered() const { return !buffer_.empty(); }
   // Whether a broker's answer will still come here.
   [[nodiscard]] bool awaits_response() const;
   // The number of errors in answers, of partitions and of whole requests.
@@ -104,40 +104,40 @@ class Fetcher {
   struct Cursor {
     std::optional<Offset> position;  // none while it is looked up
     std::optional<Offset> end;
-    bool searching = false;
+    bool resetting = false;
     bool refused = false;  // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
-    BrokerId copy = kNoBroker;  // that the leader has named
-    Instant copy_until;
+    BrokerId preferred_replica = kNoBroker;  // that the leader has named
+    Instant preferred_replica_until;
   };
   // What the broker's session knows of a partition. Later requests contain only changes.
-  struct Told {
+  struct SessionPartition {
     Offset position;
     LeaderEpoch epoch = kNoLeaderEpoch;
     TopicId topic_id;
-    friend bool operator==(const Told&, const Told&) = default;
+    friend bool operator==(const SessionPartition&, const SessionPartition&) = default;
   };
   struct Session {
     bool in_flight = false;
     int32_t id = 0;
     int32_t epoch = 0;  // 0 asks for a new session
-    std::map<TopicPartition, Told> told;
+    std::map<TopicPartition, SessionPartition> partitions;
     Instant not_before;
   };
-  struct Asked {
+  struct RequestedPosition {
     Offset position;
     uint64_t generation = 0;
   };
-  using AskedMap = std::map<TopicPartition, Asked>;
+  using RequestedPositions = std::map<TopicPartition, RequestedPosition>;
 
   [[nodiscard]] BrokerId source_of(const Cursor& cursor, const ClientPartition& known) const;
-  void search(const TopicPartition& partition, Cursor& cursor);
+  void reset_position(const TopicPartition& partition, Cursor& cursor);
   void fetch(BrokerId broker, Session& session);
-  void answered(BrokerId broker, const ClientResponse& answer, const AskedMap& asked);
+  void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
   void refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
-  void take_partition(const TopicPartition& partition, Fetched&& fetched, const AskedMap& asked);
+  void on_partition_data(const TopicPartition& partition, Fetched&& fetched, const RequestedPositions& requested);
 
   ClientNetwork& network_;
   ClientMetadata& metadata_;
@@ -145,10 +145,10 @@ class Fetcher {
   FetcherOptions options_;
   std::map<TopicPartition, Cursor> cursors_;
   std::map<BrokerId, Session> sessions_;
-  std::deque<Fetched> inbox_;
-  size_t inbox_size_ = 0;
+  std::deque<Fetched> buffer_;
+  size_t buffer_size_ = 0;
   uint64_t next_generation_ = 1;
-  size_t searches_ = 0;  // that were not answered
+  size_t pending_resets_ = 0;  // that were not answered
   uint64_t failures_ = 0;
 };
 

@@ -10,77 +10,78 @@
 namespace ottla {
 
 GroupMember::GroupMember(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, MemberOptions options)
-    : options_(std::move(options)), talk_(network, metadata, admin, options_), classic_(options_.classic) {
+    : options_(std::move(options)), coordinator_(network, metadata, admin, options_), classic_(options_.classic) {
   for (const std::string& topic : options_.topics) metadata.want(topic);
   join();
 }
 
 void GroupMember::join() {
   if (protocol_ != nullptr) ended_.push_back(std::move(protocol_));
-  me_ = Membership{.id = options_.id, .times_lost = me_.times_lost};
-  if (options_.chooses) {
-    protocol_ = std::make_unique<ChosenPartitions>(me_);
+  membership_ = Membership{.id = options_.id, .times_lost = membership_.times_lost};
+  if (options_.manual_assignment) {
+    protocol_ = std::make_unique<ManualAssignment>(membership_);
   } else if (classic_) {
-    protocol_ = std::make_unique<ClassicGroupProtocol>(talk_, me_);
+    protocol_ = std::make_unique<ClassicGroupProtocol>(coordinator_, membership_);
   } else {
-    protocol_ = std::make_unique<ConsumerGroupProtocol>(talk_, me_);
+    protocol_ = std::make_unique<ConsumerGroupProtocol>(coordinator_, membership_);
   }
 }
 
-void GroupMember::has(MemberPartitions partitions) {
-  if (partitions == me_.has) return;
-  me_.has = std::move(partitions);
+void GroupMember::set_owned(MemberPartitions partitions) {
+  if (partitions == membership_.owned) return;
+  membership_.owned = std::move(partitions);
   protocol_->changed();
 }
 
 // --- What it reads
 
-void GroupMember::choose(MemberPartitions partitions) {
-  OTTLA_ASSERT(options_.chooses);
-  for (const TopicPartition& partition : partitions) talk_.metadata.want(partition.topic);
-  me_.assigned = std::move(partitions);
+void GroupMember::assign(MemberPartitions partitions) {
+  OTTLA_ASSERT(options_.manual_assignment);
+  for (const TopicPartition& partition : partitions) coordinator_.metadata.want(partition.topic);
+  membership_.assigned = std::move(partitions);
 }
 
 void GroupMember::subscribe(std::vector<std::string> topics) {
   pattern_.reset();
-  next_look_ = Instant::never();
+  next_pattern_refresh_ = Instant::never();
   if (topics == options_.topics) return;
-  for (const std::string& topic : topics) talk_.metadata.want(topic);
+  for (const std::string& topic : topics) coordinator_.metadata.want(topic);
   options_.topics = std::move(topics);
-  std::exchange(options_.chooses, false) ? join() : protocol_->resubscribed();
+  std::exchange(options_.manual_assignment, false) ? join() : protocol_->resubscribed();
 }
 
 void GroupMember::subscribe(Pattern pattern) {
   pattern_ = std::move(pattern);
-  next_look_ = talk_.now();
+  next_pattern_refresh_ = coordinator_.now();
 }
 
-void GroupMember::look_for_topics() {
-  next_look_ = Instant::never();
-  ++talk_.awaited;
-  talk_.admin.call<wire::MetadataRequest, wire::MetadataResponse>(
+void GroupMember::request_topics() {
+  next_pattern_refresh_ = Instant::never();
+  ++coordinator_.pending_responses;
+  coordinator_.admin.call<wire::MetadataRequest, wire::MetadataResponse>(
       Duration::from_s(10),
       [](wire::MetadataRequest& request, wire::Arena&, wire::Version) {
         request.topics = wire::null;
         request.allow_auto_topic_creation = false;
       },
-      [this](ErrorCode error, const wire::MetadataResponse& told) {
-        --talk_.awaited;
+      [this](ErrorCode error, const wire::MetadataResponse& response) {
+        --coordinator_.pending_responses;
         if (!pattern_) return;  // it has subscribed to names since
-        if (error == ErrorCode::none) found(told);
-        next_look_ = talk_.now() + (error == ErrorCode::none ? options_.pattern_refresh_interval : GroupTalk::kPause);
+        if (error == ErrorCode::none) on_topics(response);
+        next_pattern_refresh_ = coordinator_.now() + (error == ErrorCode::none ? options_.pattern_refresh_interval
+                                                                               : CoordinatorClient::kRetryBackoff);
       });
 }
 
-void GroupMember::found(const wire::MetadataResponse& told) {
+void GroupMember::on_topics(const wire::MetadataResponse& response) {
   std::vector<std::string> topics;
-  for (const auto& topic : told.topics) {
+  for (const auto& topic : response.topics) {
     const std::string_view name = topic.name.or_empty();
     if (!topic.is_internal && pattern_->matches(name)) topics.emplace_back(name);
   }
   std::ranges::sort(topics);
   for (const std::string& topic : options_.topics) {
-    if (!std::ranges::binary_search(topics, topic)) talk_.metadata.forget(topic);  // it is gone
+    if (!std::ranges::binary_search(topics, topic)) coordinator_.metadata.forget(topic);  // it is gone
   }
   std::optional<Pattern> pattern = std::move(pattern_);
   subscribe(std::move(topics));
@@ -91,10 +92,10 @@ void GroupMember::leave() { protocol_->leave(); }
 
 void GroupMember::tick() {
   offsets_.tick();
-  if (talk_.awaited == 0) ended_.clear();
-  if (me_.refusal != ErrorCode::none) return;
-  if (next_look_ <= talk_.now()) look_for_topics();
-  if (protocol_->is_unknown()) {
+  if (coordinator_.pending_responses == 0) ended_.clear();
+  if (membership_.refusal != ErrorCode::none) return;
+  if (next_pattern_refresh_ <= coordinator_.now()) request_topics();
+  if (protocol_->is_unsupported()) {
     classic_ = true;
     join();
   }
@@ -102,9 +103,9 @@ void GroupMember::tick() {
 }
 
 Instant GroupMember::next_deadline() const {
-  if (me_.refusal != ErrorCode::none) return offsets_.next_deadline();
-  return std::min(
-      {offsets_.next_deadline(), next_look_, protocol_->is_unknown() ? talk_.now() : protocol_->next_deadline()});
+  if (membership_.refusal != ErrorCode::none) return offsets_.next_deadline();
+  return std::min({offsets_.next_deadline(), next_pattern_refresh_,
+                   protocol_->is_unsupported() ? coordinator_.now() : protocol_->next_deadline()});
 }
 
 }  // namespace ottla

@@ -1,12 +1,13 @@
 // A member of a consumer group. It tells which partitions the group gives it, and reads no records: the caller compares
-// assigned() with what it has, gives up the rest, takes what is new, and says so with has(). Only then does the group
-// give others what was given up.
+// assigned() with what it has, gives up the rest, takes what is new, and says so with set_owned(). Only then does the
+// group give others what was given up.
 //
 //   if (member.assigned() != mine) { ...; member.has(mine); }
 //   member.offsets().commit(offsets, timeout, [&](ErrorCode error) { ... });
 //   member.leave();
 //
-// A caller that chooses its partitions itself (MemberOptions::chooses) says so with choose(), and joins no group.
+// A caller that chooses its partitions itself (MemberOptions::manual_assignment) says so with assign(), and joins no
+// group.
 //
 // It speaks the consumer protocol (KIP-848), and the classic one with brokers and groups that know no other.
 #pragma once
@@ -29,47 +30,47 @@ class GroupMember {
   GroupMember(const GroupMember&) = delete;
   GroupMember& operator=(const GroupMember&) = delete;
 
-  [[nodiscard]] const MemberPartitions& assigned() const { return me_.assigned; }
+  [[nodiscard]] const MemberPartitions& assigned() const { return membership_.assigned; }
   // Whether assigned() is what the group has decided, and not empty because that is still to come.
-  [[nodiscard]] bool has_assignment() const { return me_.has_assignment; }
-  void has(MemberPartitions partitions);
+  [[nodiscard]] bool has_assignment() const { return membership_.has_assignment; }
+  void set_owned(MemberPartitions partitions);
   // Reads these topics from now on, or all whose names match the pattern, also those that come later.
   void subscribe(std::vector<std::string> topics);
   void subscribe(Pattern pattern);
   [[nodiscard]] const std::vector<std::string>& topics() const { return options_.topics; }
-  [[nodiscard]] bool chooses() const { return options_.chooses; }
-  void choose(MemberPartitions partitions);
+  [[nodiscard]] bool manual_assignment() const { return options_.manual_assignment; }
+  void assign(MemberPartitions partitions);
   // How often the group has gone on without this member, which then joined again. Its partitions belong to others.
-  [[nodiscard]] uint64_t times_lost() const { return me_.times_lost; }
+  [[nodiscard]] uint64_t times_lost() const { return membership_.times_lost; }
   // Whether the group cannot have gone on without this member. After a long sleep, or when it was cut off, that is open
   // until the group has answered again.
-  [[nodiscard]] bool is_sure() const { return talk_.now() < me_.kept_until; }
+  [[nodiscard]] bool is_session_valid() const { return coordinator_.now() < membership_.session_valid_until; }
   // Why the group does not take it; `none` while it does.
-  [[nodiscard]] ErrorCode refusal() const { return me_.refusal; }
-  [[nodiscard]] const Membership& membership() const { return me_; }
+  [[nodiscard]] ErrorCode refusal() const { return membership_.refusal; }
+  [[nodiscard]] const Membership& membership() const { return membership_; }
   GroupOffsets& offsets() { return offsets_; }
 
   // Leaves the group; has_left() tells when that is done, or in vain.
   void leave();
-  [[nodiscard]] bool has_left() const { return me_.refusal != ErrorCode::none || protocol_->has_left(); }
+  [[nodiscard]] bool has_left() const { return membership_.refusal != ErrorCode::none || protocol_->has_left(); }
   // Joins again after it has left.
   void join();
   // Whether a broker's answer will still come here.
-  [[nodiscard]] bool awaits_response() const { return talk_.awaited > 0; }
+  [[nodiscard]] bool awaits_response() const { return coordinator_.pending_responses > 0; }
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  void look_for_topics();
-  void found(const wire::MetadataResponse& told);
+  void request_topics();
+  void on_topics(const wire::MetadataResponse& response);
 
   MemberOptions options_;
-  GroupTalk talk_;
-  Membership me_;
-  GroupOffsets offsets_{talk_, me_};
+  CoordinatorClient coordinator_;
+  Membership membership_;
+  GroupOffsets offsets_{coordinator_, membership_};
   std::optional<Pattern> pattern_;
-  Instant next_look_ = Instant::never();  // for topics that match it
+  Instant next_pattern_refresh_ = Instant::never();  // for topics that match it
   bool classic_;
   std::unique_ptr<GroupProtocol> protocol_;
   std::vector<std::unique_ptr<GroupProtocol>> ended_;  // answers may still come to them

@@ -14,7 +14,7 @@ constexpr wire::Version kOffsetsByName = 9;  // the last version that names topi
 
 // Whether the commit had an old epoch or generation. The member's next answer brings the current one, and the commit is
 // repeated with it.
-bool is_behind(ErrorCode error) {
+bool is_stale_epoch_error(ErrorCode error) {
   return error == ErrorCode::stale_member_epoch || error == ErrorCode::illegal_generation ||
          error == ErrorCode::rebalance_in_progress;
 }
@@ -22,47 +22,47 @@ bool is_behind(ErrorCode error) {
 }  // namespace
 
 void GroupOffsets::tick() {
-  std::vector<Later> due;
-  for (size_t at = 0; at < later_.size();) {
-    if (later_[at].at > talk_.now()) {
+  std::vector<Retry> due;
+  for (size_t at = 0; at < retries_.size();) {
+    if (retries_[at].at > coordinator_.now()) {
       ++at;
       continue;
     }
-    due.push_back(std::move(later_[at]));
-    later_.erase(later_.begin() + static_cast<std::ptrdiff_t>(at));
+    due.push_back(std::move(retries_[at]));
+    retries_.erase(retries_.begin() + static_cast<std::ptrdiff_t>(at));
   }
-  for (const Later& one : due) one.run();
+  for (const Retry& one : due) one.run();
 }
 
 Instant GroupOffsets::next_deadline() const {
   Instant next = Instant::never();
-  for (const Later& one : later_) next = std::min(next, one.at);
+  for (const Retry& one : retries_) next = std::min(next, one.at);
   return next;
 }
 
-bool GroupOffsets::again_later(Instant deadline, std::function<void()> again) {
-  const Instant at = talk_.now() + GroupTalk::kPause;
+bool GroupOffsets::retry_later(Instant deadline, std::function<void()> again) {
+  const Instant at = coordinator_.now() + CoordinatorClient::kRetryBackoff;
   if (at >= deadline) return false;
-  later_.push_back({at, std::move(again)});
+  retries_.push_back({at, std::move(again)});
   return true;
 }
 
 void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const std::function<void(ErrorCode)>& done) {
   using Commit = wire::OffsetCommitRequest;
   if (offsets.empty()) return done(ErrorCode::none);
-  const Instant deadline = talk_.now() + timeout;
-  const uint64_t lost = me_.times_lost;
-  talk_.ask<Commit, wire::OffsetCommitResponse>(
-      [this, offsets, lost, epoch = me_.epoch](Commit& request, wire::Arena& arena) {
-        request.group_id = std::string_view(talk_.options.group);
-        request.member_id = std::string_view(me_.id);
+  const Instant deadline = coordinator_.now() + timeout;
+  const uint64_t lost = membership_.times_lost;
+  coordinator_.send<Commit, wire::OffsetCommitResponse>(
+      [this, offsets, lost, epoch = membership_.epoch](Commit& request, wire::Arena& arena) {
+        request.group_id = std::string_view(coordinator_.options.group);
+        request.member_id = std::string_view(membership_.id);
         // If it was lost meanwhile, the old epoch has the coordinator refuse the commit.
-        request.generation_id_or_member_epoch = lost == me_.times_lost ? me_.epoch : epoch;
-        if (talk_.options.instance) request.group_instance_id = std::string_view(*talk_.options.instance);
+        request.generation_id_or_member_epoch = lost == membership_.times_lost ? membership_.epoch : epoch;
+        if (coordinator_.options.instance) request.group_instance_id = std::string_view(*coordinator_.options.instance);
         request.topics = topics_to_commit<Commit::Topic, Commit::Partition>(offsets, arena);
       },
-      [this, offsets, deadline, done, lost](ErrorCode error, const wire::OffsetCommitResponse& told) {
-        for (const auto& topic : told.topics) {
+      [this, offsets, deadline, done, lost](ErrorCode error, const wire::OffsetCommitResponse& response) {
+        for (const auto& topic : response.topics) {
           for (const auto& partition : topic.partitions) {
             if (error == ErrorCode::none) error = error_from_wire(partition.error_code);
           }
@@ -70,24 +70,24 @@ void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const 
         if (error == ErrorCode::none) return done(error);
         const auto again = [this, offsets, deadline, done, lost] {
           MemberOffsets still = offsets;
-          if (lost != me_.times_lost) return done(ErrorCode::unknown_member_id);
+          if (lost != membership_.times_lost) return done(ErrorCode::unknown_member_id);
           // Others may have read further in those that it has given up.
-          std::erase_if(still, [this](const auto& one) { return !me_.has.contains(one.first); });
+          std::erase_if(still, [this](const auto& one) { return !membership_.owned.contains(one.first); });
           if (still.empty()) return done(ErrorCode::unknown_member_id);
-          commit(still, deadline - talk_.now(), done);
+          commit(still, deadline - coordinator_.now(), done);
         };
-        const bool may_succeed = is_behind(error) || talk_.is_worth_a_retry(error);
-        if (!may_succeed || !again_later(deadline, again)) done(error);
+        const bool may_succeed = is_stale_epoch_error(error) || coordinator_.should_retry(error);
+        if (!may_succeed || !retry_later(deadline, again)) done(error);
       },
       kOffsetsByName);
 }
 
-void GroupOffsets::look_up(const MemberPartitions& partitions, Duration timeout,
-                           const std::function<void(ErrorCode, const MemberOffsets&)>& done) {
+void GroupOffsets::fetch(const MemberPartitions& partitions, Duration timeout,
+                         const std::function<void(ErrorCode, const MemberOffsets&)>& done) {
   using Fetch = wire::OffsetFetchRequest;
   if (partitions.empty()) return done(ErrorCode::none, {});
-  const Instant deadline = talk_.now() + timeout;
-  talk_.ask<Fetch, wire::OffsetFetchResponse>(
+  const Instant deadline = coordinator_.now() + timeout;
+  coordinator_.send<Fetch, wire::OffsetFetchResponse>(
       [this, partitions](Fetch& request, wire::Arena& arena) {
         const auto topics = arena.array<Fetch::Topic>(partitions.size());
         size_t count = 0;
@@ -96,14 +96,14 @@ void GroupOffsets::look_up(const MemberPartitions& partitions, Duration timeout,
           topics[count++].partition_indexes = partition_numbers(first, end, arena);
         });
         const auto groups = arena.array<Fetch::Group>(1);
-        groups[0].group_id = std::string_view(talk_.options.group);
+        groups[0].group_id = std::string_view(coordinator_.options.group);
         groups[0].topics = topics.first(count);
         request.groups = groups;
         request.require_stable = true;  // an open transaction may still commit offsets
       },
-      [this, partitions, deadline, done](ErrorCode error, const wire::OffsetFetchResponse& told) {
+      [this, partitions, deadline, done](ErrorCode error, const wire::OffsetFetchResponse& response) {
         MemberOffsets found;
-        for (const auto& group : told.groups) {
+        for (const auto& group : response.groups) {
           if (error == ErrorCode::none) error = error_from_wire(group.error_code);
           for (const auto& topic : group.topics) {
             for (const auto& partition : topic.partitions) {
@@ -114,8 +114,10 @@ void GroupOffsets::look_up(const MemberPartitions& partitions, Duration timeout,
             }
           }
         }
-        const auto again = [this, partitions, deadline, done] { look_up(partitions, deadline - talk_.now(), done); };
-        if (error == ErrorCode::none || !talk_.is_worth_a_retry(error) || !again_later(deadline, again)) {
+        const auto again = [this, partitions, deadline, done] {
+          fetch(partitions, deadline - coordinator_.now(), done);
+        };
+        if (error == ErrorCode::none || !coordinator_.should_retry(error) || !retry_later(deadline, again)) {
           done(error, found);
         }
       },

@@ -10,7 +10,8 @@ namespace ottla {
 
 class GroupOffsets {
  public:
-  GroupOffsets(GroupTalk& talk, const Membership& me) : talk_(talk), me_(me) {}
+  GroupOffsets(CoordinatorClient& coordinator, const Membership& membership)
+      : coordinator_(coordinator), membership_(membership) {}
   GroupOffsets(const GroupOffsets&) = delete;
   GroupOffsets& operator=(const GroupOffsets&) = delete;
 
@@ -18,22 +19,22 @@ class GroupOffsets {
   // when the group has gone on without the member: the partitions may belong to others, who have committed more.
   void commit(const MemberOffsets& offsets, Duration timeout, const std::function<void(ErrorCode)>& done);
   // Partitions for which nothing is committed are missing in the answer.
-  void look_up(const MemberPartitions& partitions, Duration timeout,
-               const std::function<void(ErrorCode, const MemberOffsets&)>& done);
+  void fetch(const MemberPartitions& partitions, Duration timeout,
+             const std::function<void(ErrorCode, const MemberOffsets&)>& done);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  struct Later {
+  struct Retry {
     Instant at;
     std::function<void()> run;
   };
-  bool again_later(Instant deadline, std::function<void()> again);
+  bool retry_later(Instant deadline, std::function<void()> again);
 
-  GroupTalk& talk_;
-  const Membership& me_;
-  std::vector<Later> later_;
+  CoordinatorClient& coordinator_;
+  const Membership& membership_;
+  std::vector<Retry> retries_;
 };
 
 }  // namespace ottla

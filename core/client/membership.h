@@ -24,9 +24,9 @@ struct MemberOptions {
   std::string group;
   std::string id;  // a new one for each process; in the classic protocol the coordinator gives another one
   std::vector<std::string> topics;
-  bool chooses = false;                            // the caller chooses its partitions itself, until it subscribes
+  bool manual_assignment = false;  // the caller chooses its partitions itself, until it subscribes
   Duration pattern_refresh_interval = Duration::from_s(300);  // between looks for topics that match a pattern
-  std::optional<std::string> instance{};           // a static member
+  std::optional<std::string> instance{};                      // a static member
   std::optional<std::string> rack{};
   Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to give up a partition
 
@@ -39,49 +39,50 @@ struct MemberOptions {
 
 struct Membership {
   std::string id;
-  int32_t epoch = -1;  // the member's epoch, or the group's generation
-  bool is_in = false;  // the group has answered since it joined
+  int32_t epoch = -1;      // the member's epoch, or the group's generation
+  bool is_joined = false;  // the group has answered since it joined
   MemberPartitions assigned{};
   bool has_assignment = false;  // `assigned` is what the group has decided, and not empty because that is still to come
-  MemberPartitions has{};       // what the caller really has
+  MemberPartitions owned{};     // what the caller really has
   uint64_t times_lost = 0;      // how often the group has gone on without it
-  Instant kept_until{};         // the group cannot have gone on without it before
+  Instant session_valid_until{};  // the group cannot have gone on without it before
   ErrorCode refusal = ErrorCode::none;
 
   // The group has gone on without this member, or the member begins anew.
   void begin(bool was_lost) {
     if (was_lost) ++times_lost;
-    is_in = has_assignment = false;
+    is_joined = has_assignment = false;
     assigned.clear();
-    has.clear();
+    owned.clear();
   }
 };
 
 // Asks the coordinator of a group, and counts the answers that are still to come.
-class GroupTalk {
+class CoordinatorClient {
  public:
-  static constexpr Duration kPause = Duration::from_ms(50);  // after a failure
+  static constexpr Duration kRetryBackoff = Duration::from_ms(50);  // after a failure
 
-  GroupTalk(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, const MemberOptions& options)
+  CoordinatorClient(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, const MemberOptions& options)
       : network(network), metadata(metadata), admin(admin), options(options) {}
-  GroupTalk(const GroupTalk&) = delete;
-  GroupTalk& operator=(const GroupTalk&) = delete;
+  CoordinatorClient(const CoordinatorClient&) = delete;
+  CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
   template <class Request, class Response>
-  void ask(std::function<void(Request&, wire::Arena&)> build, std::function<void(ErrorCode, const Response&)> done,
-           wire::Version highest = wire::kVersionLast, ClientLane lane = kGroupLane, Duration patience = {}) {
-    ++awaited;
+  void send(std::function<void(Request&, wire::Arena&)> build, std::function<void(ErrorCode, const Response&)> done,
+            wire::Version highest = wire::kVersionLast, ClientChannel channel = kGroupChannel,
+            Duration extra_timeout = {}) {
+    ++pending_responses;
     admin.call<Request, Response>(
         Duration::from_s(10),
         [build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
         [this, done = std::move(done)](ErrorCode error, const Response& response) {
-          --awaited;
+          --pending_responses;
           done(error, response);
         },
-        highest, CoordinatorInLane{CoordinatorKey::of_group(options.group), lane, patience});
+        highest, CoordinatorChannel{CoordinatorKey::of_group(options.group), channel, extra_timeout});
   }
   // Whether the same request may succeed later. Looks for the coordinator again then.
-  bool is_worth_a_retry(ErrorCode error) const {
+  bool should_retry(ErrorCode error) const {
     if (is_local(error) ? error == ErrorCode::unsupported_version : !is_retriable(error)) return false;
     admin.refresh_metadata();
     return true;
@@ -92,7 +93,7 @@ class GroupTalk {
   ClientMetadata& metadata;
   ClientAdmin& admin;
   const MemberOptions& options;
-  size_t awaited = 0;
+  size_t pending_responses = 0;
 };
 
 class GroupProtocol {
@@ -112,7 +113,7 @@ class GroupProtocol {
   virtual void leave() = 0;
   [[nodiscard]] virtual bool has_left() const = 0;
   // The coordinator cannot talk like this, or not about this group.
-  [[nodiscard]] virtual bool is_unknown() const { return false; }
+  [[nodiscard]] virtual bool is_unsupported() const { return false; }
 };
 
 }  // namespace ottla

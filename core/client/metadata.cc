@@ -45,8 +45,8 @@ const ClientPartition* ClientMetadata::find(const TopicPartition& partition) con
 ErrorCode ClientMetadata::refusal(std::string_view topic) {
   const ClientTopic* known = find(topic);
   if (known == nullptr || known->error == ErrorCode::none || is_retriable(known->error)) return ErrorCode::none;
-  if (network_.now() < answered_at_ + kRefusalAgeMax) return known->error;
-  if (answer_by_ <= network_.now()) refresh();
+  if (network_.now() < last_response_at_ + kRefusalAgeMax) return known->error;
+  if (response_deadline_ <= network_.now()) refresh();
   return ErrorCode::none;
 }
 
@@ -57,20 +57,20 @@ void ClientMetadata::tick() {
   if (expires_ <= network_.now()) stale_ = true;
   // The cluster soon replaces a silent leader. So it is asked every second, and need not wait for the old one's answer.
   if (not_before_ + kUnresponsiveAfter <= network_.now() && network_.any_unresponsive()) stale_ = true;
-  if (answer_by_ > network_.now()) return;
-  if (std::exchange(answer_by_, Instant()) != Instant()) stale_ = true;
+  if (response_deadline_ > network_.now()) return;
+  if (std::exchange(response_deadline_, Instant()) != Instant()) stale_ = true;
   if (!stale_ || not_before_ > network_.now()) return;
-  if (const BrokerId broker = network_.any(); broker != kNoBroker) ask(broker);
+  if (const BrokerId broker = network_.any(); broker != kNoBroker) send_request(broker);
 }
 
 Instant ClientMetadata::next_deadline() const {
-  if (answer_by_ > network_.now()) return answer_by_;
+  if (response_deadline_ > network_.now()) return response_deadline_;
   if (!stale_ && network_.any_unresponsive()) return std::min(expires_, not_before_ + kUnresponsiveAfter);
   if (!stale_) return expires_;
   return not_before_ > network_.now() ? not_before_ : Instant::never();  // never: it waits for a connection
 }
 
-void ClientMetadata::ask(BrokerId broker) {
+void ClientMetadata::send_request(BrokerId broker) {
   const auto version = network_.version_for<wire::MetadataRequest>(broker);
   if (!version) return;
   arena_.reset();
@@ -80,22 +80,23 @@ void ClientMetadata::ask(BrokerId broker) {
   for (const std::string& topic : wanted_) topics[index++].name = std::string_view(topic);
   request.topics = topics;
   request.allow_auto_topic_creation = options_.create_topics;
-  const bool sent = network_.send(broker, request, *version, [this](const ClientResponse& answer) { take(answer); });
-  answer_by_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
+  const bool sent = network_.send(broker, request, *version,
+                                  [this](const ClientResponse& raw_response) { on_response(raw_response); });
+  response_deadline_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
   stale_ = false;
-  not_before_ = network_.now() + options_.pause;
+  not_before_ = network_.now() + options_.retry_backoff;
 }
 
-void ClientMetadata::take(const ClientResponse& answer) {
-  answer_by_ = Instant();
+void ClientMetadata::on_response(const ClientResponse& raw_response) {
+  response_deadline_ = Instant();
   wire::Arena arena;
   wire::MetadataResponse response;
-  if (!answer.read(arena, response) || response.error_code != 0) {
+  if (!raw_response.read(arena, response) || response.error_code != 0) {
     stale_ = true;
     ++failures_;
     return;
   }
-  answered_at_ = network_.now();
+  last_response_at_ = network_.now();
   expires_ = network_.now() + options_.age_max;
   cluster_id_ = response.cluster_id.or_empty().view();
   controller_ = BrokerId(response.controller_id);
@@ -103,21 +104,21 @@ void ClientMetadata::take(const ClientResponse& answer) {
   for (const auto& broker : response.brokers) {
     brokers_[BrokerId(broker.node_id)] = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)};
   }
-  for (const auto& told : response.topics) {
-    const std::string_view name = told.name.or_empty();
+  for (const auto& received : response.topics) {
+    const std::string_view name = received.name.or_empty();
     if (!wanted_.contains(name)) continue;
     ClientTopic& topic = topics_[std::string(name)];
-    const bool same = topic.id == told.topic_id;
+    const bool same = topic.id == received.topic_id;
     if (!same) names_.erase(topic.id);
-    topic.id = told.topic_id;
-    topic.error = error_from_wire(told.error_code);
+    topic.id = received.topic_id;
+    topic.error = error_from_wire(received.error_code);
     // The topic may be created later, so it asks again.
     if (topic.error != ErrorCode::none) {
       ++failures_;
       stale_ |= is_retriable(topic.error);
     }
-    std::vector<ClientPartition> partitions(told.partitions.size());
-    for (const auto& partition : told.partitions) {
+    std::vector<ClientPartition> partitions(received.partitions.size());
+    for (const auto& partition : received.partitions) {
       const auto index = static_cast<size_t>(partition.partition_index);
       if (index >= partitions.size()) continue;
       partitions[index] = {BrokerId(partition.leader_id), LeaderEpoch(partition.leader_epoch)};

@@ -29,8 +29,8 @@ class ClientMetadata {
  public:
   struct Options {
     Duration age_max = Duration::from_s(300);
-    Duration pause = Duration::from_ms(50);  // between two requests
-    bool create_topics = false;              // has the broker create wanted topics that do not exist
+    Duration retry_backoff = Duration::from_ms(50);  // between two requests
+    bool create_topics = false;                      // has the broker create wanted topics that do not exist
   };
 
   ClientMetadata(ClientNetwork& network, Options options) : network_(network), options_(options) {}
@@ -60,8 +60,8 @@ class ClientMetadata {
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
-  void ask(BrokerId broker);
-  void take(const ClientResponse& answer);
+  void send_request(BrokerId broker);
+  void on_response(const ClientResponse& raw_response);
 
   ClientNetwork& network_;
   Options options_;
@@ -72,12 +72,12 @@ class ClientMetadata {
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;
   wire::Arena arena_;
-  Instant answer_by_;  // afterwards, another broker is asked; in the past if nobody was asked
+  Instant response_deadline_;  // afterwards, another broker is asked; in the past if nobody was asked
   bool stale_ = true;
   uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
   Instant not_before_;
   uint64_t failures_ = 0;
-  Instant answered_at_;
+  Instant last_response_at_;
   Instant expires_ = Instant::never();
 };
 

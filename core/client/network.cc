@@ -5,33 +5,34 @@
 namespace ottla {
 namespace {
 
-constexpr int32_t kLaneSize = 1 << 24;
-constexpr BrokerId kBrokersEnd(kLaneSize);
-constexpr ClientLane kLanesEnd(INT32_MAX / kLaneSize);
+constexpr int32_t kChannelIdRange = 1 << 24;
+constexpr BrokerId kBrokersEnd(kChannelIdRange);
+constexpr ClientChannel kChannelsEnd(INT32_MAX / kChannelIdRange);
 
-BrokerId without_lane(BrokerId id) { return id < kBrokersEnd ? id : BrokerId(id.value() % kLaneSize); }
+BrokerId without_channel(BrokerId id) { return id < kBrokersEnd ? id : BrokerId(id.value() % kChannelIdRange); }
 
 }  // namespace
 
-BrokerId ClientNetwork::in_lane(BrokerId broker, ClientLane lane) {
-  return broker < BrokerId(0) || broker >= kBrokersEnd ? broker : BrokerId(broker.value() + lane.value() * kLaneSize);
+BrokerId ClientNetwork::on_channel(BrokerId broker, ClientChannel channel) {
+  return broker < BrokerId(0) || broker >= kBrokersEnd ? broker
+                                                       : BrokerId(broker.value() + channel.value() * kChannelIdRange);
 }
 
-ClientLane ClientNetwork::open_lane() {
-  ClientLane lane(0);
-  while (lanes_.contains(lane)) lane = ClientLane(lane.value() + 1);
-  if (lane >= kLanesEnd) return kCommonLane;
-  lanes_.insert(lane);
-  return lane;
+ClientChannel ClientNetwork::open_channel() {
+  ClientChannel channel(0);
+  while (channels_.contains(channel)) channel = ClientChannel(channel.value() + 1);
+  if (channel >= kChannelsEnd) return kDefaultChannel;
+  channels_.insert(channel);
+  return channel;
 }
 
-void ClientNetwork::close_lane(ClientLane lane) {
-  if (lane <= kGroupLane) return;
-  const auto first = nodes_.lower_bound(in_lane(BrokerId(0), lane));
-  const auto end = nodes_.lower_bound(in_lane(BrokerId(0), ClientLane(lane.value() + 1)));
+void ClientNetwork::close_channel(ClientChannel channel) {
+  if (channel <= kGroupChannel) return;
+  const auto first = nodes_.lower_bound(on_channel(BrokerId(0), channel));
+  const auto end = nodes_.lower_bound(on_channel(BrokerId(0), ClientChannel(channel.value() + 1)));
   for (auto at = first; at != end; ++at) leave(at->second);
   nodes_.erase(first, end);
-  lanes_.erase(lane);
+  channels_.erase(channel);
 }
 
 ClientNetwork::ClientNetwork(Options options) : options_(std::move(options)) {
@@ -62,7 +63,7 @@ void ClientNetwork::sweep() {
 Instant ClientNetwork::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [broker, node] : nodes_) {
-    if (const Instant silent = silent_at(node); silent > now_) next = std::min(next, silent);
+    if (const Instant unresponsive = unresponsive_at(node); unresponsive > now_) next = std::min(next, unresponsive);
     if (node.state == State::connecting) next = std::min(next, node.begun + options_.connect_timeout);
     if (node.state == State::open) next = std::min(next, node.connection->next_deadline());
     if (node.state == State::idle && node.retry_at > now_) next = std::min(next, node.retry_at);
@@ -81,7 +82,7 @@ void ClientNetwork::received(ClientConnectionId id, BytesView bytes) {
   Node* node = node_of(id);
   if (node == nullptr || node->state != State::open) return;
   node->connection->received(bytes, now_);
-  deliver(*node);
+  dispatch_responses(*node);
   sweep();
 }
 
@@ -101,7 +102,7 @@ void ClientNetwork::take_effects(ClientEffects& effects) {
 
 void ClientNetwork::set_brokers(const std::map<BrokerId, ClientEndpoint>& brokers) {
   for (auto& [broker, node] : nodes_) {
-    if (broker >= kNoBroker && !brokers.contains(without_lane(broker))) leave(node);
+    if (broker >= kNoBroker && !brokers.contains(without_channel(broker))) leave(node);
   }
   for (const auto& [broker, endpoint] : brokers) add_broker(broker, endpoint);
 }
@@ -109,7 +110,7 @@ void ClientNetwork::set_brokers(const std::map<BrokerId, ClientEndpoint>& broker
 void ClientNetwork::add_broker(BrokerId broker, const ClientEndpoint& endpoint) {
   nodes_.try_emplace(broker);
   for (auto& [id, node] : nodes_) {
-    if (without_lane(id) != broker) continue;
+    if (without_channel(id) != broker) continue;
     if (node.endpoint != endpoint) leave(node);
     node.endpoint = endpoint;
   }
@@ -136,7 +137,7 @@ ClientNetwork::Node* ClientNetwork::node_of(ClientConnectionId id) {
 bool ClientNetwork::ready(BrokerId broker) {
   auto found = nodes_.find(broker);
   if (found == nodes_.end()) {
-    const auto home = nodes_.find(without_lane(broker));
+    const auto home = nodes_.find(without_channel(broker));
     if (home == nodes_.end()) return false;
     found = nodes_.try_emplace(broker).first;
     found->second.endpoint = home->second.endpoint;
@@ -146,31 +147,31 @@ bool ClientNetwork::ready(BrokerId broker) {
   return node.state == State::open && node.connection->ready();
 }
 
-Instant ClientNetwork::silent_at(const Node& node) {
+Instant ClientNetwork::unresponsive_at(const Node& node) {
   if (node.state == State::idle) return Instant::never();
-  return node.state == State::connecting ? node.begun + kUnresponsiveAfter : node.connection->silent_at();
+  return node.state == State::connecting ? node.begun + kUnresponsiveAfter : node.connection->unresponsive_at();
 }
 
-bool ClientNetwork::is_silent(BrokerId broker) const {
+bool ClientNetwork::is_unresponsive(BrokerId broker) const {
   const Node* found = node(broker);
-  return found != nullptr && silent_at(*found) <= now_;
+  return found != nullptr && unresponsive_at(*found) <= now_;
 }
 
 bool ClientNetwork::any_unresponsive() const {
-  return std::ranges::any_of(nodes_, [&](const auto& entry) { return silent_at(entry.second) <= now_; });
+  return std::ranges::any_of(nodes_, [&](const auto& entry) { return unresponsive_at(entry.second) <= now_; });
 }
 
 BrokerId ClientNetwork::any() {
   bool under_way = false;
-  std::optional<BrokerId> first;  // that is ready
-  BrokerId silent = kNoBroker;    // the last resort
+  std::optional<BrokerId> first;      // that is ready
+  BrokerId unresponsive = kNoBroker;  // the last resort
   const auto end = nodes_.lower_bound(kBrokersEnd);
   // From the back, so that brokers with a known id come before addresses of the bootstrap list.
   for (auto at = std::make_reverse_iterator(end); at != nodes_.rend() && (!first || at->first > kNoBroker); ++at) {
     const Node& node = at->second;
     const bool ready = node.state == State::open && node.connection->ready();
-    if (silent_at(node) <= now_) {
-      if (ready) silent = at->first;
+    if (unresponsive_at(node) <= now_) {
+      if (ready) unresponsive = at->first;
       continue;
     }
     under_way |= node.state != State::idle;
@@ -191,7 +192,7 @@ BrokerId ClientNetwork::any() {
     return kNoBroker;
   }
   last_tried_.reset();
-  return silent;
+  return unresponsive;
 }
 
 size_t ClientNetwork::in_flight_count(BrokerId broker) const {
@@ -215,22 +216,23 @@ int16_t ClientNetwork::finalized(std::string_view feature) const {
 }
 
 bool ClientNetwork::send(BrokerId broker, const wire::Message& message, const void* request, wire::Version version,
-                         Handler handler, Duration patience) {
+                         Handler handler, Duration extra_timeout) {
   const auto found = nodes_.find(broker);
   OTTLA_ASSERT(found != nodes_.end() && found->second.state == State::open, broker.value());
   Node& node = found->second;
-  const bool answered = handler != nullptr;
-  if (!node.connection->send(message, request, version, now_, options_.connection.request_timeout + patience, answered))
+  const bool expects_response = handler != nullptr;
+  if (!node.connection->send(message, request, version, now_, options_.connection.request_timeout + extra_timeout,
+                             expects_response))
     return false;
-  broker = without_lane(broker);
+  broker = without_channel(broker);
   if (options_.on_request) options_.on_request(broker, message, request, version);
-  if (answered && options_.on_response) {
-    handler = [this, broker, then = std::move(handler)](const ClientResponse& answer) {
-      options_.on_response(broker, answer);
-      then(answer);
+  if (expects_response && options_.on_response) {
+    handler = [this, broker, then = std::move(handler)](const ClientResponse& response) {
+      options_.on_response(broker, response);
+      then(response);
     };
   }
-  if (answered) node.handlers.push_back(std::move(handler));
+  if (expects_response) node.handlers.push_back(std::move(handler));
   return true;
 }
 
@@ -242,14 +244,14 @@ void ClientNetwork::begin(Node& node) {
   effects_.connect.emplace_back(node.id, node.endpoint);
 }
 
-void ClientNetwork::deliver(Node& node) {
-  ClientResponse answer;
-  while (node.connection != nullptr && node.connection->take_response(answer)) {
-    if (answer.error == ErrorCode::none) node.backoff = Duration();
-    if (answer.error == ErrorCode::malformed) ++nonsense_;
+void ClientNetwork::dispatch_responses(Node& node) {
+  ClientResponse response;
+  while (node.connection != nullptr && node.connection->take_response(response)) {
+    if (response.error == ErrorCode::none) node.backoff = Duration();
+    if (response.error == ErrorCode::malformed) ++malformed_;
     const Handler handler = std::move(node.handlers.front());
     node.handlers.pop_front();
-    handler(answer);
+    handler(response);
   }
 }
 
@@ -264,7 +266,7 @@ void ClientNetwork::drop(Node& node) {
   node.state = State::idle;
   node.backoff = std::clamp(node.backoff * 2, options_.backoff_min, options_.backoff_max);
   node.retry_at = now_ + node.backoff;
-  deliver(node);
+  dispatch_responses(node);
 }
 
 }  // namespace ottla

@@ -30,9 +30,9 @@ using ClientConnectionId = StrongId<struct ClientConnectionIdTag, uint64_t>;
 
 // A client may have several connections to a broker, each in a lane of its own. A broker answers the requests of a
 // connection one after the other, so one that it lets wait holds up all that follow.
-using ClientLane = StrongId<struct ClientLaneTag, int32_t>;
-inline constexpr ClientLane kCommonLane{0};
-inline constexpr ClientLane kGroupLane{1};  // for heartbeats and commits, which must not wait for a fetch
+using ClientChannel = StrongId<struct ClientChannelTag, int32_t>;
+inline constexpr ClientChannel kDefaultChannel{0};
+inline constexpr ClientChannel kGroupChannel{1};  // for heartbeats and commits, which must not wait for a fetch
 
 struct ClientEndpoint {
   std::string host;
@@ -105,17 +105,17 @@ class ClientNetwork {
   void add_broker(BrokerId broker, const ClientEndpoint& endpoint);
 
   // Names the broker's connection of this lane, wherever a broker is asked for.
-  [[nodiscard]] static BrokerId in_lane(BrokerId broker, ClientLane lane);
+  [[nodiscard]] static BrokerId on_channel(BrokerId broker, ClientChannel channel);
   // A lane that nobody else uses. Closing it ends its connections; requests under way get the error `transport`.
-  ClientLane open_lane();
-  void close_lane(ClientLane lane);
+  ClientChannel open_channel();
+  void close_channel(ClientChannel channel);
 
   // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect.
   bool ready(BrokerId broker);
   // Any broker that is ready, each in its turn, but a silent one only if no other can be reached. If none is ready, it
   // connects to one and returns kNoBroker.
   BrokerId any();
-  [[nodiscard]] bool is_silent(BrokerId broker) const;
+  [[nodiscard]] bool is_unresponsive(BrokerId broker) const;
   [[nodiscard]] bool any_unresponsive() const;
   [[nodiscard]] size_t in_flight_count(BrokerId broker) const;
   [[nodiscard]] std::optional<wire::Version> version_for(BrokerId broker, const wire::Message& request,
@@ -135,17 +135,17 @@ class ClientNetwork {
   // How many connections have failed. Whoever was asked there may not lead any more.
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
   // The number of malformed answers.
-  [[nodiscard]] uint64_t malformed_count() const { return nonsense_; }
+  [[nodiscard]] uint64_t malformed_count() const { return malformed_; }
 
   // Sends a request to a broker that is ready. Returns false, and does not call the handler, if the request cannot be
-  // encoded in this version. Without a handler no answer is expected. `patience` is how much longer than usual the
+  // encoded in this version. Without a handler no answer is expected. `extra_timeout` is how much longer than usual the
   // answer may take.
   template <wire::WireMessage M>
-  bool send(BrokerId broker, const M& request, wire::Version version, Handler handler, Duration patience = {}) {
-    return send(broker, wire::message_of<M>(), &request, version, std::move(handler), patience);
+  bool send(BrokerId broker, const M& request, wire::Version version, Handler handler, Duration extra_timeout = {}) {
+    return send(broker, wire::message_of<M>(), &request, version, std::move(handler), extra_timeout);
   }
   bool send(BrokerId broker, const wire::Message& message, const void* request, wire::Version version, Handler handler,
-            Duration patience = {});
+            Duration extra_timeout = {});
 
  private:
   enum class State : uint8_t { idle, connecting, open };
@@ -162,9 +162,9 @@ class ClientNetwork {
 
   [[nodiscard]] const Node* node(BrokerId broker) const;
   Node* node_of(ClientConnectionId id);
-  [[nodiscard]] static Instant silent_at(const Node& node);
+  [[nodiscard]] static Instant unresponsive_at(const Node& node);
   void begin(Node& node);
-  void deliver(Node& node);
+  void dispatch_responses(Node& node);
   void drop(Node& node);   // ends the connection, with a pause before the next attempt
   void fail(Node& node);   // the same, for one that nobody wanted to end
   void leave(Node& node);  // closes it, if there is one
@@ -173,12 +173,12 @@ class ClientNetwork {
   Options options_;
   Instant now_;
   std::map<BrokerId, Node> nodes_;  // those of lanes have ids above all brokers
-  std::set<ClientLane> lanes_{kCommonLane, kGroupLane};
+  std::set<ClientChannel> channels_{kDefaultChannel, kGroupChannel};
   ClientEffects effects_;
   uint64_t next_id_ = 1;
   uint64_t failed_ = 0;
   std::string refusal_;
-  uint64_t nonsense_ = 0;
+  uint64_t malformed_ = 0;
   std::optional<BrokerId> last_tried_;  // by any(), when it had to connect
   BrokerId last_any_ = kNoBroker;       // that any() has returned
 };

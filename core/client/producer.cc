@@ -14,11 +14,11 @@ namespace {
 
 constexpr size_t kSpareMax = 8;  // batches whose memory waits for the next ones
 
-bool is_about_sequences(ErrorCode error) {
+bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
 }
 
-bool is_about_acls(ErrorCode error) {
+bool is_authorization_error(ErrorCode error) {
   return error == ErrorCode::topic_authorization_failed || error == ErrorCode::transactional_id_authorization_failed;
 }
 
@@ -43,61 +43,63 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   if (transactions_ != nullptr) {
     if (!in_transaction_ || ending_) return ErrorCode::invalid_state;
     const ErrorCode failure = transactions_->failure();
-    if (failure != ErrorCode::none) return is_about_acls(failure) ? failure : ErrorCode::transaction_abortable;
+    if (failure != ErrorCode::none) return is_authorization_error(failure) ? failure : ErrorCode::transaction_abortable;
   }
   if (!has_room()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
-    const auto [at, made] = lanes_.try_emplace(partition);
+    const auto [at, made] = queues_.try_emplace(partition);
     recent_ = &at->second;
     if (made) {
       recent_->partition = partition;
       metadata_.want(partition.topic);
     }
   }
-  Lane& lane = *recent_;
-  if (!lane.open.tokens.empty() && lane.builder.plain_size() + size_max > options_.batch_size) {
-    const size_t larger = std::min({options_.waiting_batch_size, options_.request_size_max, lane.waiting_size_max});
-    const bool may_grow = is_behind(lane) || (run.is_of_many && !lane.outbox.empty());
-    if (!may_grow || lane.builder.plain_size() + size_max > larger) close(lane);
+  PartitionQueue& queue = *recent_;
+  if (!queue.open.tokens.empty() && queue.builder.plain_size() + size_max > options_.batch_size) {
+    const size_t larger = std::min({options_.waiting_batch_size, options_.request_size_max, queue.waiting_size_max});
+    const bool may_grow = is_backlogged(queue) || (run.has_more && !queue.batches.empty());
+    if (!may_grow || queue.builder.plain_size() + size_max > larger) close(queue);
   }
-  if (lane.open.tokens.empty()) {
-    lane.builder.start({.compression = options_.compression}, lane.open.bytes);
-    lane.open.created = network_.now();
-    lane.open.number = next_number_++;
-    wants_tick_ |= !is_behind(lane);
+  if (queue.open.tokens.empty()) {
+    queue.builder.start({.compression = options_.compression}, queue.open.bytes);
+    queue.open.created = network_.now();
+    queue.open.number = next_number_++;
+    wants_tick_ |= !is_backlogged(queue);
   }
   for (const RecordToAppend& record : run.records) {
-    lane.builder.append(record);
-    lane.open.tokens.push_back(first_token++);
+    queue.builder.append(record);
+    queue.open.tokens.push_back(first_token++);
   }
-  lane.open.counted_size += size_max;
-  outbox_size_ += size_max;
+  queue.open.counted_size += size_max;
+  buffered_size_ += size_max;
   return ErrorCode::none;
 }
 
-void Producer::close(Lane& lane) {
-  wants_tick_ |= !is_behind(lane);  // otherwise the next answer leads to a tick
-  lane.builder.finish();
-  lane.outbox.push_back(std::move(lane.open));
-  lane.open = Batch();
+void Producer::close(PartitionQueue& queue) {
+  wants_tick_ |= !is_backlogged(queue);  // otherwise the next answer leads to a tick
+  queue.builder.finish();
+  queue.batches.push_back(std::move(queue.open));
+  queue.open = Batch();
   if (spare_.empty()) return;
-  lane.open = std::move(spare_.back());
+  queue.open = std::move(spare_.back());
   spare_.pop_back();
 }
 
-bool Producer::is_behind(const Lane& lane) const { return lane.outbox.size() >= options_.batches_in_flight_max; }
+bool Producer::is_backlogged(const PartitionQueue& queue) const {
+  return queue.batches.size() >= options_.batches_in_flight_max;
+}
 
 void Producer::flush() {
   wants_tick_ = true;
-  for (auto& [partition, lane] : lanes_) lane.flushing = !lane.open.tokens.empty();
+  for (auto& [partition, queue] : queues_) queue.flushing = !queue.open.tokens.empty();
 }
 
 void Producer::abandon(ErrorCode error) {
-  for (auto& [partition, lane] : lanes_) {
-    if (!lane.open.tokens.empty()) close(lane);
-    while (!lane.outbox.empty()) finish(lane, 0, error, Offset(-1));
+  for (auto& [partition, queue] : queues_) {
+    if (!queue.open.tokens.empty()) close(queue);
+    while (!queue.batches.empty()) complete_batch(queue, 0, error, Offset(-1));
     // A transaction that is given up ends with a new epoch if anything of it was sent.
-    lane.draining = lane.starting_over = options_.idempotent && transactions_ == nullptr;
+    queue.muted = queue.needs_sequence_reset = options_.idempotent && transactions_ == nullptr;
   }
 }
 
@@ -106,28 +108,29 @@ void Producer::tick() {
   if (transactions_ != nullptr) {
     transactions_->tick();
     // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
-    if (outbox_size_ > 0 && is_about_acls(transactions_->failure())) abandon(transactions_->failure());
+    if (buffered_size_ > 0 && is_authorization_error(transactions_->failure())) abandon(transactions_->failure());
   }
   std::vector<BrokerId> brokers;
-  bool wants_identity = false;
-  for (auto& [partition, lane] : lanes_) {
-    if (!lane.open.tokens.empty() && !is_behind(lane) &&
-        (lane.flushing || lane.open.created + options_.linger <= network_.now())) {
-      close(lane);
-      lane.flushing = false;
+  bool needs_producer_id = false;
+  for (auto& [partition, queue] : queues_) {
+    if (!queue.open.tokens.empty() && !is_backlogged(queue) &&
+        (queue.flushing || queue.open.created + options_.linger <= network_.now())) {
+      close(queue);
+      queue.flushing = false;
     }
-    expire(lane);
-    if (lane.sent_count == 0 && lane.starting_over) start_over(lane);
-    if (lane.sent_count == 0) lane.draining = false;
-    wants_identity |= !lane.outbox.empty();
+    expire(queue);
+    if (queue.in_flight_count == 0 && queue.needs_sequence_reset) reset_sequences(queue);
+    if (queue.in_flight_count == 0) queue.muted = false;
+    needs_producer_id |= !queue.batches.empty();
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr || lane.outbox.empty()) continue;
+    if (known == nullptr || queue.batches.empty()) continue;
     if (std::find(brokers.begin(), brokers.end(), known->leader) == brokers.end()) brokers.push_back(known->leader);
   }
-  if (options_.idempotent && transactions_ == nullptr && identity_.id == kNoProducer && wants_identity) ask_identity();
+  if (options_.idempotent && transactions_ == nullptr && identity_.id == kNoProducer && needs_producer_id)
+    request_producer_id();
   for (const BrokerId broker : brokers) {
     if (!network_.ready(broker)) continue;
-    while (send_some(broker)) {
+    while (send_produce_request(broker)) {
     }
   }
   end_if_possible();
@@ -136,14 +139,14 @@ void Producer::tick() {
 Instant Producer::next_deadline() const {
   Instant next = Instant::never();
   const Instant now = network_.now();
-  if (!asking_identity_ && identity_not_before_ > now) next = identity_not_before_;
+  if (!producer_id_in_flight_ && producer_id_not_before_ > now) next = producer_id_not_before_;
   if (transactions_ != nullptr) next = std::min(next, transactions_->next_deadline());
-  for (const auto& [partition, lane] : lanes_) {
-    if (!lane.open.tokens.empty() && !is_behind(lane))
-      next = std::min(next, lane.flushing ? now : lane.open.created + options_.linger);
-    if (lane.outbox.empty()) continue;
-    if (lane.not_before > now) next = std::min(next, lane.not_before);
-    for (const Batch& batch : lane.outbox) {
+  for (const auto& [partition, queue] : queues_) {
+    if (!queue.open.tokens.empty() && !is_backlogged(queue))
+      next = std::min(next, queue.flushing ? now : queue.open.created + options_.linger);
+    if (queue.batches.empty()) continue;
+    if (queue.not_before > now) next = std::min(next, queue.not_before);
+    for (const Batch& batch : queue.batches) {
       if (!batch.sent) next = std::min(next, batch.created + options_.delivery_timeout);
     }
   }
@@ -155,42 +158,42 @@ void Producer::take_deliveries(std::vector<Delivery>& deliveries) {
   std::swap(deliveries, deliveries_);
 }
 
-void Producer::ask_identity() {
-  if (asking_identity_ || identity_not_before_ > network_.now()) return;
+void Producer::request_producer_id() {
+  if (producer_id_in_flight_ || producer_id_not_before_ > network_.now()) return;
   const BrokerId broker = network_.any();
   const auto version = network_.version_for<wire::InitProducerIdRequest>(broker, 5);
   if (!version) return;
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::null;
   request.transaction_timeout_ms = std::numeric_limits<int32_t>::max();
-  asking_identity_ = network_.send(broker, request, *version, [this](const ClientResponse& answer) {
-    asking_identity_ = false;
-    --awaited_;
+  producer_id_in_flight_ = network_.send(broker, request, *version, [this](const ClientResponse& raw_response) {
+    producer_id_in_flight_ = false;
+    --pending_responses_;
     wire::Arena arena;
     wire::InitProducerIdResponse response;
-    if (answer.read(arena, response) && response.error_code == 0) {
+    if (raw_response.read(arena, response) && response.error_code == 0) {
       identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
     } else {
-      identity_not_before_ = network_.now() + options_.pause;
+      producer_id_not_before_ = network_.now() + options_.retry_backoff;
       // This client may write no topic at all, and waiting does not change that.
       if (error_from_wire(response.error_code) == ErrorCode::cluster_authorization_failed)
         abandon(ErrorCode::cluster_authorization_failed);
     }
   });
-  if (asking_identity_) ++awaited_;
+  if (producer_id_in_flight_) ++pending_responses_;
 }
 
 // Writes the producer's id, its epoch and the sequence into the batch. That happens right before the batch is sent for
 // the first time, because they may change until then; the checksum covers them.
-void Producer::stamp(Lane& lane, Batch& batch) const {
+void Producer::set_producer_state(PartitionQueue& queue, Batch& batch) const {
   namespace format = batch_format;
-  batch.sequence = lane.next_sequence;
-  lane.next_sequence = sequence_after(lane.next_sequence, static_cast<int32_t>(batch.tokens.size()));
+  batch.sequence = queue.next_sequence;
+  queue.next_sequence = sequence_after(queue.next_sequence, static_cast<int32_t>(batch.tokens.size()));
   uint8_t* bytes = batch.bytes.data();
   const BytesView head = batch.bytes.view().first(format::kHeaderSize).from(format::kAttributes);
   const uint32_t head_before = crc32c(head);
-  store_be(bytes + format::kProducerId, lane.identity.id.value());
-  store_be(bytes + format::kProducerEpoch, lane.identity.epoch.value());
+  store_be(bytes + format::kProducerId, queue.identity.id.value());
+  store_be(bytes + format::kProducerEpoch, queue.identity.epoch.value());
   store_be(bytes + format::kBaseSequence, batch.sequence.value());
   if (transactions_ != nullptr) bytes[format::kAttributes + 1] |= BatchAttributes::kTransactional;
   // The checksum is linear, so the change of the head is added to it without reading the records again.
@@ -198,64 +201,65 @@ void Producer::stamp(Lane& lane, Batch& batch) const {
   store_be(bytes + format::kCrc, load_be<uint32_t>(bytes + format::kCrc) ^ change);
 }
 
-Producer::Batch* Producer::next_to_send(Lane& lane) {
-  if (lane.draining || lane.not_before > network_.now()) return nullptr;
-  if (lane.sent_count >= std::min(lane.outbox.size(), options_.batches_in_flight_max)) return nullptr;
+Producer::Batch* Producer::next_to_send(PartitionQueue& queue) {
+  if (queue.muted || queue.not_before > network_.now()) return nullptr;
+  if (queue.in_flight_count >= std::min(queue.batches.size(), options_.batches_in_flight_max)) return nullptr;
   // A batch that may be stored already is sent again alone. If it failed once more while later ones were stored, the
   // broker would no longer remember it, and nobody could tell whether it was stored.
-  if (lane.sent_count > 0 && lane.outbox.front().uncertain) return nullptr;
-  Batch& batch = lane.outbox[lane.sent_count];  // the batches in flight are the first ones, unless the lane is draining
+  if (queue.in_flight_count > 0 && queue.batches.front().maybe_written) return nullptr;
+  Batch& batch =
+      queue.batches[queue.in_flight_count];  // the batches in flight are the first ones, unless the lane is draining
   if (!options_.idempotent) return &batch;
-  if (lane.sent_count > 0 && options_.first_batch_alone && !lane.identity_is_known) return nullptr;
-  if (transactions_ != nullptr && !transactions_->has(lane.partition)) return nullptr;
-  if (lane.identity.id == kNoProducer) {
+  if (queue.in_flight_count > 0 && options_.first_batch_alone && !queue.first_batch_acked) return nullptr;
+  if (transactions_ != nullptr && !transactions_->ensure_partition_added(queue.partition)) return nullptr;
+  if (queue.identity.id == kNoProducer) {
     if (identity().id == kNoProducer) return nullptr;
-    lane.identity = identity();
-    lane.next_sequence = Sequence(0);
-    lane.identity_is_known = false;
+    queue.identity = identity();
+    queue.next_sequence = Sequence(0);
+    queue.first_batch_acked = false;
   }
-  if (batch.sequence == kNoSequence) stamp(lane, batch);
+  if (batch.sequence == kNoSequence) set_producer_state(queue, batch);
   return &batch;
 }
 
-void Producer::answered(Lane& lane, uint64_t number, ErrorCode error, Offset offset) {
-  const auto at = std::find_if(lane.outbox.begin(), lane.outbox.end(),
+void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode error, Offset offset) {
+  const auto at = std::find_if(queue.batches.begin(), queue.batches.end(),
                                [number](const Batch& batch) { return batch.number == number; });
-  if (at == lane.outbox.end()) return;  // it was given up meanwhile
-  const auto index = static_cast<size_t>(at - lane.outbox.begin());
+  if (at == queue.batches.end()) return;  // it was given up meanwhile
+  const auto index = static_cast<size_t>(at - queue.batches.begin());
   at->sent = false;
-  --lane.sent_count;
+  --queue.in_flight_count;
   if (error == ErrorCode::none || error == ErrorCode::duplicate_sequence_number) {
-    lane.identity_is_known = true;
-    return finish(lane, index, ErrorCode::none, offset);
+    queue.first_batch_acked = true;
+    return complete_batch(queue, index, ErrorCode::none, offset);
   }
   ++failures_;
   if (needs_metadata_refresh(error)) metadata_.refresh();
   // Batches behind a failed one arrive too early. They are sent again after it was stored or given up.
-  const bool too_early = is_about_sequences(error) && options_.idempotent && (index > 0 || lane.draining);
+  const bool too_early = is_sequence_error(error) && options_.idempotent && (index > 0 || queue.muted);
   if ((is_retriable(error) && options_.retries) || too_early) {
-    lane.draining = true;
-    lane.not_before = network_.now() + options_.pause;
-    at->uncertain |= !too_early;
+    queue.muted = true;
+    queue.not_before = network_.now() + options_.retry_backoff;
+    at->maybe_written |= !too_early;
     return;
   }
   if (transactions_ != nullptr) {
-    finish(lane, index, error, offset);
+    complete_batch(queue, index, error, offset);
     return fail_transaction(error);
   }
-  lane.draining = lane.starting_over = options_.idempotent;
-  if (error == ErrorCode::message_too_large && at->tokens.size() > 1) return split(lane, index);
-  finish(lane, index, error, offset);
+  queue.muted = queue.needs_sequence_reset = options_.idempotent;
+  if (error == ErrorCode::message_too_large && at->tokens.size() > 1) return split(queue, index);
+  complete_batch(queue, index, error, offset);
 }
 
 // The broker takes no batch of this size. In halves, at least those records get through that are not too large alone.
-void Producer::split(Lane& lane, size_t index) {
-  const Batch whole = std::move(lane.outbox[index]);
+void Producer::split(PartitionQueue& queue, size_t index) {
+  const Batch whole = std::move(queue.batches[index]);
   const auto batch = BatchView::first_of(whole.bytes.view());
   OTTLA_ASSERT(batch.ok());
   RecordIterator records(*batch, scratch_);
   const size_t count = whole.tokens.size();
-  lane.waiting_size_max = whole.bytes.size() / 2;
+  queue.waiting_size_max = whole.bytes.size() / 2;
   Batch halves[2];
   for (size_t half = 0, at = 0; half < 2; ++half) {
     Batch& made = halves[half];
@@ -276,20 +280,20 @@ void Producer::split(Lane& lane, size_t index) {
   }
   halves[0].counted_size = whole.counted_size / 2;
   halves[1].counted_size = whole.counted_size - halves[0].counted_size;
-  const auto place = lane.outbox.begin() + static_cast<std::ptrdiff_t>(index);
+  const auto place = queue.batches.begin() + static_cast<std::ptrdiff_t>(index);
   *place = std::move(halves[0]);
-  lane.outbox.insert(place + 1, std::move(halves[1]));
+  queue.batches.insert(place + 1, std::move(halves[1]));
 }
 
-void Producer::finish(Lane& lane, size_t index, ErrorCode error, Offset offset) {
-  const auto at = lane.outbox.begin() + static_cast<std::ptrdiff_t>(index);
-  if (at->sent) --lane.sent_count;
+void Producer::complete_batch(PartitionQueue& queue, size_t index, ErrorCode error, Offset offset) {
+  const auto at = queue.batches.begin() + static_cast<std::ptrdiff_t>(index);
+  if (at->sent) --queue.in_flight_count;
   for (size_t i = 0; i < at->tokens.size(); ++i) {
     const bool known = error == ErrorCode::none && offset.value() >= 0;
     deliveries_.push_back(
-        {at->tokens[i], error, lane.partition.partition, known ? offset + static_cast<int64_t>(i) : Offset(-1)});
+        {at->tokens[i], error, queue.partition.partition, known ? offset + static_cast<int64_t>(i) : Offset(-1)});
   }
-  outbox_size_ -= at->counted_size;
+  buffered_size_ -= at->counted_size;
   if (spare_.size() < kSpareMax) {
     Batch& spare = spare_.emplace_back();
     spare.bytes = std::move(at->bytes);
@@ -297,20 +301,20 @@ void Producer::finish(Lane& lane, size_t index, ErrorCode error, Offset offset) 
     spare.bytes.clear();
     spare.tokens.clear();
   }
-  lane.outbox.erase(at);
+  queue.batches.erase(at);
 }
 
 // Called after a batch was given up, which leaves a gap in the sequences. The batches behind it get new sequences, of a
 // new producer id that the broker has never seen. Batches that may be stored already are given up, because they could
 // be stored twice.
-void Producer::start_over(Lane& lane) {
-  lane.starting_over = false;
-  if (identity_.id == lane.identity.id) identity_ = ProducerIdentity();
-  lane.identity = ProducerIdentity();
-  for (size_t index = 0; index < lane.outbox.size();) {
-    lane.outbox[index].sequence = kNoSequence;
-    if (lane.outbox[index].uncertain) {
-      finish(lane, index, ErrorCode::transport, Offset(-1));
+void Producer::reset_sequences(PartitionQueue& queue) {
+  queue.needs_sequence_reset = false;
+  if (identity_.id == queue.identity.id) identity_ = ProducerIdentity();
+  queue.identity = ProducerIdentity();
+  for (size_t index = 0; index < queue.batches.size();) {
+    queue.batches[index].sequence = kNoSequence;
+    if (queue.batches[index].maybe_written) {
+      complete_batch(queue, index, ErrorCode::transport, Offset(-1));
     } else {
       ++index;
     }
@@ -318,13 +322,13 @@ void Producer::start_over(Lane& lane) {
 }
 
 // Gives up the batches whose time is over, and those for a topic that the brokers refuse to describe.
-void Producer::expire(Lane& lane) {
-  while (!lane.outbox.empty() && !lane.outbox.front().sent) {
-    const bool is_late = lane.outbox.front().created + options_.delivery_timeout <= network_.now();
-    const ErrorCode error = is_late ? ErrorCode::timed_out : metadata_.refusal(lane.partition.topic);
+void Producer::expire(PartitionQueue& queue) {
+  while (!queue.batches.empty() && !queue.batches.front().sent) {
+    const bool is_expired = queue.batches.front().created + options_.delivery_timeout <= network_.now();
+    const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.refusal(queue.partition.topic);
     if (error == ErrorCode::none) return;
-    if (lane.outbox.front().sequence != kNoSequence) lane.draining = lane.starting_over = true;
-    finish(lane, 0, error, Offset(-1));
+    if (queue.batches.front().sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
+    complete_batch(queue, 0, error, Offset(-1));
     if (transactions_ != nullptr) fail_transaction(error);
   }
 }

@@ -54,7 +54,7 @@ struct ProducerOptions {
   size_t batches_in_flight_max = 5;  // for each lane; brokers remember no more
   size_t buffer_size_max = size_t{32} * 1024 * 1024;
   size_t request_size_max = size_t{1024} * 1024;
-  Duration pause = Duration::from_ms(50);           // after a failure
+  Duration retry_backoff = Duration::from_ms(50);   // after a failure
   Duration request_timeout = Duration::from_s(10);  // how long the broker may wait for replicas
   Duration delivery_timeout = Duration::from_s(120);
   bool retries = true;
@@ -81,8 +81,8 @@ class Producer {
   // Records that go into one batch, all or none. Their tokens count up.
   struct Run {
     std::span<const RecordToAppend> records;
-    size_t size_max = 0;      // the sum of their BatchBuilder::record_size_max()
-    bool is_of_many = false;  // the caller has more at hand, so the batch may grow as one that waits does
+    size_t size_max = 0;    // the sum of their BatchBuilder::record_size_max()
+    bool has_more = false;  // the caller has more at hand, so the batch may grow as one that waits does
   };
   ErrorCode append(const TopicPartition& partition, const Run& run, uint64_t first_token);
   // Sends all records without waiting for `linger`.
@@ -109,48 +109,48 @@ class Producer {
   [[nodiscard]] bool wants_tick() const { return wants_tick_; }
   // Whether a broker's answer will still come here.
   [[nodiscard]] bool awaits_response() const {
-    return awaited_ > 0 || (transactions_ != nullptr && transactions_->awaits_response());
+    return pending_responses_ > 0 || (transactions_ != nullptr && transactions_->awaits_response());
   }
 
   // Replaces the vector's content by the new deliveries, in the order in which they became known.
   void take_deliveries(std::vector<Delivery>& deliveries);
-  [[nodiscard]] bool idle() const { return outbox_size_ == 0; }
+  [[nodiscard]] bool idle() const { return buffered_size_ == 0; }
   // Without it, append() returns queue_full.
-  [[nodiscard]] bool has_room() const { return outbox_size_ < options_.buffer_size_max; }
+  [[nodiscard]] bool has_room() const { return buffered_size_ < options_.buffer_size_max; }
   // The number of errors in answers to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
   struct Batch;
-  struct Lane;
+  struct PartitionQueue;
   struct Ending {
     bool commit;
     TransactionOffsets offsets;
     Instant deadline;
     TransactionManager::Done done;
-    bool is_under_way = false;
+    bool is_in_flight = false;
   };
   // A batch in a request. The topic's id is kept because the name may mean another topic when the answer comes.
   struct SentBatch {
-    Lane* lane;
+    PartitionQueue* queue;
     uint64_t number;
     TopicId topic_id;
   };
   using Sent = std::vector<SentBatch>;
 
-  void close(Lane& lane);
+  void close(PartitionQueue& queue);
   // Whether the lane's batches wait for others that are in flight.
-  [[nodiscard]] bool is_behind(const Lane& lane) const;
-  [[nodiscard]] Batch* next_to_send(Lane& lane);
-  bool send_some(BrokerId broker);
-  void ask_identity();
-  void stamp(Lane& lane, Batch& batch) const;
-  void answered(const ClientResponse& answer, const Sent& sent);
-  void answered(Lane& lane, uint64_t number, ErrorCode error, Offset offset);
-  void finish(Lane& lane, size_t index, ErrorCode error, Offset offset);
-  void start_over(Lane& lane);
-  void split(Lane& lane, size_t index);
-  void expire(Lane& lane);
+  [[nodiscard]] bool is_backlogged(const PartitionQueue& queue) const;
+  [[nodiscard]] Batch* next_to_send(PartitionQueue& queue);
+  bool send_produce_request(BrokerId broker);
+  void request_producer_id();
+  void set_producer_state(PartitionQueue& queue, Batch& batch) const;
+  void on_response(const ClientResponse& raw_response, const Sent& sent);
+  void on_response(PartitionQueue& queue, uint64_t number, ErrorCode error, Offset offset);
+  void complete_batch(PartitionQueue& queue, size_t index, ErrorCode error, Offset offset);
+  void reset_sequences(PartitionQueue& queue);
+  void split(PartitionQueue& queue, size_t index);
+  void expire(PartitionQueue& queue);
   [[nodiscard]] const ProducerIdentity& identity() const {
     return transactions_ == nullptr ? identity_ : transactions_->identity();
   }
@@ -161,16 +161,16 @@ class Producer {
   ClientMetadata& metadata_;
   ProducerOptions options_;
   ProducerIdentity identity_;
-  bool asking_identity_ = false;
-  Instant identity_not_before_;
-  std::map<TopicPartition, Lane> lanes_;  // no lane ever goes
-  Lane* recent_ = nullptr;                // the lane of the last record
-  std::vector<Batch> spare_;              // their memory is used again
+  bool producer_id_in_flight_ = false;
+  Instant producer_id_not_before_;
+  std::map<TopicPartition, PartitionQueue> queues_;  // no lane ever goes
+  PartitionQueue* recent_ = nullptr;                 // the lane of the last record
+  std::vector<Batch> spare_;                         // their memory is used again
   std::vector<Delivery> deliveries_;
-  size_t outbox_size_ = 0;
+  size_t buffered_size_ = 0;
   uint64_t next_number_ = 1;
   uint64_t failures_ = 0;
-  size_t awaited_ = 0;  // requests without an answer
+  size_t pending_responses_ = 0;  // requests without an answer
   std::unique_ptr<TransactionManager> transactions_;
   bool in_transaction_ = false;
   std::optional<Ending> ending_;

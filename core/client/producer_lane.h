@@ -14,28 +14,28 @@ struct Producer::Batch {
   size_t counted_size = 0;  // its share of the outbox's size
   Instant created;
   Sequence sequence = kNoSequence;
-  bool sent = false;       // it is in flight
-  bool uncertain = false;  // it was sent before, and may be stored
+  bool sent = false;           // it is in flight
+  bool maybe_written = false;  // it was sent before, and may be stored
 };
 
-struct Producer::Lane {
+struct Producer::PartitionQueue {
   TopicPartition partition;
   BatchBuilder builder;
   Batch open;  // gathers records; it is in use if it has tokens
-  std::deque<Batch> outbox;
+  std::deque<Batch> batches;
   // What a waiting batch may grow to. The broker's limit is not known until it refuses one.
   size_t waiting_size_max = std::numeric_limits<size_t>::max();
-  size_t sent_count = 0;  // batches in flight: the first ones of the outbox
+  size_t in_flight_count = 0;  // batches in flight: the first ones of the outbox
   // Who has the batches in flight. A new leader gets none before the old one has answered: a broker remembers only so
   // many batches of a producer, and would not know the ones that come again.
   BrokerId sent_to = kNoBroker;
   ProducerIdentity identity;  // the producer id of the lane's sequences
   Sequence next_sequence{0};
-  bool identity_is_known = false;  // the broker has stored a batch of it
+  bool first_batch_acked = false;  // the broker has stored a batch of it
   // After a failure: to keep the order, nothing is sent before everything in flight was answered.
-  bool draining = false;
+  bool muted = false;
   // The sequences have a gap. The lane gets a new producer id once nothing is in flight.
-  bool starting_over = false;
+  bool needs_sequence_reset = false;
   bool flushing = false;
   Instant not_before;
 };

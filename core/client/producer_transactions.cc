@@ -13,7 +13,8 @@ ErrorCode Producer::begin_transaction() {
   return ErrorCode::none;
 }
 
-void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done) {
+void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant deadline,
+                               TransactionManager::Done done) {
   if (!in_transaction_ || ending_) return done(ErrorCode::invalid_state);
   if (commit) {
     flush();
@@ -47,14 +48,15 @@ void Producer::end_if_possible() {
     if (is_over) {
       in_transaction_ = false;
       // Where the epoch has changed, sequences begin at 0 again. Otherwise they go on.
-      for (auto& [partition, lane] : lanes_) lane.starting_over |= lane.identity != transactions_->identity();
+      for (auto& [partition, queue] : queues_)
+        queue.needs_sequence_reset |= queue.identity != transactions_->identity();
     }
     done(error);
   };
   if (ending_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
   if (!idle() || transactions_->is_adding()) return;
-  if (!ending_->commit && transactions_->aborts_wait() && awaited_ > 0) return;
-  if (std::exchange(ending_->is_under_way, true)) return;
+  if (!ending_->commit && transactions_->aborts_wait() && pending_responses_ > 0) return;
+  if (std::exchange(ending_->is_in_flight, true)) return;
   transactions_->end(ending_->commit, ending_->offsets, ending_->deadline, ended);
 }
 

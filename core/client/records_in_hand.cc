@@ -5,34 +5,34 @@
 namespace ottla {
 
 void UnackedRecords::add(std::span<const int64_t> offsets, Offset next) {
-  left_.insert(left_.end(), offsets.begin(), offsets.end());
+  delivered_.insert(delivered_.end(), offsets.begin(), offsets.end());
   next_ = std::max(next_, next);
 }
 
-void UnackedRecords::finish(Offset one) {
-  if (!std::ranges::binary_search(left_, one.value())) return;
-  finished_.insert(one.value());
-  settle();
+void UnackedRecords::ack(Offset one) {
+  if (!std::ranges::binary_search(delivered_, one.value())) return;
+  acked_.insert(one.value());
+  drop_acked_prefix();
 }
 
-void UnackedRecords::finish_below(Offset end) {
-  while (!left_.empty() && left_.front() < end.value()) {
-    finished_.erase(left_.front());
-    left_.pop_front();
+void UnackedRecords::ack_below(Offset end) {
+  while (!delivered_.empty() && delivered_.front() < end.value()) {
+    acked_.erase(delivered_.front());
+    delivered_.pop_front();
   }
-  settle();
+  drop_acked_prefix();
 }
 
-void UnackedRecords::go_to(Offset next) {
-  while (!left_.empty() && left_.back() >= next.value()) {
-    finished_.erase(left_.back());
-    left_.pop_back();
+void UnackedRecords::seek(Offset next) {
+  while (!delivered_.empty() && delivered_.back() >= next.value()) {
+    acked_.erase(delivered_.back());
+    delivered_.pop_back();
   }
   next_ = next;
 }
 
-void UnackedRecords::settle() {
-  while (!left_.empty() && finished_.erase(left_.front()) > 0) left_.pop_front();
+void UnackedRecords::drop_acked_prefix() {
+  while (!delivered_.empty() && acked_.erase(delivered_.front()) > 0) delivered_.pop_front();
 }
 
 }  // namespace ottla

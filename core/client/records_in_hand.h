@@ -18,22 +18,22 @@ class UnackedRecords {
   // The caller gets records at these offsets. No other ones lie below `next`.
   void add(std::span<const int64_t> offsets, Offset next);
   // Offsets that are not in hand are ignored: another member may have the partition by now.
-  void finish(Offset one);
-  void finish_below(Offset end);
+  void ack(Offset one);
+  void ack_below(Offset end);
   // The caller goes on at another place. It still works on what it has got from before that.
-  void go_to(Offset next);
+  void seek(Offset next);
 
-  [[nodiscard]] bool empty() const { return left_.empty(); }
+  [[nodiscard]] bool empty() const { return delivered_.empty(); }
   // Where the records begin that the caller has not got yet.
   [[nodiscard]] Offset next() const { return next_; }
   // Everything below it is done.
-  [[nodiscard]] Offset done() const { return left_.empty() ? next_ : Offset(left_.front()); }
+  [[nodiscard]] Offset committable() const { return delivered_.empty() ? next_ : Offset(delivered_.front()); }
 
  private:
-  void settle();
+  void drop_acked_prefix();
 
-  std::deque<int64_t> left_;    // from the first one on that is not done
-  std::set<int64_t> finished_;  // of these
+  std::deque<int64_t> delivered_;  // from the first one on that is not done
+  std::set<int64_t> acked_;        // of these
   Offset next_;
 };
 

@@ -26,67 +26,67 @@ constexpr wire::Version kAddPartitions = 3;  // only brokers use later ones
 
 TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options)
     : network_(network), admin_(admin), options_(std::move(options)) {
-  find_identity(Instant::never(), [this](ErrorCode error) { refusal_ = error; });
+  init_producer_id(Instant::never(), [this](ErrorCode error) { refusal_ = error; });
 }
 
-wire::Version TransactionManager::produce_version() const { return kProduce[each_has_epoch_ ? 1 : 0]; }
+wire::Version TransactionManager::produce_version() const { return kProduce[is_v2_ ? 1 : 0]; }
 
 template <class Request, class Response>
-void TransactionManager::ask(ClientTarget to, wire::Version highest, Instant deadline,
-                             std::function<void(Request&, wire::Arena&)> fill,
-                             std::function<ErrorCode(const Response&)> read, Done done) {
-  ++awaited_;
+void TransactionManager::send(ClientTarget to, wire::Version highest, Instant deadline,
+                              std::function<void(Request&, wire::Arena&)> fill,
+                              std::function<ErrorCode(const Response&)> read, Done done) {
+  ++pending_responses_;
   admin_.call<Request, Response>(
       kRequestTimeout, [fill](Request& request, wire::Arena& arena, wire::Version) { fill(request, arena); },
       [=, this](ErrorCode error, const Response& response) {
-        --awaited_;
+        --pending_responses_;
         if (error == ErrorCode::none) error = read(response);
         // The member learns its new epoch with its next heartbeat.
         if (!is_retriable(error) && error != ErrorCode::stale_member_epoch) return done(error);
         admin_.refresh_metadata();
-        if (network_.now() + options_.pause >= deadline) return done(ErrorCode::timed_out);
-        ++awaited_;
-        later_.push_back({network_.now() + options_.pause, [=, this] {
-                            --awaited_;
-                            ask<Request, Response>(to, highest, deadline, fill, read, done);
-                          }});
+        if (network_.now() + options_.retry_backoff >= deadline) return done(ErrorCode::timed_out);
+        ++pending_responses_;
+        retries_.push_back({network_.now() + options_.retry_backoff, [=, this] {
+                              --pending_responses_;
+                              send<Request, Response>(to, highest, deadline, fill, read, done);
+                            }});
       },
       highest, to);
 }
 
 void TransactionManager::tick() {
-  std::vector<Later> due;
-  const auto is_due = [&](const Later& one) { return one.at <= network_.now(); };
-  std::ranges::copy_if(later_, std::back_inserter(due), is_due);
-  std::erase_if(later_, is_due);
-  for (const Later& one : due) one.run();
-  if (!wanted_.empty() && !is_adding_ && identity_.id != kNoProducer) add_partitions();
+  std::vector<Retry> due;
+  const auto is_due = [&](const Retry& one) { return one.at <= network_.now(); };
+  std::ranges::copy_if(retries_, std::back_inserter(due), is_due);
+  std::erase_if(retries_, is_due);
+  for (const Retry& one : due) one.run();
+  if (!pending_partitions_.empty() && !is_adding_ && identity_.id != kNoProducer) add_partitions();
 }
 
 Instant TransactionManager::next_deadline() const {
   Instant next = Instant::never();
-  for (const Later& one : later_) next = std::min(next, one.at);
+  for (const Retry& one : retries_) next = std::min(next, one.at);
   return next;
 }
 
 // A producer that has an identity keeps its id and gets a higher epoch, unless a newer producer has taken over.
-void TransactionManager::find_identity(Instant deadline, Done done) {
-  using Asked = wire::InitProducerIdRequest;
-  using Told = wire::InitProducerIdResponse;
+void TransactionManager::init_producer_id(Instant deadline, Done done) {
+  using Request = wire::InitProducerIdRequest;
+  using Response = wire::InitProducerIdResponse;
   const ProducerIdentity before = std::exchange(identity_, ProducerIdentity());
-  ask<Asked, Told>(
+  send<Request, Response>(
       coordinator(), 5, deadline,
-      [this, before](Asked& request, wire::Arena&) {
+      [this, before](Request& request, wire::Arena&) {
         request.transactional_id = std::string_view(options_.id);
         request.transaction_timeout_ms = static_cast<int32_t>(options_.timeout.ms());
         request.producer_id = before.id.value();
         request.producer_epoch = before.epoch.value();
       },
-      [this](const Told& told) {
-        const ErrorCode error = error_from_wire(told.error_code);
+      [this](const Response& response) {
+        const ErrorCode error = error_from_wire(response.error_code);
         if (error == ErrorCode::none) {
-          identity_ = {ProducerId(told.producer_id), ProducerEpoch(told.producer_epoch)};
-          each_has_epoch_ = network_.finalized("transaction.version") >= 2;
+          identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
+          is_v2_ = network_.finalized("transaction.version") >= 2;
         }
         return error;
       },
@@ -99,29 +99,29 @@ void TransactionManager::fail(ErrorCode error) {
   if (failure_ == ErrorCode::none) failure_ = error;
 }
 
-bool TransactionManager::has(const TopicPartition& partition) {
+bool TransactionManager::ensure_partition_added(const TopicPartition& partition) {
   if (failure_ != ErrorCode::none) return false;
-  if (each_has_epoch_) {
-    is_known_ = true;
+  if (is_v2_) {
+    is_started_ = true;
     return true;
   }
   if (partitions_.contains(partition)) return true;
-  wanted_.insert(partition);
+  pending_partitions_.insert(partition);
   return false;
 }
 
 void TransactionManager::add_partitions() {
-  using Asked = wire::AddPartitionsToTxnRequest;
-  using Told = wire::AddPartitionsToTxnResponse;
-  is_adding_ = is_known_ = true;
-  const std::set<TopicPartition> added = std::exchange(wanted_, {});
-  ask<Asked, Told>(
+  using Request = wire::AddPartitionsToTxnRequest;
+  using Response = wire::AddPartitionsToTxnResponse;
+  is_adding_ = is_started_ = true;
+  const std::set<TopicPartition> added = std::exchange(pending_partitions_, {});
+  send<Request, Response>(
       coordinator(), kAddPartitions, network_.now() + options_.timeout,
-      [this, added](Asked& request, wire::Arena& arena) {
+      [this, added](Request& request, wire::Arena& arena) {
         request.v3_and_below_transactional_id = std::string_view(options_.id);
         request.v3_and_below_producer_id = identity_.id.value();
         request.v3_and_below_producer_epoch = identity_.epoch.value();
-        const auto topics = arena.array<Asked::Topic>(added.size());
+        const auto topics = arena.array<Request::Topic>(added.size());
         size_t count = 0;
         for_each_topic(added, [&](const std::string& name, auto first, auto last) {
           topics[count].name = arena.copy(name);
@@ -129,9 +129,9 @@ void TransactionManager::add_partitions() {
         });
         request.v3_and_below_topics = topics.first(count);
       },
-      [](const Told& told) {
+      [](const Response& response) {
         // An error about one partition stands for all: nothing of the request was done then.
-        for (const auto& topic : told.results_by_topic_v3_and_below) {
+        for (const auto& topic : response.results_by_topic_v3_and_below) {
           for (const auto& one : topic.results_by_partition) {
             const ErrorCode error = error_from_wire(one.partition_error_code);
             if (error != ErrorCode::none && error != ErrorCode::operation_not_attempted) return error;
@@ -152,26 +152,26 @@ void TransactionManager::end(bool commit, TransactionOffsets offsets, Instant de
       fail(error);
       return done(error);
     }
-    finish(commit, deadline, done);
+    send_end_txn(commit, deadline, done);
   };
   if (!commit || offsets.offsets.empty()) return finished(ErrorCode::none);
-  is_known_ = true;
-  if (each_has_epoch_) return commit_offsets(std::move(offsets), deadline, finished);
-  add_group(offsets, deadline, finished);
+  is_started_ = true;
+  if (is_v2_) return commit_offsets(std::move(offsets), deadline, finished);
+  add_offsets_to_txn(offsets, deadline, finished);
 }
 
-void TransactionManager::add_group(const TransactionOffsets& offsets, Instant deadline, const Done& done) {
-  using Asked = wire::AddOffsetsToTxnRequest;
-  using Told = wire::AddOffsetsToTxnResponse;
-  ask<Asked, Told>(
+void TransactionManager::add_offsets_to_txn(const TransactionOffsets& offsets, Instant deadline, const Done& done) {
+  using Request = wire::AddOffsetsToTxnRequest;
+  using Response = wire::AddOffsetsToTxnResponse;
+  send<Request, Response>(
       coordinator(), wire::kVersionLast, deadline,
-      [this, group = offsets.group](Asked& request, wire::Arena& arena) {
+      [this, group = offsets.group](Request& request, wire::Arena& arena) {
         request.transactional_id = std::string_view(options_.id);
         request.producer_id = identity_.id.value();
         request.producer_epoch = identity_.epoch.value();
         request.group_id = arena.copy(group);
       },
-      [](const Told& told) { return error_from_wire(told.error_code); },
+      [](const Response& response) { return error_from_wire(response.error_code); },
       [this, offsets, deadline, done](ErrorCode error) {
         if (error != ErrorCode::none) return done(error);
         commit_offsets(offsets, deadline, done);
@@ -179,26 +179,26 @@ void TransactionManager::add_group(const TransactionOffsets& offsets, Instant de
 }
 
 void TransactionManager::commit_offsets(TransactionOffsets offsets, Instant deadline, Done done) {
-  using Asked = wire::TxnOffsetCommitRequest;
-  using Told = wire::TxnOffsetCommitResponse;
+  using Request = wire::TxnOffsetCommitRequest;
+  using Response = wire::TxnOffsetCommitResponse;
   const CoordinatorKey group = CoordinatorKey::of_group(offsets.group);
-  ask<Asked, Told>(
-      group, kCommitOffsets[each_has_epoch_ ? 1 : 0], deadline,
-      [this, offsets = std::move(offsets)](Asked& request, wire::Arena& arena) {
+  send<Request, Response>(
+      group, kCommitOffsets[is_v2_ ? 1 : 0], deadline,
+      [this, offsets = std::move(offsets)](Request& request, wire::Arena& arena) {
         request.transactional_id = std::string_view(options_.id);
         request.producer_id = identity_.id.value();
         request.producer_epoch = identity_.epoch.value();
         request.group_id = arena.copy(offsets.group);
-        if (offsets.who) {
-          const ConsumerGroupMetadata who = offsets.who();
-          request.member_id = arena.copy(who.member);
-          request.generation_id_or_member_epoch = who.epoch;
-          if (who.instance) request.group_instance_id = arena.copy(*who.instance);
+        if (offsets.group_metadata) {
+          const ConsumerGroupMetadata member = offsets.group_metadata();
+          request.member_id = arena.copy(member.member);
+          request.generation_id_or_member_epoch = member.epoch;
+          if (member.instance) request.group_instance_id = arena.copy(*member.instance);
         }
-        request.topics = topics_to_commit<Asked::Topic, Asked::Partition>(offsets.offsets, arena);
+        request.topics = topics_to_commit<Request::Topic, Request::Partition>(offsets.offsets, arena);
       },
-      [](const Told& told) {
-        for (const auto& topic : told.topics) {
+      [](const Response& response) {
+        for (const auto& topic : response.topics) {
           for (const auto& one : topic.partitions) {
             if (one.error_code != 0) return error_from_wire(one.error_code);
           }
@@ -208,9 +208,9 @@ void TransactionManager::commit_offsets(TransactionOffsets offsets, Instant dead
       std::move(done));
 }
 
-void TransactionManager::finish(bool commit, Instant deadline, Done done) {
-  using Asked = wire::EndTxnRequest;
-  using Told = wire::EndTxnResponse;
+void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) {
+  using Request = wire::EndTxnRequest;
+  using Response = wire::EndTxnResponse;
   const auto ended = [this, commit, deadline, done = std::move(done)](ErrorCode error) {
     if (error != ErrorCode::none) {
       if (is_fatal(error)) refusal_ = error;
@@ -218,29 +218,29 @@ void TransactionManager::finish(bool commit, Instant deadline, Done done) {
       return done(error);
     }
     partitions_.clear();
-    wanted_.clear();
-    is_known_ = false;
+    pending_partitions_.clear();
+    is_started_ = false;
     failure_ = ErrorCode::none;
-    if (commit || each_has_epoch_) return done(error);
+    if (commit || is_v2_) return done(error);
     // A record of the aborted transaction may still be on its way. The new epoch keeps it out of the next one.
-    find_identity(deadline, [this, done](ErrorCode why) {
+    init_producer_id(deadline, [this, done](ErrorCode why) {
       if (why != ErrorCode::none) refusal_ = why;
       done(why);
     });
   };
-  if (!is_known_) return ended(ErrorCode::none);
-  ask<Asked, Told>(
-      coordinator(), kEnd[each_has_epoch_ ? 1 : 0], deadline,
-      [this, commit](Asked& request, wire::Arena&) {
+  if (!is_started_) return ended(ErrorCode::none);
+  send<Request, Response>(
+      coordinator(), kEnd[is_v2_ ? 1 : 0], deadline,
+      [this, commit](Request& request, wire::Arena&) {
         request.transactional_id = std::string_view(options_.id);
         request.producer_id = identity_.id.value();
         request.producer_epoch = identity_.epoch.value();
         request.committed = commit;
       },
-      [this](const Told& told) {
-        const ErrorCode error = error_from_wire(told.error_code);
-        if (error == ErrorCode::none && each_has_epoch_) {
-          identity_ = {ProducerId(told.producer_id), ProducerEpoch(told.producer_epoch)};
+      [this](const Response& response) {
+        const ErrorCode error = error_from_wire(response.error_code);
+        if (error == ErrorCode::none && is_v2_) {
+          identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
         }
         return error;
       },

@@ -32,7 +32,8 @@ struct ConsumerGroupMetadata {
 // Where a group has read up to.
 struct TransactionOffsets {
   std::string group;
-  std::function<ConsumerGroupMetadata()> who{};  // the member that says so, as it is at the time of the request
+  std::function<ConsumerGroupMetadata()>
+      group_metadata{};  // the member that says so, as it is at the time of the request
   std::map<TopicPartition, Offset> offsets{};
 };
 
@@ -40,8 +41,8 @@ class TransactionManager {
  public:
   struct Options {
     std::string id;
-    Duration timeout = Duration::from_s(60);  // after which the coordinator aborts an open transaction
-    Duration pause = Duration::from_ms(20);   // before a request is repeated
+    Duration timeout = Duration::from_s(60);         // after which the coordinator aborts an open transaction
+    Duration retry_backoff = Duration::from_ms(20);  // before a request is repeated
   };
   using Done = std::function<void(ErrorCode)>;
 
@@ -60,12 +61,12 @@ class TransactionManager {
   [[nodiscard]] ErrorCode refusal() const { return refusal_; }
 
   // Whether the partition belongs to the open transaction. If it does not, this adds it soon.
-  bool has(const TopicPartition& partition);
+  bool ensure_partition_added(const TopicPartition& partition);
   // Why the open transaction can only be aborted; `none` while it can be committed.
   [[nodiscard]] ErrorCode failure() const { return failure_; }
   void fail(ErrorCode error);
   // Whether an abort must wait until all batches in flight are answered. Otherwise it could overtake one of them.
-  [[nodiscard]] bool aborts_wait() const { return !each_has_epoch_; }
+  [[nodiscard]] bool aborts_wait() const { return !is_v2_; }
   [[nodiscard]] bool is_adding() const { return is_adding_; }
   // Ends the transaction, and commits the offsets with it. Repeats what is refused for now until the deadline. After
   // `timed_out` and `transport` nobody knows how it ended.
@@ -73,39 +74,39 @@ class TransactionManager {
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
-  [[nodiscard]] bool awaits_response() const { return awaited_ > 0; }
+  [[nodiscard]] bool awaits_response() const { return pending_responses_ > 0; }
 
  private:
   template <class Request, class Response>
-  void ask(ClientTarget to, wire::Version highest, Instant deadline, std::function<void(Request&, wire::Arena&)> fill,
-           std::function<ErrorCode(const Response&)> read, Done done);
+  void send(ClientTarget to, wire::Version highest, Instant deadline, std::function<void(Request&, wire::Arena&)> fill,
+            std::function<ErrorCode(const Response&)> read, Done done);
   [[nodiscard]] ClientTarget coordinator() const { return CoordinatorKey::of_transactions(options_.id); }
-  void find_identity(Instant deadline, Done done);
+  void init_producer_id(Instant deadline, Done done);
   void add_partitions();
-  void add_group(const TransactionOffsets& offsets, Instant deadline, const Done& done);
+  void add_offsets_to_txn(const TransactionOffsets& offsets, Instant deadline, const Done& done);
   void commit_offsets(TransactionOffsets offsets, Instant deadline, Done done);
-  void finish(bool commit, Instant deadline, Done done);
+  void send_end_txn(bool commit, Instant deadline, Done done);
 
   ClientNetwork& network_;
   ClientAdmin& admin_;
   const Options options_;
   ProducerIdentity identity_;
-  bool each_has_epoch_ = false;  // transaction.version is 2
+  bool is_v2_ = false;  // transaction.version is 2
   ErrorCode refusal_ = ErrorCode::none;
 
   // The open transaction:
   std::set<TopicPartition> partitions_;
-  std::set<TopicPartition> wanted_;  // that are not added yet
+  std::set<TopicPartition> pending_partitions_;  // that are not added yet
   bool is_adding_ = false;
-  bool is_known_ = false;  // the coordinator may have heard of it
+  bool is_started_ = false;  // the coordinator may have heard of it
   ErrorCode failure_ = ErrorCode::none;
 
-  struct Later {
+  struct Retry {
     Instant at;
     std::function<void()> run;
   };
-  std::vector<Later> later_;
-  size_t awaited_ = 0;  // requests that are not answered, or wait to be repeated
+  std::vector<Retry> retries_;
+  size_t pending_responses_ = 0;  // requests that are not answered, or wait to be repeated
 };
 
 }  // namespace ottla

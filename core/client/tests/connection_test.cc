@@ -16,15 +16,15 @@ class Connection : public testing::Test {
  protected:
   // Takes everything that the connection sends, and returns the broker's answers.
   std::string exchange() {
-    said_ += connection_.take_output().view().text();
-    std::string answers;
-    while (said_.size() >= 4) {
-      const auto size = wire::frame_size(BytesView::of(said_), 1 << 20).value();
-      if (!size || said_.size() < 4 + *size) break;
-      answers += broker_.answer(BytesView::of(said_).slice(4, *size)).view().text();
-      said_.erase(0, 4 + *size);
+    sent_ += connection_.take_output().view().text();
+    std::string responses;
+    while (sent_.size() >= 4) {
+      const auto size = wire::frame_size(BytesView::of(sent_), 1 << 20).value();
+      if (!size || sent_.size() < 4 + *size) break;
+      responses += broker_.handle(BytesView::of(sent_).slice(4, *size)).view().text();
+      sent_.erase(0, 4 + *size);
     }
-    return answers;
+    return responses;
   }
   void receive(std::string_view bytes) { connection_.received(BytesView::of(bytes), at(0)); }
   void open() {
@@ -32,21 +32,21 @@ class Connection : public testing::Test {
     for (int round = 0; round < 3 && !connection_.ready(); ++round) receive(exchange());
     ASSERT_TRUE(connection_.ready());
   }
-  void ask_metadata(int64_t now_ms = 0) {
+  void send_metadata_request(int64_t now_ms = 0) {
     const auto version = connection_.version_for(wire::message_of<wire::MetadataRequest>());
     ASSERT_TRUE(version.has_value());
     ASSERT_TRUE(connection_.send(wire::MetadataRequest(), *version, at(now_ms), Duration::from_ms(100)));
   }
   std::vector<ErrorCode> errors() {
     std::vector<ErrorCode> found;
-    ClientResponse answer;
-    while (connection_.take_response(answer)) found.push_back(answer.error);
+    ClientResponse response_frame;
+    while (connection_.take_response(response_frame)) found.push_back(response_frame.error);
     return found;
   }
 
   FakeBroker broker_{1};
   ClientConnection connection_{{}};
-  std::string said_;
+  std::string sent_;
 };
 
 TEST_F(Connection, asks_for_versions_first_and_keeps_the_answer_to_itself) {
@@ -64,7 +64,7 @@ TEST_F(Connection, falls_back_to_the_version_of_an_older_broker) {
 
 TEST_F(Connection, gives_answers_in_order_however_the_bytes_are_cut) {
   open();
-  for (int i = 0; i < 3; ++i) ask_metadata();
+  for (int i = 0; i < 3; ++i) send_metadata_request();
   for (const char byte : exchange()) receive({&byte, 1});
   EXPECT_EQ(errors(), (std::vector<ErrorCode>(3, ErrorCode::none)));
   EXPECT_EQ(connection_.in_flight_count(), 0U);
@@ -72,7 +72,7 @@ TEST_F(Connection, gives_answers_in_order_however_the_bytes_are_cut) {
 
 TEST_F(Connection, fails_every_request_in_flight_when_it_is_lost) {
   open();
-  for (int i = 0; i < 2; ++i) ask_metadata();
+  for (int i = 0; i < 2; ++i) send_metadata_request();
   connection_.closed();
   EXPECT_EQ(errors(), (std::vector<ErrorCode>(2, ErrorCode::transport)));
   EXPECT_TRUE(connection_.broken());
@@ -80,8 +80,8 @@ TEST_F(Connection, fails_every_request_in_flight_when_it_is_lost) {
 
 TEST_F(Connection, breaks_when_an_answer_is_overdue) {
   open();
-  ask_metadata(0);
-  ask_metadata(50);
+  send_metadata_request(0);
+  send_metadata_request(50);
   EXPECT_EQ(connection_.next_deadline(), at(100));
   connection_.tick(at(99));
   EXPECT_FALSE(connection_.broken());
@@ -98,17 +98,17 @@ TEST_F(Connection, breaks_at_an_answer_without_a_request) {
 
 TEST_F(Connection, breaks_at_an_answer_to_another_request) {
   open();
-  ask_metadata();
-  std::string answer = exchange();
-  answer[7] ^= 1;  // the correlation id
-  receive(answer);
+  send_metadata_request();
+  std::string response_frame = exchange();
+  response_frame[7] ^= 1;  // the correlation id
+  receive(response_frame);
   EXPECT_EQ(errors(), (std::vector<ErrorCode>{ErrorCode::malformed}));
   EXPECT_TRUE(connection_.broken());
 }
 
 TEST_F(Connection, breaks_at_a_frame_that_is_too_large) {
   open();
-  ask_metadata();
+  send_metadata_request();
   receive(std::string_view("\x7f\xff\xff\xff", 4));
   EXPECT_TRUE(connection_.broken());
 }

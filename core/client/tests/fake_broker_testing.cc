@@ -39,22 +39,22 @@ FakeBroker::Topic* FakeBroker::topic_of(const TopicId& id, std::string_view name
   return nullptr;
 }
 
-bool FakeBroker::answer(BytesView frame, Bytes& answer) {
+bool FakeBroker::handle(BytesView frame, Bytes& response_frame) {
   wire::RequestHeader header;
   const BytesView body = wire::decode_request_header(frame, header).value();
   if (!group || std::ranges::count(group->apis(), header.api_key) == 0) {
-    answer = this->answer(frame);
+    response_frame = this->handle(frame);
     return true;
   }
   std::vector<FakeGroup::Topic> topics;
   for (const auto& [name, topic] : topics_)
     topics.push_back({name, topic.id, static_cast<int32_t>(topic.partitions.size())});
-  const auto told = group->answer(header, body, topics);
-  answer = told.value_or(Bytes());
-  return told.has_value();
+  const auto result = group->handle(header, body, topics);
+  response_frame = result.value_or(Bytes());
+  return result.has_value();
 }
 
-Bytes FakeBroker::answer(BytesView frame) {
+Bytes FakeBroker::handle(BytesView frame) {
   ++requests;
   wire::RequestHeader header;
   const BytesView body = wire::decode_request_header(frame, header).value();
@@ -159,19 +159,19 @@ Bytes FakeBroker::produce(const wire::RequestHeader& header, BytesView body) {
   const auto request = read_request<wire::ProduceRequest>(header, body, arena);
   const auto topics = arena.array<wire::ProduceResponse::Topic>(request.topic_data.size());
   for (size_t t = 0; t < topics.size(); ++t) {
-    const auto& asked = request.topic_data[t];
-    topics[t].name = asked.name;
-    topics[t].topic_id = asked.topic_id;
-    Topic* topic = topic_of(asked.topic_id, asked.name);
-    const auto partitions = arena.array<wire::ProduceResponse::Partition>(asked.partition_data.size());
+    const auto& requested = request.topic_data[t];
+    topics[t].name = requested.name;
+    topics[t].topic_id = requested.topic_id;
+    Topic* topic = topic_of(requested.topic_id, requested.name);
+    const auto partitions = arena.array<wire::ProduceResponse::Partition>(requested.partition_data.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
-      partitions[p].index = asked.partition_data[p].index;
-      ErrorCode error = topic == nullptr ? ErrorCode::unknown_topic_id : trouble(false);
+      partitions[p].index = requested.partition_data[p].index;
+      ErrorCode error = topic == nullptr ? ErrorCode::unknown_topic_id : injected_error(false);
       Offset offset(-1);
       if (error == ErrorCode::none) {
-        const auto index = static_cast<size_t>(asked.partition_data[p].index);
-        error = append(topic->partitions.at(index), asked.partition_data[p].records.or_empty().view(), offset);
-        if (error == ErrorCode::none) error = trouble(true);
+        const auto index = static_cast<size_t>(requested.partition_data[p].index);
+        error = append(topic->partitions.at(index), requested.partition_data[p].records.or_empty().view(), offset);
+        if (error == ErrorCode::none) error = injected_error(true);
       }
       partitions[p].error_code = number(error);
       partitions[p].base_offset = error == ErrorCode::none ? offset.value() : -1;
@@ -214,16 +214,16 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
   std::vector<BytesBuffer> bytes(session_.wanted.size());
   for (const auto& [key, offset] : session_.wanted) {
     const auto& [id, index] = key;
-    const auto told = arena.array<wire::FetchResponse::Partition>(1);
-    told[0].partition_index = index;
+    const auto result = arena.array<wire::FetchResponse::Partition>(1);
+    result[0].partition_index = index;
     if (Topic* topic = topic_of(id, "-"); topic == nullptr) {
-      told[0].error_code = number(ErrorCode::unknown_topic_id);
+      result[0].error_code = number(ErrorCode::unknown_topic_id);
     } else {
       const FakePartition& partition = topic->partitions.at(static_cast<size_t>(index));
-      told[0].high_watermark = partition.end.value();
-      told[0].log_start_offset = partition.start.value();
+      result[0].high_watermark = partition.end.value();
+      result[0].log_start_offset = partition.start.value();
       if (offset > partition.end || offset < partition.start)
-        told[0].error_code = number(ErrorCode::offset_out_of_range);
+        result[0].error_code = number(ErrorCode::offset_out_of_range);
       size_t given = 0;
       for (const Bytes& batch : partition.batches) {
         if (BatchView::only(batch).value().last_offset() < offset || given == 3) continue;
@@ -231,11 +231,11 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
         bytes[count].append(given == 2 ? batch.view().first(batch.size() / 2) : batch.view());
         ++given;
       }
-      told[0].records = wire::Records(bytes[count].view());
-      if (given == 0 && told[0].error_code == 0 && session_.epoch > 0) continue;
+      result[0].records = wire::Records(bytes[count].view());
+      if (given == 0 && result[0].error_code == 0 && session_.epoch > 0) continue;
     }
     topics[count].topic_id = id;
-    topics[count].partitions = told;
+    topics[count].partitions = result;
     ++count;
   }
   response.responses = topics.first(count);
@@ -245,21 +245,21 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
 Bytes FakeBroker::list_offsets(const wire::RequestHeader& header, BytesView body) {
   wire::Arena arena;
   const auto request = read_request<wire::ListOffsetsRequest>(header, body, arena);
-  const auto& asked = request.topics[0].partitions[0];
+  const auto& requested = request.topics[0].partitions[0];
   const FakePartition& partition =
-      topic_of({}, request.topics[0].name)->partitions.at(static_cast<size_t>(asked.partition_index));
-  wire::ListOffsetsResponse::Partition told;
-  told.partition_index = asked.partition_index;
-  told.offset = asked.timestamp == -2 ? partition.start.value() : partition.end.value();
-  if (asked.timestamp >= 0) {
+      topic_of({}, request.topics[0].name)->partitions.at(static_cast<size_t>(requested.partition_index));
+  wire::ListOffsetsResponse::Partition result;
+  result.partition_index = requested.partition_index;
+  result.offset = requested.timestamp == -2 ? partition.start.value() : partition.end.value();
+  if (requested.timestamp >= 0) {
     const auto at = std::ranges::find_if(partition.batches, [&](const Bytes& batch) {
-      return BatchView::only(batch)->max_timestamp().ms() >= asked.timestamp;
+      return BatchView::only(batch)->max_timestamp().ms() >= requested.timestamp;
     });
-    told.offset = at == partition.batches.end() ? -1 : BatchView::only(*at)->base_offset().value();
+    result.offset = at == partition.batches.end() ? -1 : BatchView::only(*at)->base_offset().value();
   }
   wire::ListOffsetsResponse::Topic topic;
   topic.name = request.topics[0].name;
-  topic.partitions = std::span(&told, 1);
+  topic.partitions = std::span(&result, 1);
   wire::ListOffsetsResponse response;
   response.topics = std::span(&topic, 1);
   return frame_of(response, header);
@@ -268,17 +268,17 @@ Bytes FakeBroker::list_offsets(const wire::RequestHeader& header, BytesView body
 Bytes FakeBroker::create_topics(const wire::RequestHeader& header, BytesView body) {
   wire::Arena arena;
   const auto request = read_request<wire::CreateTopicsRequest>(header, body, arena);
-  wire::CreateTopicsResponse::Topic told;
-  told.name = request.topics[0].name;
-  if (topic_of({}, told.name) != nullptr) {
-    told.error_code = number(ErrorCode::topic_already_exists);
+  wire::CreateTopicsResponse::Topic result;
+  result.name = request.topics[0].name;
+  if (topic_of({}, result.name) != nullptr) {
+    result.error_code = number(ErrorCode::topic_already_exists);
   } else {
-    create_topic(std::string(told.name.view()), static_cast<size_t>(request.topics[0].num_partitions));
-    told.topic_id = topic_of({}, told.name)->id;
-    told.num_partitions = request.topics[0].num_partitions;
+    create_topic(std::string(result.name.view()), static_cast<size_t>(request.topics[0].num_partitions));
+    result.topic_id = topic_of({}, result.name)->id;
+    result.num_partitions = request.topics[0].num_partitions;
   }
   wire::CreateTopicsResponse response;
-  response.topics = std::span(&told, 1);
+  response.topics = std::span(&result, 1);
   return frame_of(response, header);
 }
 
@@ -288,23 +288,23 @@ Bytes FakeBroker::init_producer_id(const wire::RequestHeader& header) {
   return frame_of(response, header);
 }
 
-FakeWorld::FakeWorld(uint64_t seed, Client::Options options)
+FakeCluster::FakeCluster(uint64_t seed, Client::Options options)
     : prng_(seed), broker_(prng_.next()), client_(std::move(options)) {}
 
 // Moves some bytes in both directions, or loses the connection.
-void FakeWorld::move(ClientConnectionId id) {
+void FakeCluster::move(ClientConnectionId id) {
   if (prng_.chance(loss_per_mille, 1000)) {
     ++losses;
     pipes_.erase(id);
     return client_.network().disconnected(id);
   }
   Pipe& pipe = pipes_.at(id);
-  while (pipe.host != silent_host && pipe.to_broker.size() >= 4 && prng_.chance(1, 2)) {
+  while (pipe.host != unresponsive_host && pipe.to_broker.size() >= 4 && prng_.chance(1, 2)) {
     const auto size = static_cast<size_t>(load_be<int32_t>(BytesView::of(pipe.to_broker).data()));
     if (pipe.to_broker.size() < 4 + size) break;
-    Bytes answer;
-    if (!broker_.answer(BytesView::of(pipe.to_broker).slice(4, size), answer)) break;
-    pipe.to_client += answer.view().text();
+    Bytes response_frame;
+    if (!broker_.handle(BytesView::of(pipe.to_broker).slice(4, size), response_frame)) break;
+    pipe.to_client += response_frame.view().text();
     pipe.to_broker.erase(0, 4 + size);
   }
   if (pipe.to_client.empty()) return;
@@ -313,7 +313,7 @@ void FakeWorld::move(ClientConnectionId id) {
   client_.network().received(id, BytesView::of(part));
 }
 
-void FakeWorld::step() {
+void FakeCluster::step() {
   now_ = now_ + Duration::from_ms(1);
   client_.tick(now_);
   std::vector<ClientConnectionId> ids;
@@ -333,16 +333,16 @@ void FakeWorld::step() {
   for (const auto& id : effects.close) pipes_.erase(id);
 }
 
-void FakeWorld::run(Duration duration) {
+void FakeCluster::run(Duration duration) {
   for (const Instant end = now_ + duration; now_ < end;) step();
 }
 
-void FakeWorld::sleep(Duration duration) {
+void FakeCluster::sleep(Duration duration) {
   now_ = now_ + duration;
   client_.tick(now_);
 }
 
-bool FakeWorld::run_until(const std::function<bool()>& done) {
+bool FakeCluster::run_until(const std::function<bool()>& done) {
   for (const Instant end = now_ + Duration::from_s(60); now_ < end && !done();) step();
   return done();
 }

@@ -37,9 +37,9 @@ class FakeBroker {
   std::vector<std::string> values(const std::string& topic, size_t index);
 
   // The response as a frame with its size in front; empty if there is none.
-  Bytes answer(BytesView frame);
+  Bytes handle(BytesView frame);
   // The same with the coordinator of a group. False: it lets the request wait, and the rest of the connection with it.
-  bool answer(BytesView frame, Bytes& answer);
+  bool handle(BytesView frame, Bytes& response_frame);
 
   std::optional<FakeGroup> group;  // without one, the broker knows no requests about groups
   wire::Version api_versions_last = 5;
@@ -48,7 +48,7 @@ class FakeBroker {
   int32_t leader = 7;
   std::vector<std::string> hosts = {"broker"};
   // The error for a partition of a Produce request. It is called before the append, and again after it.
-  std::function<ErrorCode(bool appended)> trouble = [](bool) { return ErrorCode::none; };
+  std::function<ErrorCode(bool appended)> injected_error = [](bool) { return ErrorCode::none; };
   size_t batch_size_max = SIZE_MAX;
   uint64_t fetches_full = 0;
   uint64_t fetches_incremental = 0;
@@ -83,9 +83,9 @@ class FakeBroker {
 };
 
 // A client and the broker, with a network between them.
-class FakeWorld {
+class FakeCluster {
  public:
-  explicit FakeWorld(uint64_t seed, Client::Options options = default_options());
+  explicit FakeCluster(uint64_t seed, Client::Options options = default_options());
   static Client::Options default_options() {
     return {.network = {.bootstrap = {{"broker", 9092}}, .connection = {.request_timeout = Duration::from_s(5)}}};
   }
@@ -99,9 +99,9 @@ class FakeWorld {
   FakeBroker& broker() { return broker_; }
   [[nodiscard]] Instant now() const { return now_; }
 
-  uint32_t loss_per_mille = 0;  // how often a step loses a connection
-  bool accepts = true;          // the broker takes new connections
-  std::string silent_host;      // that takes connections and answers nothing
+  uint32_t loss_per_mille = 0;    // how often a step loses a connection
+  bool accepts = true;            // the broker takes new connections
+  std::string unresponsive_host;  // that takes connections and answers nothing
   uint64_t connects = 0;
   uint64_t losses = 0;
 

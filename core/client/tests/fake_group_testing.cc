@@ -20,16 +20,16 @@ std::vector<int16_t> FakeGroup::apis() const {
   return apis;
 }
 
-std::optional<Bytes> FakeGroup::answer(const wire::RequestHeader& header, BytesView body,
+std::optional<Bytes> FakeGroup::handle(const wire::RequestHeader& header, BytesView body,
                                        const std::vector<Topic>& topics) {
   switch (header.api_key) {
     case 8: return commit(header, body);
-    case 9: return look_up(header, body);
+    case 9: return fetch_offsets(header, body);
     case 11: return join(header, body);
-    case 12: return beat(header, body);
+    case 12: return heartbeat(header, body);
     case 13: return leave(header, body);
     case 14: return sync(header, body);
-    case 68: return new_beat(header, body, topics);
+    case 68: return consumer_heartbeat(header, body, topics);
     default: break;
   }
   OTTLA_ASSERT(header.api_key == 10, header.api_key);
@@ -45,7 +45,7 @@ FakeGroup::Member* FakeGroup::find(std::string_view id) {
   return at == members_.end() ? nullptr : &*at;
 }
 
-void FakeGroup::expel(size_t index) {
+void FakeGroup::fence(size_t index) {
   members_.erase(members_.begin() + static_cast<std::ptrdiff_t>(index));
   preparing_ = true;
 }
@@ -107,18 +107,18 @@ std::optional<Bytes> FakeGroup::sync(const wire::RequestHeader& header, BytesVie
   if (member == nullptr) response.error_code = number(ErrorCode::unknown_member_id);
   if (preparing_) response.error_code = number(ErrorCode::rebalance_in_progress);
   if (response.error_code != 0) return frame_of(response, header);
-  for (const auto& share : request.assignments) {
+  for (const auto& assigned : request.assignments) {
     completing_ = false;
-    if (Member* one = find(share.member_id.view())) one->share = share.assignment.view().text();
+    if (Member* one = find(assigned.member_id.view())) one->assigned = assigned.assignment.view().text();
   }
   if (completing_) return std::nullopt;
   response.protocol_type = wire::String("consumer");
   response.protocol_name = wire::String(std::string_view(assignor_));
-  response.assignment = BytesView::of(member->share);
+  response.assignment = BytesView::of(member->assigned);
   return frame_of(response, header);
 }
 
-Bytes FakeGroup::beat(const wire::RequestHeader& header, BytesView body) {
+Bytes FakeGroup::heartbeat(const wire::RequestHeader& header, BytesView body) {
   wire::Arena arena;
   const auto request = read_request<wire::HeartbeatRequest>(header, body, arena);
   wire::HeartbeatResponse response;
@@ -138,12 +138,13 @@ Bytes FakeGroup::leave(const wire::RequestHeader& header, BytesView body) {
 
 // --- The protocol of KIP-848. A partition belongs to the member whose turn it is, once nobody else owns it.
 
-Bytes FakeGroup::new_beat(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics) {
-  using Told = wire::ConsumerGroupHeartbeatResponse;
+Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView body,
+                                    const std::vector<Topic>& topics) {
+  using Response = wire::ConsumerGroupHeartbeatResponse;
   ++heartbeats;
   wire::Arena arena;
   const auto request = read_request<wire::ConsumerGroupHeartbeatRequest>(header, body, arena);
-  Told response;
+  Response response;
   response.heartbeat_interval_ms = heartbeat_interval_ms;
   response.member_epoch = request.member_epoch;
   const auto is_it = [&](const Member& one) { return one.id == request.member_id.view(); };
@@ -165,7 +166,7 @@ Bytes FakeGroup::new_beat(const wire::RequestHeader& header, BytesView body, con
       self->owned[topic.topic_id].assign(topic.partitions.begin(), topic.partitions.end());
   }
   const auto turn = static_cast<int32_t>(self - members_.begin());
-  const auto given = arena.array<Told::TopicPartitions>(topics.size());
+  const auto given = arena.array<Response::TopicPartitions>(topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const auto partitions = arena.array<int32_t>(static_cast<size_t>(topics[i].partition_count));
     size_t count = 0;
@@ -177,7 +178,7 @@ Bytes FakeGroup::new_beat(const wire::RequestHeader& header, BytesView body, con
     given[i].topic_id = topics[i].id;
     given[i].partitions = partitions.first(count);
   }
-  auto* assignment = arena.make<Told::Assignment>();
+  auto* assignment = arena.make<Response::Assignment>();
   assignment->topic_partitions = given;
   response.assignment = assignment;
   response.member_epoch = 1;
@@ -195,12 +196,13 @@ Bytes FakeGroup::commit(const wire::RequestHeader& header, BytesView body) {
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto partitions = arena.array<wire::OffsetCommitResponse::Partition>(request.topics[t].partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
-      const auto& asked = request.topics[t].partitions[p];
-      partitions[p].partition_index = asked.partition_index;
+      const auto& requested = request.topics[t].partitions[p];
+      partitions[p].partition_index = requested.partition_index;
       if (!is_member) partitions[p].error_code = number(ErrorCode::unknown_member_id);
       if (!is_member) continue;
-      const TopicPartition partition{std::string(request.topics[t].name.view()), PartitionIndex(asked.partition_index)};
-      committed[partition] = Offset(asked.committed_offset);
+      const TopicPartition partition{std::string(request.topics[t].name.view()),
+                                     PartitionIndex(requested.partition_index)};
+      committed[partition] = Offset(requested.committed_offset);
       commits.push_back(partition);
     }
     topics[t].name = request.topics[t].name;
@@ -211,27 +213,27 @@ Bytes FakeGroup::commit(const wire::RequestHeader& header, BytesView body) {
   return frame_of(response, header);
 }
 
-Bytes FakeGroup::look_up(const wire::RequestHeader& header, BytesView body) {
-  using Told = wire::OffsetFetchResponse;
+Bytes FakeGroup::fetch_offsets(const wire::RequestHeader& header, BytesView body) {
+  using Response = wire::OffsetFetchResponse;
   wire::Arena arena;
   const auto request = read_request<wire::OffsetFetchRequest>(header, body, arena);
-  const auto& asked = request.groups[0].topics.or_empty();
-  const auto topics = arena.array<Told::Topic>(asked.size());
+  const auto& requested = request.groups[0].topics.or_empty();
+  const auto topics = arena.array<Response::Topic>(requested.size());
   for (size_t t = 0; t < topics.size(); ++t) {
-    const auto partitions = arena.array<Told::Partition>(asked[t].partition_indexes.size());
+    const auto partitions = arena.array<Response::Partition>(requested[t].partition_indexes.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
-      const int32_t index = asked[t].partition_indexes[p];
-      const auto found = committed.find({std::string(asked[t].name.view()), PartitionIndex(index)});
+      const int32_t index = requested[t].partition_indexes[p];
+      const auto found = committed.find({std::string(requested[t].name.view()), PartitionIndex(index)});
       partitions[p].partition_index = index;
       partitions[p].committed_offset = found == committed.end() ? -1 : found->second.value();
     }
-    topics[t].name = asked[t].name;
+    topics[t].name = requested[t].name;
     topics[t].partitions = partitions;
   }
-  Told::Group group;
+  Response::Group group;
   group.group_id = request.groups[0].group_id;
   group.topics = topics;
-  Told response;
+  Response response;
   response.groups = std::span(&group, 1);
   return frame_of(response, header);
 }

@@ -1,5 +1,5 @@
 // The coordinator of one group, for FakeBroker. It speaks the classic protocol and, if the test says so, the one of
-// KIP-848. It never times a member out; expel()
+// KIP-848. It never times a member out; fence()
 // does that.
 #pragma once
 
@@ -26,9 +26,9 @@ class FakeGroup {
   [[nodiscard]] std::vector<int16_t> apis() const;
   // The answer, or nothing: the coordinator lets the request wait, and the caller asks again. `topics` are all that
   // exist.
-  std::optional<Bytes> answer(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
+  std::optional<Bytes> handle(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
   // Forgets a member, as if it had been silent for too long.
-  void expel(size_t index);
+  void fence(size_t index);
 
   bool serves_heartbeats = true;
   int32_t heartbeat_interval_ms = 20;
@@ -46,7 +46,7 @@ class FakeGroup {
     std::vector<std::pair<std::string, std::string>> protocols{};
     bool joining = false;
     bool joined = false;
-    std::string share{};
+    std::string assigned{};
     // The new one.
     int32_t epoch = 0;
     std::map<TopicId, std::vector<int32_t>> owned{};
@@ -55,11 +55,11 @@ class FakeGroup {
 
   std::optional<Bytes> join(const wire::RequestHeader& header, BytesView body);
   std::optional<Bytes> sync(const wire::RequestHeader& header, BytesView body);
-  Bytes beat(const wire::RequestHeader& header, BytesView body);
+  Bytes heartbeat(const wire::RequestHeader& header, BytesView body);
   Bytes leave(const wire::RequestHeader& header, BytesView body);
-  Bytes new_beat(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
+  Bytes consumer_heartbeat(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
   Bytes commit(const wire::RequestHeader& header, BytesView body);
-  Bytes look_up(const wire::RequestHeader& header, BytesView body);
+  Bytes fetch_offsets(const wire::RequestHeader& header, BytesView body);
 
   std::vector<Member> members_;
   std::string assignor_;

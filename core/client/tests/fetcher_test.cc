@@ -11,13 +11,13 @@
 namespace ottla {
 namespace {
 
-using client_testing::FakeWorld;
+using client_testing::FakeCluster;
 
 // Takes all values of the topic "t", by partition.
 class Reader {
  public:
-  explicit Reader(FakeWorld& world, FetcherOptions options = {})
-      : world_(world), fetcher_(world.client().add_fetcher(options)) {}
+  explicit Reader(FakeCluster& cluster, FetcherOptions options = {})
+      : cluster_(cluster), fetcher_(cluster.client().add_fetcher(options)) {}
 
   void take() {
     Fetched fetched;
@@ -31,7 +31,7 @@ class Reader {
     }
   }
   bool read_until(size_t count) {
-    return world_.run_until([&] {
+    return cluster_.run_until([&] {
       take();
       size_t sum = 0;
       for (const auto& [partition, some] : values) sum += some.size();
@@ -44,20 +44,20 @@ class Reader {
   std::vector<ErrorCode> errors;
 
  private:
-  FakeWorld& world_;
+  FakeCluster& cluster_;
   Fetcher& fetcher_;
   DecompressionScratch scratch_;
 };
 
-void write(FakeWorld& world, Producer& producer, int32_t partition, int count) {
+void write(FakeCluster& cluster, Producer& producer, int32_t partition, int count) {
   for (int i = 0; i < count; ++i) {
     const std::string value = std::to_string(i);
     ASSERT_EQ(producer.append({"t", PartitionIndex(partition)},
                               {.timestamp = Timestamp::from_ms(1), .value = BytesView::of(value)}, 0),
               ErrorCode::none);
-    if (i % 3 == 0) world.run(Duration::from_ms(1));
+    if (i % 3 == 0) cluster.run(Duration::from_ms(1));
   }
-  ASSERT_TRUE(world.run_until([&] { return producer.idle(); }));
+  ASSERT_TRUE(cluster.run_until([&] { return producer.idle(); }));
 }
 
 std::vector<std::string> numbers(int from, int to) {
@@ -68,62 +68,62 @@ std::vector<std::string> numbers(int from, int to) {
 
 TEST(Fetcher, reads_everything_in_order_though_connections_are_lost) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
-    FakeWorld world(seed);
-    world.broker().create_topic("t", 2);
-    Producer& producer = world.client().add_producer({});
-    Reader reader(world);
+    FakeCluster cluster(seed);
+    cluster.broker().create_topic("t", 2);
+    Producer& producer = cluster.client().add_producer({});
+    Reader reader(cluster);
     reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(0));
     reader.fetcher().assign({"t", PartitionIndex(1)}, std::nullopt);
-    write(world, producer, 0, 50);
-    world.loss_per_mille = 20;
-    write(world, producer, 1, 50);
+    write(cluster, producer, 0, 50);
+    cluster.loss_per_mille = 20;
+    write(cluster, producer, 1, 50);
     ASSERT_TRUE(reader.read_until(100)) << "seed " << seed;
     EXPECT_EQ(reader.values[0], numbers(0, 50)) << "seed " << seed;
     EXPECT_EQ(reader.values[1], numbers(0, 50)) << "seed " << seed;
     EXPECT_TRUE(reader.errors.empty());
-    EXPECT_GT(world.broker().fetches_incremental, 0U);
+    EXPECT_GT(cluster.broker().fetches_incremental, 0U);
   }
 }
 
 // The old leader may still answer when the new one is asked for the same offset.
 TEST(Fetcher, gives_out_each_record_once_though_two_brokers_answer_for_it) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    FakeWorld world(seed);
-    world.broker().nodes = {7, 8};
-    world.broker().create_topic("t", 1);
-    Reader reader(world, {.sessions = false});
+    FakeCluster cluster(seed);
+    cluster.broker().nodes = {7, 8};
+    cluster.broker().create_topic("t", 1);
+    Reader reader(cluster, {.sessions = false});
     reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(0));
-    Producer& producer = world.client().add_producer({});
+    Producer& producer = cluster.client().add_producer({});
     for (int i = 0; i < 20; ++i) {
-      world.broker().leader = 7 + i % 2;
-      world.client().metadata().refresh();
-      world.run(Duration::from_ms(60));
-      write(world, producer, 0, 5);
+      cluster.broker().leader = 7 + i % 2;
+      cluster.client().metadata().refresh();
+      cluster.run(Duration::from_ms(60));
+      write(cluster, producer, 0, 5);
     }
     ASSERT_TRUE(reader.read_until(100));
-    world.run(Duration::from_ms(100));
+    cluster.run(Duration::from_ms(100));
     reader.take();
     EXPECT_EQ(reader.values[0].size(), 100U) << "seed " << seed;
   }
 }
 
 TEST(Fetcher, sends_only_changes_once_it_has_a_session) {
-  FakeWorld world(1);
-  world.broker().create_topic("t", 2);
-  Reader reader(world);
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 2);
+  Reader reader(cluster);
   reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(0));
   reader.fetcher().assign({"t", PartitionIndex(1)}, Offset(0));
-  world.run(Duration::from_s(1));
-  EXPECT_LE(world.broker().fetches_full, 2U);
-  EXPECT_GT(world.broker().fetches_incremental, 50U);
+  cluster.run(Duration::from_s(1));
+  EXPECT_LE(cluster.broker().fetches_full, 2U);
+  EXPECT_GT(cluster.broker().fetches_incremental, 50U);
 }
 
 TEST(Fetcher, starts_at_any_offset_and_moves_when_assigned_again) {
-  FakeWorld world(2);
-  world.broker().create_topic("t", 1);
-  Producer& producer = world.client().add_producer({});
-  write(world, producer, 0, 20);
-  Reader reader(world);
+  FakeCluster cluster(2);
+  cluster.broker().create_topic("t", 1);
+  Producer& producer = cluster.client().add_producer({});
+  write(cluster, producer, 0, 20);
+  Reader reader(cluster);
   reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(13));
   ASSERT_TRUE(reader.read_until(7));
   EXPECT_EQ(reader.values[0], numbers(13, 20));
@@ -135,11 +135,11 @@ TEST(Fetcher, starts_at_any_offset_and_moves_when_assigned_again) {
 }
 
 TEST(Fetcher, goes_where_reset_says_when_its_offset_was_deleted) {
-  FakeWorld world(3);
-  world.broker().create_topic("t", 1);
-  Producer& producer = world.client().add_producer({});
-  write(world, producer, 0, 20);
-  Reader reader(world);
+  FakeCluster cluster(3);
+  cluster.broker().create_topic("t", 1);
+  Producer& producer = cluster.client().add_producer({});
+  write(cluster, producer, 0, 20);
+  Reader reader(cluster);
   reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(1000));
   ASSERT_TRUE(reader.read_until(20));
   EXPECT_EQ(reader.values[0], numbers(0, 20));
@@ -147,30 +147,30 @@ TEST(Fetcher, goes_where_reset_says_when_its_offset_was_deleted) {
 }
 
 TEST(Fetcher, stops_with_an_error_when_its_offset_was_deleted_and_reset_is_not_set) {
-  FakeWorld world(4);
-  world.broker().create_topic("t", 1);
-  Reader reader(world, {.reset = std::nullopt});
+  FakeCluster cluster(4);
+  cluster.broker().create_topic("t", 1);
+  Reader reader(cluster, {.reset = std::nullopt});
   reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(1000));
-  EXPECT_TRUE(world.run_until([&] {
+  EXPECT_TRUE(cluster.run_until([&] {
     reader.take();
     return !reader.errors.empty();
   }));
-  world.run(Duration::from_s(1));
+  cluster.run(Duration::from_s(1));
   reader.take();
   EXPECT_EQ(reader.errors, (std::vector<ErrorCode>{ErrorCode::offset_out_of_range}));
 }
 
 TEST(Fetcher, reads_a_topic_that_was_deleted_and_created_again) {
-  FakeWorld world(5);
-  world.broker().create_topic("t", 1);
-  Producer& producer = world.client().add_producer({});
-  write(world, producer, 0, 5);
-  Reader reader(world);
+  FakeCluster cluster(5);
+  cluster.broker().create_topic("t", 1);
+  Producer& producer = cluster.client().add_producer({});
+  write(cluster, producer, 0, 5);
+  Reader reader(cluster);
   reader.fetcher().assign({"t", PartitionIndex(0)}, Offset(0));
   ASSERT_TRUE(reader.read_until(5));
-  world.broker().create_topic("t", 1);
-  Producer& other = world.client().add_producer({});
-  write(world, other, 0, 3);
+  cluster.broker().create_topic("t", 1);
+  Producer& other = cluster.client().add_producer({});
+  write(cluster, other, 0, 3);
   ASSERT_TRUE(reader.read_until(8));
 }
 
@@ -224,38 +224,38 @@ TEST(Fetcher, leaves_out_aborted_records) {
 }
 
 TEST(Admin, creates_topics_and_reports_the_outcome) {
-  FakeWorld world(6);
-  std::vector<ErrorCode> heard;
-  const auto done = [&](const TopicOutcome& outcome) { heard.push_back(outcome.error); };
-  world.client().admin().create_topic({.name = "t", .partition_count = 3}, Duration::from_s(10), done);
-  ASSERT_TRUE(world.run_until([&] { return heard.size() == 1; }));
-  world.client().admin().create_topic({.name = "t"}, Duration::from_s(10), done);
-  ASSERT_TRUE(world.run_until([&] { return heard.size() == 2; }));
-  EXPECT_EQ(heard, (std::vector<ErrorCode>{ErrorCode::none, ErrorCode::topic_already_exists}));
-  EXPECT_TRUE(world.client().admin().idle());
+  FakeCluster cluster(6);
+  std::vector<ErrorCode> results;
+  const auto done = [&](const TopicOutcome& outcome) { results.push_back(outcome.error); };
+  cluster.client().admin().create_topic({.name = "t", .partition_count = 3}, Duration::from_s(10), done);
+  ASSERT_TRUE(cluster.run_until([&] { return results.size() == 1; }));
+  cluster.client().admin().create_topic({.name = "t"}, Duration::from_s(10), done);
+  ASSERT_TRUE(cluster.run_until([&] { return results.size() == 2; }));
+  EXPECT_EQ(results, (std::vector<ErrorCode>{ErrorCode::none, ErrorCode::topic_already_exists}));
+  EXPECT_TRUE(cluster.client().admin().idle());
 }
 
 TEST(Admin, looks_up_offsets_at_the_leader) {
-  FakeWorld world(7);
-  world.broker().create_topic("t", 1);
-  Producer& producer = world.client().add_producer({});
-  write(world, producer, 0, 4);
-  std::optional<OffsetOutcome> heard;
-  world.client().admin().list_offset({"t", PartitionIndex(0)}, kOffsetLatest, Duration::from_s(10),
-                                     [&](const OffsetOutcome& outcome) { heard = outcome; });
-  ASSERT_TRUE(world.run_until([&] { return heard.has_value(); }));
-  EXPECT_EQ(heard->error, ErrorCode::none);
-  EXPECT_EQ(heard->offset, Offset(4));
+  FakeCluster cluster(7);
+  cluster.broker().create_topic("t", 1);
+  Producer& producer = cluster.client().add_producer({});
+  write(cluster, producer, 0, 4);
+  std::optional<OffsetOutcome> results;
+  cluster.client().admin().list_offset({"t", PartitionIndex(0)}, kOffsetLatest, Duration::from_s(10),
+                                       [&](const OffsetOutcome& outcome) { results = outcome; });
+  ASSERT_TRUE(cluster.run_until([&] { return results.has_value(); }));
+  EXPECT_EQ(results->error, ErrorCode::none);
+  EXPECT_EQ(results->offset, Offset(4));
 }
 
 TEST(Admin, reports_a_timeout) {
-  FakeWorld world(8);
-  world.accepts = false;
-  std::optional<ErrorCode> heard;
-  world.client().admin().create_topic({.name = "t"}, Duration::from_s(3),
-                                      [&](const TopicOutcome& outcome) { heard = outcome.error; });
-  world.run(Duration::from_s(4));
-  EXPECT_EQ(heard, ErrorCode::timed_out);
+  FakeCluster cluster(8);
+  cluster.accepts = false;
+  std::optional<ErrorCode> results;
+  cluster.client().admin().create_topic({.name = "t"}, Duration::from_s(3),
+                                        [&](const TopicOutcome& outcome) { results = outcome.error; });
+  cluster.run(Duration::from_s(4));
+  EXPECT_EQ(results, ErrorCode::timed_out);
 }
 
 // The outcome of an InitProducerId sent by call().
@@ -265,64 +265,64 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-void ask_identity(FakeWorld& world, std::vector<Identity>& heard) {
-  world.client().admin().call<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+void request_producer_id(FakeCluster& cluster, std::vector<Identity>& results) {
+  cluster.client().admin().call<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       Duration::from_s(3),
       [](wire::InitProducerIdRequest& request, wire::Arena&, wire::Version version) {
         EXPECT_EQ(version, 4);
         request.transaction_timeout_ms = 1;
       },
       [&](ErrorCode error, const wire::InitProducerIdResponse& response) {
-        heard.push_back({error, response.producer_id});
+        results.push_back({error, response.producer_id});
       },
       4);
 }
 
 TEST(Admin, sends_any_request_and_reports_its_answer_or_an_error) {
-  FakeWorld world(9);
-  std::vector<Identity> heard;
-  ask_identity(world, heard);
-  ask_identity(world, heard);
-  ASSERT_TRUE(world.run_until([&] { return heard.size() == 2; }));
-  EXPECT_EQ(heard, (std::vector<Identity>{{ErrorCode::none, 100}, {ErrorCode::none, 101}}));
+  FakeCluster cluster(9);
+  std::vector<Identity> results;
+  request_producer_id(cluster, results);
+  request_producer_id(cluster, results);
+  ASSERT_TRUE(cluster.run_until([&] { return results.size() == 2; }));
+  EXPECT_EQ(results, (std::vector<Identity>{{ErrorCode::none, 100}, {ErrorCode::none, 101}}));
   const int64_t none = wire::InitProducerIdResponse().producer_id;
-  world.loss_per_mille = 1000;  // the request is sent, but its answer never comes
-  ask_identity(world, heard);
-  ASSERT_TRUE(world.run_until([&] { return heard.size() == 3; }));
-  EXPECT_EQ(heard.back(), (Identity{ErrorCode::transport, none}));
-  world.accepts = false;
-  ask_identity(world, heard);
-  ASSERT_TRUE(world.run_until([&] { return heard.size() == 4; }));
-  EXPECT_EQ(heard.back(), (Identity{ErrorCode::timed_out, none}));
-  EXPECT_TRUE(world.client().admin().idle());
+  cluster.loss_per_mille = 1000;  // the request is sent, but its answer never comes
+  request_producer_id(cluster, results);
+  ASSERT_TRUE(cluster.run_until([&] { return results.size() == 3; }));
+  EXPECT_EQ(results.back(), (Identity{ErrorCode::transport, none}));
+  cluster.accepts = false;
+  request_producer_id(cluster, results);
+  ASSERT_TRUE(cluster.run_until([&] { return results.size() == 4; }));
+  EXPECT_EQ(results.back(), (Identity{ErrorCode::timed_out, none}));
+  EXPECT_TRUE(cluster.client().admin().idle());
 }
 
 TEST(Admin, reports_a_request_that_the_broker_does_not_know) {
-  FakeWorld world(10);
-  std::optional<ErrorCode> heard;
-  world.client().admin().call<wire::JoinGroupRequest, wire::JoinGroupResponse>(
+  FakeCluster cluster(10);
+  std::optional<ErrorCode> results;
+  cluster.client().admin().call<wire::JoinGroupRequest, wire::JoinGroupResponse>(
       Duration::from_s(3), [](wire::JoinGroupRequest&, wire::Arena&, wire::Version) { ADD_FAILURE(); },
-      [&](ErrorCode error, const wire::JoinGroupResponse&) { heard = error; });
-  ASSERT_TRUE(world.run_until([&] { return heard.has_value(); }));
-  EXPECT_EQ(heard, ErrorCode::unsupported_version);
+      [&](ErrorCode error, const wire::JoinGroupResponse&) { results = error; });
+  ASSERT_TRUE(cluster.run_until([&] { return results.has_value(); }));
+  EXPECT_EQ(results, ErrorCode::unsupported_version);
 }
 
 TEST(Fetcher, compares_checksums_unless_check_crcs_is_false) {
   for (const bool checks : {true, false}) {
-    FakeWorld world(1);
-    world.broker().create_topic("t", 1);
-    write(world, world.client().add_producer({}), 0, 1);
-    Bytes& batch = world.broker().partition("t", 0).batches.at(0);
+    FakeCluster cluster(1);
+    cluster.broker().create_topic("t", 1);
+    write(cluster, cluster.client().add_producer({}), 0, 1);
+    Bytes& batch = cluster.broker().partition("t", 0).batches.at(0);
     std::string damaged(batch.view().text());
     damaged[batch_format::kCrc] ^= 1;
     batch = Bytes::copy_of(BytesView::of(damaged));
 
     ClientSettings settings;
     ASSERT_TRUE(checks || settings.set("check.crcs", "false").ok());
-    Fetcher& fetcher = world.client().add_fetcher(settings.fetcher());
+    Fetcher& fetcher = cluster.client().add_fetcher(settings.fetcher());
     fetcher.assign({"t", PartitionIndex(0)}, Offset(0));
     Fetched fetched;
-    ASSERT_TRUE(world.run_until([&] { return fetcher.has_some(); }) && fetcher.take(fetched));
+    ASSERT_TRUE(cluster.run_until([&] { return fetcher.has_buffered(); }) && fetcher.take(fetched));
     DecompressionScratch scratch;
     int count = 0;
     EXPECT_EQ(for_each_record(fetched, scratch, [&](const BatchView&, const RecordView&) { ++count; }).ok(), !checks);

@@ -7,43 +7,43 @@
 namespace ottla {
 namespace {
 
-using client_testing::FakeWorld;
+using client_testing::FakeCluster;
 using testing::ElementsAre;
 using Change = GroupConsumer::Change;
 
 const TopicPartition kFirst{"t", PartitionIndex(0)};
 const TopicPartition kSecond{"t", PartitionIndex(1)};
 
-class Steering : public testing::Test {
+class ManualConsumer : public testing::Test {
  protected:
   // Has one record for each millisecond in both partitions.
   void SetUp() override {
-    world_.broker().create_topic("t", 2);
-    world_.broker().group.emplace();
-    Producer& producer = world_.client().add_producer({.linger = Duration()});
+    cluster_.broker().create_topic("t", 2);
+    cluster_.broker().group.emplace();
+    Producer& producer = cluster_.client().add_producer({.linger = Duration()});
     for (int i = 0; i < 10; ++i) {
       for (const TopicPartition& partition : {kFirst, kSecond}) {
         ASSERT_EQ(producer.append(partition, {.timestamp = Timestamp::from_ms(i)}, 0), ErrorCode::none);
       }
-      ASSERT_TRUE(world_.run_until([&] { return producer.idle(); }));
+      ASSERT_TRUE(cluster_.run_until([&] { return producer.idle(); }));
     }
   }
 
   GroupConsumer& add(const std::string& id) {
     GroupConsumerOptions options;
-    options.member = {.group = "g", .id = id, .topics = {}, .chooses = true};
+    options.member = {.group = "g", .id = id, .topics = {}, .manual_assignment = true};
     options.auto_commit = false;
     options.reports_rebalances = true;
-    GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
-    world_.run(Duration::from_ms(1));
+    GroupConsumer& consumer = cluster_.client().add_consumer(std::move(options));
+    cluster_.run(Duration::from_ms(1));
     return consumer;
   }
   // The offsets that come within some time. The caller is done with them at once.
   std::map<TopicPartition, std::vector<int64_t>> take(GroupConsumer& consumer) {
     std::map<TopicPartition, std::vector<int64_t>> seen;
-    for (int i = 0; i < 300; ++i, world_.run(Duration::from_ms(1))) {
+    for (int i = 0; i < 300; ++i, cluster_.run(Duration::from_ms(1))) {
       GroupConsumer::Taken taken;
-      if (!consumer.take(taken)) continue;
+      if (!consumer.poll(taken)) continue;
       std::vector<int64_t> offsets;
       DecompressionScratch scratch;
       EXPECT_TRUE(for_each_record(taken.fetched, scratch, [&](const BatchView&, const RecordView& record) {
@@ -51,33 +51,34 @@ class Steering : public testing::Test {
                   }).ok());
       if (!consumer.deliver(offsets) || offsets.empty()) continue;
       const TopicPartition& partition = taken.fetched.partition;
-      consumer.done(partition, Offset(offsets.back() + 1));
+      consumer.store_offset(partition, Offset(offsets.back() + 1));
       seen[partition].insert(seen[partition].end(), offsets.begin(), offsets.end());
     }
     return seen;
   }
-  std::vector<std::pair<TopicPartition, Change>> hear(GroupConsumer& consumer) {
-    EXPECT_TRUE(world_.run_until([&] { return consumer.has_changes(); }));
-    std::vector<std::pair<TopicPartition, Change>> heard;
-    for (const auto& [partition, change] : consumer.take_changes()) heard.emplace_back(partition, change);
-    return heard;
+  std::vector<std::pair<TopicPartition, Change>> await_changes(GroupConsumer& consumer) {
+    EXPECT_TRUE(cluster_.run_until([&] { return consumer.has_changes(); }));
+    std::vector<std::pair<TopicPartition, Change>> results;
+    for (const auto& [partition, change] : consumer.poll_rebalance()) results.emplace_back(partition, change);
+    return results;
   }
   ErrorCode commit(GroupConsumer& consumer, const TopicPartition& partition, Offset next) {
-    std::optional<ErrorCode> answer;
-    consumer.commit({{partition, next}}, Duration::from_s(1), [&](ErrorCode error) { answer = error; });
-    EXPECT_TRUE(world_.run_until([&] { return answer.has_value(); }));
-    return answer.value_or(ErrorCode::timed_out);
+    std::optional<ErrorCode> result;
+    consumer.commit({{partition, next}}, Duration::from_s(1), [&](ErrorCode error) { result = error; });
+    EXPECT_TRUE(cluster_.run_until([&] { return result.has_value(); }));
+    return result.value_or(ErrorCode::timed_out);
   }
 
-  FakeWorld world_{1};
+  FakeCluster cluster_{1};
 };
 
-TEST_F(Steering, callers_hear_of_partitions_before_their_first_record_and_may_begin_elsewhere) {
+TEST_F(ManualConsumer, callers_hear_of_partitions_before_their_first_record_and_may_begin_elsewhere) {
   GroupConsumer& consumer = add("a");
   consumer.subscribe(std::vector<std::string>{"t"});
-  ASSERT_TRUE(world_.run_until([&] { return consumer.has_changes(); }));
+  ASSERT_TRUE(cluster_.run_until([&] { return consumer.has_changes(); }));
   EXPECT_THAT(take(consumer), testing::IsEmpty()) << "the caller has not heard of the partitions";
-  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
+  EXPECT_THAT(await_changes(consumer),
+              ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
   EXPECT_TRUE(consumer.seek(kFirst, Offset(8)));
   EXPECT_TRUE(consumer.seek(kSecond, Timestamp::from_ms(7)));
   EXPECT_FALSE(consumer.seek({"t", PartitionIndex(2)}, Offset(0)));
@@ -86,58 +87,59 @@ TEST_F(Steering, callers_hear_of_partitions_before_their_first_record_and_may_be
   EXPECT_THAT(seen[kSecond], ElementsAre(7, 8, 9));
 }
 
-TEST_F(Steering, a_partition_goes_when_the_caller_has_dealt_with_that) {
+TEST_F(ManualConsumer, a_partition_goes_when_the_caller_has_dealt_with_that) {
   GroupConsumer& first = add("a");
   first.subscribe(std::vector<std::string>{"t"});
-  hear(first);
+  await_changes(first);
   EXPECT_EQ(take(first).size(), 2U);
   GroupConsumer& second = add("b");
   second.subscribe(std::vector<std::string>{"t"});
-  const auto going = hear(first);
+  const auto going = await_changes(first);
   ASSERT_THAT(going, ElementsAre(std::pair(kSecond, Change::revoked)));
   EXPECT_EQ(commit(first, kSecond, Offset(6)), ErrorCode::none);
-  world_.run(Duration::from_ms(300));
+  cluster_.run(Duration::from_ms(300));
   EXPECT_FALSE(second.has_changes()) << "the first caller still deals with it";
   take(first);
-  EXPECT_THAT(hear(second), ElementsAre(std::pair(kSecond, Change::assigned)));
+  EXPECT_THAT(await_changes(second), ElementsAre(std::pair(kSecond, Change::assigned)));
   EXPECT_THAT(take(second)[kSecond], ElementsAre(6, 7, 8, 9));
 }
 
-TEST_F(Steering, callers_hear_what_was_lost_and_get_it_anew) {
+TEST_F(ManualConsumer, callers_hear_what_was_lost_and_get_it_anew) {
   GroupConsumer& consumer = add("a");
   consumer.subscribe(std::vector<std::string>{"t"});
-  hear(consumer);
+  await_changes(consumer);
   take(consumer);
-  world_.broker().group->expel(0);
-  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::lost), std::pair(kSecond, Change::lost)));
-  EXPECT_THAT(hear(consumer), ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
+  cluster_.broker().group->fence(0);
+  EXPECT_THAT(await_changes(consumer), ElementsAre(std::pair(kFirst, Change::lost), std::pair(kSecond, Change::lost)));
+  EXPECT_THAT(await_changes(consumer),
+              ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
   EXPECT_EQ(take(consumer).size(), 2U);
 }
 
-TEST_F(Steering, callers_choose_partitions_and_go_on_in_those_that_remain) {
+TEST_F(ManualConsumer, callers_choose_partitions_and_go_on_in_those_that_remain) {
   GroupConsumer& consumer = add("a");
-  consumer.choose({kFirst});
+  consumer.assign({kFirst});
   EXPECT_THAT(take(consumer)[kFirst], testing::SizeIs(10));
   EXPECT_EQ(consumer.position(kFirst), Offset(10));
-  consumer.choose({kFirst, kSecond});
+  consumer.assign({kFirst, kSecond});
   EXPECT_FALSE(consumer.has_changes()) << "the caller knows what it has chosen";
   auto seen = take(consumer);
   EXPECT_EQ(seen.size(), 1U);
   EXPECT_EQ(seen[kSecond].size(), 10U);
   EXPECT_EQ(commit(consumer, kSecond, Offset(4)), ErrorCode::none);
-  EXPECT_EQ(world_.broker().group->member_count(), 0U);
-  consumer.choose({kFirst});
+  EXPECT_EQ(cluster_.broker().group->member_count(), 0U);
+  consumer.assign({kFirst});
   EXPECT_FALSE(consumer.position(kSecond));
-  consumer.choose({kFirst, kSecond});
+  consumer.assign({kFirst, kSecond});
   EXPECT_THAT(take(consumer)[kSecond], testing::SizeIs(6));
 }
 
-TEST_F(Steering, a_paused_partition_gives_no_records_and_misses_none) {
+TEST_F(ManualConsumer, a_paused_partition_gives_no_records_and_misses_none) {
   GroupConsumer& consumer = add("a");
-  consumer.choose({kFirst, kSecond});
-  ASSERT_TRUE(world_.run_until([&] { return consumer.has_some(); }));
+  consumer.assign({kFirst, kSecond});
+  ASSERT_TRUE(cluster_.run_until([&] { return consumer.is_readable(); }));
   GroupConsumer::Taken taken;
-  ASSERT_TRUE(consumer.take(taken));
+  ASSERT_TRUE(consumer.poll(taken));
   EXPECT_TRUE(consumer.pause(taken.fetched.partition, true));
   EXPECT_FALSE(consumer.deliver({})) << "what was on its way to the caller comes again";
   EXPECT_EQ(take(consumer).size(), 1U);
@@ -145,30 +147,34 @@ TEST_F(Steering, a_paused_partition_gives_no_records_and_misses_none) {
   EXPECT_THAT(take(consumer)[taken.fetched.partition], testing::SizeIs(10));
 }
 
-TEST_F(Steering, whoever_goes_back_commits_that) {
+TEST_F(ManualConsumer, whoever_goes_back_commits_that) {
   GroupConsumer& consumer = add("a");
-  consumer.choose({kFirst});
+  consumer.assign({kFirst});
   take(consumer);
   const auto commit_all = [&] {
-    std::optional<ErrorCode> answer;
-    consumer.commit(Duration::from_s(1), [&](ErrorCode error) { answer = error; });
-    EXPECT_TRUE(world_.run_until([&] { return answer.has_value(); }));
-    return world_.broker().group->committed.at(kFirst);
+    std::optional<ErrorCode> result;
+    consumer.commit(Duration::from_s(1), [&](ErrorCode error) { result = error; });
+    EXPECT_TRUE(cluster_.run_until([&] { return result.has_value(); }));
+    return cluster_.broker().group->committed.at(kFirst);
   };
   EXPECT_EQ(commit_all(), Offset(10));
   consumer.seek(kFirst, Offset(3));
   EXPECT_EQ(commit_all(), Offset(3));
 }
 
-TEST_F(Steering, a_pattern_finds_topics_that_come_later) {
+TEST_F(ManualConsumer, a_pattern_finds_topics_that_come_later) {
   GroupConsumerOptions options;
-  options.member = {.group = "g", .id = "a", .topics = {}, .chooses = true, .pattern_refresh_interval = Duration::from_ms(50)};
-  GroupConsumer& consumer = world_.client().add_consumer(std::move(options));
+  options.member = {.group = "g",
+                    .id = "a",
+                    .topics = {},
+                    .manual_assignment = true,
+                    .pattern_refresh_interval = Duration::from_ms(50)};
+  GroupConsumer& consumer = cluster_.client().add_consumer(std::move(options));
   consumer.subscribe(Pattern::compile("u.*", {.text_size_max = 9, .program_size_max = 99, .depth_max = 9}).value());
-  world_.run(Duration::from_ms(300));
-  EXPECT_EQ(world_.broker().group->member_count(), 0U) << "there is nothing to read";
-  world_.broker().create_topic("us", 1);
-  EXPECT_TRUE(world_.run_until([&] { return consumer.has({"us", PartitionIndex(0)}); }));
+  cluster_.run(Duration::from_ms(300));
+  EXPECT_EQ(cluster_.broker().group->member_count(), 0U) << "there is nothing to read";
+  cluster_.broker().create_topic("us", 1);
+  EXPECT_TRUE(cluster_.run_until([&] { return consumer.owns({"us", PartitionIndex(0)}); }));
 }
 
 }  // namespace

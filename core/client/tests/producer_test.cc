@@ -9,12 +9,12 @@
 namespace ottla {
 namespace {
 
-using client_testing::FakeWorld;
+using client_testing::FakeCluster;
 
 class Writer {
  public:
-  explicit Writer(FakeWorld& world, ProducerOptions options = {})
-      : world_(world), producer_(world.client().add_producer(options)) {}
+  explicit Writer(FakeCluster& cluster, ProducerOptions options = {})
+      : cluster_(cluster), producer_(cluster.client().add_producer(options)) {}
 
   void write(int32_t partition, size_t count = 1) {
     for (size_t i = 0; i < count; ++i) {
@@ -26,7 +26,7 @@ class Writer {
     }
   }
   bool finish() {
-    const bool idle = world_.run_until([&] {
+    const bool idle = cluster_.run_until([&] {
       std::vector<Delivery> some;
       producer_.take_deliveries(some);
       deliveries_.insert(deliveries_.end(), some.begin(), some.end());
@@ -43,20 +43,20 @@ class Writer {
   [[nodiscard]] uint64_t written() const { return next_; }
 
  private:
-  FakeWorld& world_;
+  FakeCluster& cluster_;
   Producer& producer_;
   uint64_t next_ = 0;
   std::vector<Delivery> deliveries_;
 };
 
 TEST(Producer, reports_the_offsets_of_written_records) {
-  FakeWorld world(1);
-  world.broker().create_topic("t", 2);
-  Writer writer(world);
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 2);
+  Writer writer(cluster);
   writer.write(1, 3);
   writer.write(0, 1);
   ASSERT_TRUE(writer.finish());
-  EXPECT_EQ(world.broker().values("t", 1), (std::vector<std::string>{"0", "1", "2"}));
+  EXPECT_EQ(cluster.broker().values("t", 1), (std::vector<std::string>{"0", "1", "2"}));
   EXPECT_EQ(writer.count_of(ErrorCode::none), 4U);
   for (const Delivery& delivery : writer.deliveries()) {
     EXPECT_EQ(delivery.offset.value(), delivery.token == 3 ? 0 : static_cast<int64_t>(delivery.token));
@@ -64,28 +64,28 @@ TEST(Producer, reports_the_offsets_of_written_records) {
 }
 
 TEST(Producer, gathers_records_in_larger_batches_while_others_are_in_flight) {
-  FakeWorld world(1);
-  world.broker().create_topic("t", 1);
-  Writer writer(world, {.batch_size = 200, .waiting_batch_size = 4000});
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  Writer writer(cluster, {.batch_size = 200, .waiting_batch_size = 4000});
   writer.write(0);
   ASSERT_TRUE(writer.finish());
   writer.write(0, 1000);
   ASSERT_TRUE(writer.finish());
-  EXPECT_EQ(world.broker().values("t", 0).size(), 1001U);
+  EXPECT_EQ(cluster.broker().values("t", 0).size(), 1001U);
   std::vector<size_t> sizes;
-  for (const Bytes& batch : world.broker().partition("t", 0).batches) sizes.push_back(batch.size());
+  for (const Bytes& batch : cluster.broker().partition("t", 0).batches) sizes.push_back(batch.size());
   EXPECT_LE(*std::ranges::max_element(sizes), 4000U);
   EXPECT_GT(*std::ranges::max_element(sizes), 3000U);
   EXPECT_LE(*std::ranges::max_element(sizes.begin(), sizes.begin() + 6), 200U) << "nothing waits yet";
 }
 
 TEST(Producer, waits_for_a_topic_that_does_not_exist_yet) {
-  FakeWorld world(2);
-  Writer writer(world);
+  FakeCluster cluster(2);
+  Writer writer(cluster);
   writer.write(0);
-  world.run(Duration::from_s(1));
+  cluster.run(Duration::from_s(1));
   EXPECT_FALSE(writer.producer().idle());
-  world.broker().create_topic("t", 1);
+  cluster.broker().create_topic("t", 1);
   ASSERT_TRUE(writer.finish());
   EXPECT_EQ(writer.count_of(ErrorCode::none), 1U);
 }
@@ -93,24 +93,24 @@ TEST(Producer, waits_for_a_topic_that_does_not_exist_yet) {
 // The network and the broker do everything that they may do, short of losing acknowledged records.
 TEST(Producer, stores_every_record_once_and_in_order_in_300_seeds) {
   uint64_t losses = 0;
-  uint64_t troubles = 0;
+  uint64_t injected_errors = 0;
   for (uint64_t seed = 1; seed <= 300; ++seed) {
-    FakeWorld world(seed);
+    FakeCluster cluster(seed);
     Prng prng(seed);
-    world.broker().create_topic("t", 3);
-    world.loss_per_mille = static_cast<uint32_t>(prng.below(30));
+    cluster.broker().create_topic("t", 3);
+    cluster.loss_per_mille = static_cast<uint32_t>(prng.below(30));
     const auto chance = static_cast<uint32_t>(prng.below(30));
-    world.broker().trouble = [&](bool) {
+    cluster.broker().injected_error = [&](bool) {
       if (!prng.chance(chance, 100)) return ErrorCode::none;
-      ++troubles;
-      constexpr ErrorCode kTroubles[] = {ErrorCode::not_leader_or_follower, ErrorCode::request_timed_out,
-                                         ErrorCode::kafka_storage_error};
-      return kTroubles[prng.below(3)];
+      ++injected_errors;
+      constexpr ErrorCode kErrors[] = {ErrorCode::not_leader_or_follower, ErrorCode::request_timed_out,
+                                       ErrorCode::kafka_storage_error};
+      return kErrors[prng.below(3)];
     };
-    Writer writer(world, {.batch_size = 200});
+    Writer writer(cluster, {.batch_size = 200});
     for (int round = 0; round < 40; ++round) {
       writer.write(static_cast<int32_t>(prng.below(3)), 1 + prng.below(8));
-      world.run(Duration::from_ms(static_cast<int64_t>(prng.below(4))));
+      cluster.run(Duration::from_ms(static_cast<int64_t>(prng.below(4))));
     }
     ASSERT_TRUE(writer.finish()) << "seed " << seed;
     for (const Delivery& delivery : writer.deliveries())
@@ -118,7 +118,7 @@ TEST(Producer, stores_every_record_once_and_in_order_in_300_seeds) {
     ASSERT_EQ(writer.deliveries().size(), writer.written()) << "seed " << seed;
     size_t stored = 0;
     for (size_t partition = 0; partition < 3; ++partition) {
-      const std::vector<std::string> values = world.broker().values("t", partition);
+      const std::vector<std::string> values = cluster.broker().values("t", partition);
       stored += values.size();
       ASSERT_TRUE(
           std::is_sorted(values.begin(), values.end(),
@@ -126,39 +126,39 @@ TEST(Producer, stores_every_record_once_and_in_order_in_300_seeds) {
           << "seed " << seed;
     }
     ASSERT_EQ(stored, writer.written()) << "seed " << seed;
-    losses += world.losses;
+    losses += cluster.losses;
   }
   EXPECT_GT(losses, 300U);
-  EXPECT_GT(troubles, 300U);
+  EXPECT_GT(injected_errors, 300U);
 }
 
 TEST(Producer, reports_that_the_broker_lost_acknowledged_records_and_goes_on) {
-  FakeWorld world(3);
-  world.broker().create_topic("t", 1);
-  Writer writer(world, {.batch_size = 100});
+  FakeCluster cluster(3);
+  cluster.broker().create_topic("t", 1);
+  Writer writer(cluster, {.batch_size = 100});
   writer.write(0, 10);
   ASSERT_TRUE(writer.finish());
-  world.broker().partition("t", 0).producers.clear();
+  cluster.broker().partition("t", 0).producers.clear();
   writer.write(0, 10);
   ASSERT_TRUE(writer.finish());
   EXPECT_GT(writer.count_of(ErrorCode::out_of_order_sequence_number), 0U);
   EXPECT_GT(writer.count_of(ErrorCode::none), 10U) << "what came behind the batch that failed is stored";
-  EXPECT_EQ(world.broker().values("t", 0).size(), writer.count_of(ErrorCode::none));
+  EXPECT_EQ(cluster.broker().values("t", 0).size(), writer.count_of(ErrorCode::none));
 }
 
 TEST(Producer, gives_up_after_the_delivery_timeout) {
-  FakeWorld world(4);
-  world.accepts = false;
-  Writer writer(world, {.delivery_timeout = Duration::from_s(2)});
+  FakeCluster cluster(4);
+  cluster.accepts = false;
+  Writer writer(cluster, {.delivery_timeout = Duration::from_s(2)});
   writer.write(0, 2);
   ASSERT_TRUE(writer.finish());
   EXPECT_EQ(writer.count_of(ErrorCode::timed_out), 2U);
 }
 
 TEST(Producer, limits_its_outbox) {
-  FakeWorld world(5);
-  world.accepts = false;
-  Producer& producer = world.client().add_producer({.buffer_size_max = 1000});
+  FakeCluster cluster(5);
+  cluster.accepts = false;
+  Producer& producer = cluster.client().add_producer({.buffer_size_max = 1000});
   const std::string value(400, 'x');
   ErrorCode error = ErrorCode::none;
   int taken = 0;
@@ -171,101 +171,101 @@ TEST(Producer, limits_its_outbox) {
 }
 
 TEST(Producer, needs_no_answer_with_acks_0) {
-  FakeWorld world(6);
-  world.broker().create_topic("t", 1);
-  Writer writer(world, {.idempotent = false, .acks = 0});
+  FakeCluster cluster(6);
+  cluster.broker().create_topic("t", 1);
+  Writer writer(cluster, {.idempotent = false, .acks = 0});
   writer.write(0, 3);
   ASSERT_TRUE(writer.finish());
-  world.run(Duration::from_ms(20));
+  cluster.run(Duration::from_ms(20));
   EXPECT_EQ(writer.count_of(ErrorCode::none), 3U);
-  EXPECT_EQ(world.broker().values("t", 0).size(), 3U);
+  EXPECT_EQ(cluster.broker().values("t", 0).size(), 3U);
 }
 
 TEST(Network, connects_again_with_growing_pauses) {
-  FakeWorld world(7);
-  world.accepts = false;
-  world.client().metadata().want("t");
-  world.run(Duration::from_s(10));
-  EXPECT_GT(world.connects, 8U);
-  EXPECT_LT(world.connects, 20U);
+  FakeCluster cluster(7);
+  cluster.accepts = false;
+  cluster.client().metadata().want("t");
+  cluster.run(Duration::from_s(10));
+  EXPECT_GT(cluster.connects, 8U);
+  EXPECT_LT(cluster.connects, 20U);
 }
 
 Client::Options with_two_addresses() {
-  Client::Options options = FakeWorld::default_options();
+  Client::Options options = FakeCluster::default_options();
   options.network.bootstrap = {{"broker", 9092}, {"other", 9092}};
   options.network.connection.request_timeout = Duration::from_s(30);
   return options;
 }
 
 TEST(Network, asks_another_broker_when_the_first_one_is_silent_from_the_start) {
-  for (const char* silent : {"broker", "other"}) {
-    FakeWorld world(7, with_two_addresses());
-    world.broker().create_topic("t", 1);
-    world.silent_host = silent;
-    world.client().metadata().want("t");
-    world.run(Duration::from_ms(1200));
-    EXPECT_NE(world.client().metadata().find("t"), nullptr) << silent;
+  for (const char* unresponsive : {"broker", "other"}) {
+    FakeCluster cluster(7, with_two_addresses());
+    cluster.broker().create_topic("t", 1);
+    cluster.unresponsive_host = unresponsive;
+    cluster.client().metadata().want("t");
+    cluster.run(Duration::from_ms(1200));
+    EXPECT_NE(cluster.client().metadata().find("t"), nullptr) << unresponsive;
   }
 }
 
 TEST(Network, asks_another_broker_when_one_falls_silent) {
-  for (const char* silent : {"broker", "other"}) {
-    FakeWorld world(7, with_two_addresses());
-    world.broker().nodes = {7, 8};
-    world.broker().hosts = {"broker", "other"};
-    world.broker().create_topic("t", 1);
-    world.client().metadata().want("t");
-    ASSERT_TRUE(world.run_until([&] { return world.client().network().ready(BrokerId(7)); }));
-    ASSERT_TRUE(world.run_until([&] { return world.client().network().ready(BrokerId(8)); }));
-    world.silent_host = silent;
-    size_t answers = 0;
+  for (const char* unresponsive : {"broker", "other"}) {
+    FakeCluster cluster(7, with_two_addresses());
+    cluster.broker().nodes = {7, 8};
+    cluster.broker().hosts = {"broker", "other"};
+    cluster.broker().create_topic("t", 1);
+    cluster.client().metadata().want("t");
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(7)); }));
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(8)); }));
+    cluster.unresponsive_host = unresponsive;
+    size_t responses = 0;
     for (size_t i = 0; i < 4; ++i) {  // each broker gets two of them
-      world.client().admin().call<wire::MetadataRequest, wire::MetadataResponse>(
+      cluster.client().admin().call<wire::MetadataRequest, wire::MetadataResponse>(
           Duration::from_s(30), [](auto&, auto&, auto) {},
           [&](ErrorCode error, const auto& response) {
-            answers += error == ErrorCode::none && !response.brokers.empty();
+            responses += error == ErrorCode::none && !response.brokers.empty();
           });
     }
-    world.client().metadata().want("u");
-    world.broker().create_topic("u", 1);
-    world.run(Duration::from_ms(1200));
-    EXPECT_EQ(answers, 4U) << silent;
-    EXPECT_NE(world.client().metadata().find("u"), nullptr) << silent;
-    world.run(Duration::from_s(40));  // the silent connection is given up, which tells nobody a second time
-    EXPECT_EQ(answers, 4U) << silent;
-    EXPECT_TRUE(world.client().admin().idle()) << silent;
+    cluster.client().metadata().want("u");
+    cluster.broker().create_topic("u", 1);
+    cluster.run(Duration::from_ms(1200));
+    EXPECT_EQ(responses, 4U) << unresponsive;
+    EXPECT_NE(cluster.client().metadata().find("u"), nullptr) << unresponsive;
+    cluster.run(Duration::from_s(40));  // the silent connection is given up, which tells nobody a second time
+    EXPECT_EQ(responses, 4U) << unresponsive;
+    EXPECT_TRUE(cluster.client().admin().idle()) << unresponsive;
   }
 }
 
 // The silent leader's connection is closed as soon as the cluster has removed it, long before the request's time is up.
 TEST(Producer, goes_on_at_the_new_leader_when_the_old_one_falls_silent) {
-  FakeWorld world(7, with_two_addresses());
-  world.broker().nodes = {7, 8};
-  world.broker().hosts = {"broker", "other"};
-  world.broker().create_topic("t", 1);
-  Writer writer(world, {.idempotent = true});
+  FakeCluster cluster(7, with_two_addresses());
+  cluster.broker().nodes = {7, 8};
+  cluster.broker().hosts = {"broker", "other"};
+  cluster.broker().create_topic("t", 1);
+  Writer writer(cluster, {.idempotent = true});
   writer.write(0, 3);
   ASSERT_TRUE(writer.finish());
-  world.silent_host = "broker";
+  cluster.unresponsive_host = "broker";
   writer.write(0, 3);
-  world.run(Duration::from_s(2));
+  cluster.run(Duration::from_s(2));
   EXPECT_FALSE(writer.producer().idle());
-  world.broker().nodes = {8};
-  world.broker().hosts = {"other"};
-  world.broker().leader = 8;
-  const Instant removed = world.now();
+  cluster.broker().nodes = {8};
+  cluster.broker().hosts = {"other"};
+  cluster.broker().leader = 8;
+  const Instant removed = cluster.now();
   ASSERT_TRUE(writer.finish());
-  EXPECT_LT(world.now(), removed + Duration::from_ms(1200));
+  EXPECT_LT(cluster.now(), removed + Duration::from_ms(1200));
   EXPECT_EQ(writer.count_of(ErrorCode::none), 6U);
-  EXPECT_EQ(world.broker().values("t", 0), (std::vector<std::string>{"0", "1", "2", "3", "4", "5"}));
+  EXPECT_EQ(cluster.broker().values("t", 0), (std::vector<std::string>{"0", "1", "2", "3", "4", "5"}));
 }
 
 TEST(Producer, splits_a_batch_that_is_too_large_for_the_broker) {
-  FakeWorld world(1);
-  world.broker().create_topic("t", 1);
-  world.broker().batch_size_max = 100;  // enough for a few records
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  cluster.broker().batch_size_max = 100;  // enough for a few records
   for (const CompressionType compression : {CompressionType::none, CompressionType::lz4}) {
-    Writer writer(world, {.compression = compression});
+    Writer writer(cluster, {.compression = compression});
     writer.write(0, 20);
     const std::string large(200, 'x');
     ASSERT_EQ(writer.producer().append({"t", PartitionIndex(0)},
@@ -274,7 +274,7 @@ TEST(Producer, splits_a_batch_that_is_too_large_for_the_broker) {
     ASSERT_TRUE(writer.finish());
     EXPECT_EQ(writer.count_of(ErrorCode::none), compression == CompressionType::none ? 20U : 21U);
   }
-  const std::vector<std::string> values = world.broker().values("t", 0);
+  const std::vector<std::string> values = cluster.broker().values("t", 0);
   for (size_t i = 0; i < 20; ++i) EXPECT_EQ(values.at(i), std::to_string(i));
 }
 
