@@ -9,7 +9,7 @@ const ClassicGroup* ClassicGroups::find(std::string_view group) const {
   return found == soft_.groups.end() ? nullptr : &found->second;
 }
 
-ClassicGroup* ClassicGroups::find_live(std::string_view group) {
+ClassicGroup* ClassicGroups::find_mutable(std::string_view group) {
   const auto found = soft_.groups.find(group);
   return found == soft_.groups.end() ? nullptr : &found->second;
 }
@@ -19,11 +19,11 @@ bool ClassicGroups::is_empty(std::string_view group) const {
   return found == nullptr || found->state == ClassicGroupState::empty;
 }
 
-void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told) {
+void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out) {
   const bool stable = group.state == ClassicGroupState::stable;
-  told.group_state = text(group.state);
-  if (group.protocol_type) told.protocol_type = std::string_view(*group.protocol_type);
-  if (stable) told.protocol_data = std::string_view(*group.protocol);
+  out.group_state = text(group.state);
+  if (group.protocol_type) out.protocol_type = std::string_view(*group.protocol_type);
+  if (stable) out.protocol_data = std::string_view(*group.protocol);
   const auto members = arena.array<wire::DescribeGroupsResponse::Member>(group.members.size());
   size_t at = 0;
   for (const auto& [id, member] : group.members) {
@@ -36,7 +36,7 @@ void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire
     one.member_metadata = BytesView::of(member.metadata(*group.protocol));
     one.member_assignment = BytesView::of(member.assignment);
   }
-  told.members = members;
+  out.members = members;
 }
 
 // --- Groups that go
@@ -52,19 +52,19 @@ ErrorCode ClassicGroups::remove(std::string_view group) {
   return ErrorCode::none;
 }
 
-void ClassicGroups::hand_over(std::string_view group) {
+void ClassicGroups::on_upgrade(std::string_view group) {
   const std::string id(group);
-  for (auto& [member_id, member] : find_live(id)->members) {
+  for (auto& [member_id, member] : find_mutable(id)->members) {
     refuse_member(member, member_id, ErrorCode::rebalance_in_progress);
   }
   drop(id);
 }
 
-void ClassicGroups::take_over(ClassicGroup group) {
+void ClassicGroups::on_downgrade(ClassicGroup group) {
   const std::string id = group.id();
-  ClassicGroup& live = soft_.groups.insert_or_assign(id, std::move(group)).first->second;
-  prepare_rebalance(live, "the group changed to the classic protocol");
-  schedule(live);
+  ClassicGroup& added = soft_.groups.insert_or_assign(id, std::move(group)).first->second;
+  prepare_rebalance(added, "the group changed to the classic protocol");
+  schedule(added);
 }
 
 void ClassicGroups::drop_if_unused(const std::string& id) {
@@ -105,10 +105,10 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   while (!soft_.due.empty() && soft_.due.begin()->first <= now_) {
     const std::string id = soft_.due.begin()->second;
-    ClassicGroup& group = *find_live(id);
+    ClassicGroup& group = *find_mutable(id);
     soft_.due.erase(soft_.due.begin());
     group.wake = Instant::never();
-    look_after(group);
+    check_timeouts(group);
     schedule(group);
     drop_if_unused(id);
   }

@@ -6,8 +6,8 @@
 //      own part in the answer to its SyncGroup.
 //   3. Heartbeats keep a member's session alive. When a member comes or goes, they tell the others to join again.
 //
-// A group is written when it is stable and when it becomes empty (ClassicGroupRecord in group_state.h). Members, sessions and
-// waiting requests are soft state, one ClassicGroup for each group, and are made from what was written.
+// A group is written when it is stable and when it becomes empty (ClassicGroupRecord in group_state.h). Members,
+// sessions and waiting requests are soft state, one ClassicGroup for each group, and are made from what was written.
 //
 //   classic_groups.cc      soft state, and time
 //   classic_join.cc        JoinGroup
@@ -37,10 +37,10 @@ class ClassicGroups {
       : context_(context), journal_(journal), hard_(hard) {}
 
   // --- Requests of members, for groups that are not consumer groups. join() needs a request that check_join() accepts.
-  void join(const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
-  void sync(const wire::SyncGroupRequest& asked, GroupReplyPtr reply);
-  void heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr reply);
-  void leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply);
+  void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
+  void sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
+  void heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
+  void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
 
   // --- What the rest of the coordinator asks
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
@@ -51,17 +51,17 @@ class ClassicGroups {
   // Whether the client may commit offsets in a group that has members.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
   // A commit of offsets is a sign of life.
-  void heard_commit(std::string_view group, std::string_view member);
-  // `told` keeps views of the group: they are valid until the next turn.
-  static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& told);
+  void on_offset_commit(std::string_view group, std::string_view member);
+  // `out` keeps views of the group: they are valid until the next turn.
+  static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
   // Removes a group without members, and its record. The error is the journal's; then nothing has happened.
   ErrorCode remove(std::string_view group);
 
   // --- Changes of the protocol. The caller writes the records.
   // The group has become a consumer group. Members whose requests wait here are told to join again.
-  void hand_over(std::string_view group);
+  void on_upgrade(std::string_view group);
   // The group was a consumer group. It begins with a rebalance: some members may not yet have what they were assigned.
-  void take_over(ClassicGroup group);
+  void on_downgrade(ClassicGroup group);
 
   // --- Soft state
   // Every member that was written has a session from now on to say that it is alive.
@@ -78,7 +78,7 @@ class ClassicGroups {
     std::set<std::pair<Instant, std::string>> due;  // ClassicGroup::wake of every group that has one
   };
 
-  [[nodiscard]] ClassicGroup* find_live(std::string_view group);
+  [[nodiscard]] ClassicGroup* find_mutable(std::string_view group);
   void drop(const std::string& id);
   // Drops a group that has no members and no record: a request merely mentioned it.
   void drop_if_unused(const std::string& id);
@@ -86,37 +86,38 @@ class ClassicGroups {
   void schedule(ClassicGroup& group);
 
   // classic_join.cc
-  void join_new(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
-  void join_again(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client,
-                  GroupReplyPtr reply);
-  [[nodiscard]] bool owes_partitions(const ClassicGroup& group, const ClassicMember& member) const;
-  void join_replaced(ClassicGroup& group, const wire::JoinGroupRequest& asked, const std::string& old_id,
-                     const std::string& new_id, GroupReplyPtr reply);
-  void add_member(ClassicGroup& group, const wire::JoinGroupRequest& asked, const GroupClient& client, std::string_view id,
-                  GroupReplyPtr reply);
-  void update_member(ClassicMember& member, const wire::JoinGroupRequest& asked, GroupReplyPtr reply);
-  void answer_join(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply, std::string_view leader,
-                   bool skip_assignment);
-  [[nodiscard]] bool has_room(const ClassicGroup& group, std::string_view member) const;
+  void join_new(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+                GroupReplyPtr reply);
+  void rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+              GroupReplyPtr reply);
+  [[nodiscard]] bool has_unrevoked_partitions(const ClassicGroup& group, const ClassicMember& member) const;
+  void replace_static_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const std::string& old_id,
+                             const std::string& new_id, GroupReplyPtr reply);
+  void add_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+                  std::string_view id, GroupReplyPtr reply);
+  void update_member(ClassicMember& member, const wire::JoinGroupRequest& request, GroupReplyPtr reply);
+  void send_join_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply,
+                          std::string_view leader, bool skip_assignment);
+  [[nodiscard]] bool can_accept_member(const ClassicGroup& group, std::string_view member) const;
 
   // classic_rebalance.cc
   void rebalance_or_complete(ClassicGroup& group, std::string_view why);
   void prepare_rebalance(ClassicGroup& group, std::string_view why);
   void complete_if_all_joined(ClassicGroup& group);
   void complete_join(ClassicGroup& group);
-  void initial_delay_over(ClassicGroup& group);
-  void sync_overdue(ClassicGroup& group);
+  void on_initial_delay_elapsed(ClassicGroup& group);
+  void on_sync_timeout(ClassicGroup& group);
 
   // classic_sync.cc
-  void take_assignment(ClassicGroup& group, const wire::SyncGroupRequest& asked);
-  void answer_sync(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
+  void store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request);
+  void send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
   void refuse_syncing(ClassicGroup& group, ErrorCode error);
 
   // classic_session.cc
   ErrorCode leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
-  void refuse_member(ClassicMember& member, std::string_view told_id, ErrorCode error);
-  void look_after(ClassicGroup& group);
-  void heard_of(ClassicGroup& group, ClassicMember& member);
+  void refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error);
+  void check_timeouts(ClassicGroup& group);
+  void renew_session(ClassicGroup& group, ClassicMember& member);
 
   GroupContext& context_;
   Journal& journal_;

@@ -16,38 +16,38 @@
 namespace ottla {
 
 // What makes a JoinGroup invalid for any group: invalid_group_id, invalid_session_timeout, invalid_request.
-[[nodiscard]] ErrorCode check_join(const wire::JoinGroupRequest& asked, const GroupClient& client,
+[[nodiscard]] ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                    const GroupSettings& settings);
 
 // A client that gives up waiting and joins anew would leave a dead member in the group each time. So a member without
 // an instance id first gets its member id, with the error member_id_required, and then joins with it.
-[[nodiscard]] bool needs_id_first(const wire::JoinGroupRequest& asked, wire::Version version);
-[[nodiscard]] std::string new_member_id(const wire::JoinGroupRequest& asked, const GroupClient& client,
+[[nodiscard]] bool requires_known_member_id(const wire::JoinGroupRequest& request, wire::Version version);
+[[nodiscard]] std::string new_member_id(const wire::JoinGroupRequest& request, const GroupClient& client,
                                         Entropy& entropy);
 
-[[nodiscard]] Duration rebalance_timeout_of(const wire::JoinGroupRequest& asked);
+[[nodiscard]] Duration rebalance_timeout_of(const wire::JoinGroupRequest& request);
 
 void refuse_join(Journal& journal, GroupReplyPtr reply, std::string_view member, ErrorCode error);
 void refuse_sync(Journal& journal, GroupReplyPtr reply, ErrorCode error);
-void answer_heartbeat(Journal& journal, GroupReplyPtr reply, ErrorCode error);
+void send_heartbeat_response(Journal& journal, GroupReplyPtr reply, ErrorCode error);
 
 // The answer to a LeaveGroup. `leave_one` removes one member and says how that went. Before version 3 there is one
 // member in a request, and its error is the error of the whole.
 template <class LeaveOne>
-wire::LeaveGroupResponse leave_each(const wire::LeaveGroupRequest& asked, GroupReply& reply, LeaveOne&& leave_one) {
+wire::LeaveGroupResponse leave_each(const wire::LeaveGroupRequest& request, GroupReply& reply, LeaveOne&& leave_one) {
   constexpr wire::Version kManySince = 3;
   wire::LeaveGroupResponse response;
   if (reply.version() < kManySince) {
     wire::LeaveGroupRequest::Member alone;
-    alone.member_id = asked.member_id;
+    alone.member_id = request.member_id;
     response.error_code = static_cast<int16_t>(leave_one(alone));
     return response;
   }
-  const auto members = reply.arena().array<wire::LeaveGroupResponse::Member>(asked.members.size());
+  const auto members = reply.arena().array<wire::LeaveGroupResponse::Member>(request.members.size());
   for (size_t i = 0; i < members.size(); ++i) {
-    members[i].member_id = asked.members[i].member_id;
-    members[i].group_instance_id = asked.members[i].group_instance_id;
-    members[i].error_code = static_cast<int16_t>(leave_one(asked.members[i]));
+    members[i].member_id = request.members[i].member_id;
+    members[i].group_instance_id = request.members[i].group_instance_id;
+    members[i].error_code = static_cast<int16_t>(leave_one(request.members[i]));
   }
   response.members = members;
   return response;

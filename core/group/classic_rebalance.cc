@@ -25,16 +25,16 @@ void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view why)
   }
   // The other members of a new group are likely to come in the next moment.
   const Duration delay = context_.settings.initial_delay;
-  group.member_came = false;
+  group.new_member_added = false;
   group.join_deadline = now_ + delay;
   group.initial_left = std::max(group.rebalance_timeout() - delay, Duration());
 }
 
 // The wait goes on while new members keep coming, up to the rebalance timeout.
-void ClassicGroups::initial_delay_over(ClassicGroup& group) {
-  if (!group.member_came || group.initial_left == Duration()) return complete_join(group);
+void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
+  if (!group.new_member_added || group.initial_left == Duration()) return complete_join(group);
   const Duration delay = std::min(context_.settings.initial_delay, group.initial_left);
-  group.member_came = false;
+  group.new_member_added = false;
   group.join_deadline = now_ + delay;
   group.initial_left = std::max(group.initial_left - delay, Duration());
 }
@@ -70,13 +70,13 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
     member.assignment.clear();
     group.unsynced.insert(id);
     if (member.joining == nullptr) continue;
-    heard_of(group, member);
-    answer_join(group, member, std::move(member.joining), *group.leader, false);
+    renew_session(group, member);
+    send_join_response(group, member, std::move(member.joining), *group.leader, false);
   }
   group.sync_deadline = now_ + group.rebalance_timeout();
 }
 
-void ClassicGroups::sync_overdue(ClassicGroup& group) {
+void ClassicGroups::on_sync_timeout(ClassicGroup& group) {
   group.sync_deadline = Instant::never();
   if (group.unsynced.empty()) return;
   for (const std::string& id : std::vector<std::string>(group.unsynced.begin(), group.unsynced.end())) group.remove(id);

@@ -5,23 +5,23 @@
 namespace ottla {
 namespace {
 
-bool differs(const wire::Nullable<wire::String>& said, const std::optional<std::string>& is) {
-  return said && is && said->view() != *is;
+bool differs(const wire::Nullable<wire::String>& received, const std::optional<std::string>& is) {
+  return received && is && received->view() != *is;
 }
 
 }  // namespace
 
-void ClassicGroups::sync(const wire::SyncGroupRequest& asked, GroupReplyPtr reply) {
-  const std::string_view id = asked.member_id.view();
-  if (asked.group_id.empty()) return refuse_sync(journal_, std::move(reply), ErrorCode::invalid_group_id);
-  if (is_empty(asked.group_id.view())) {
+void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
+  const std::string_view id = request.member_id.view();
+  if (request.group_id.empty()) return refuse_sync(journal_, std::move(reply), ErrorCode::invalid_group_id);
+  if (is_empty(request.group_id.view())) {
     return refuse_sync(journal_, std::move(reply), ErrorCode::unknown_member_id);
   }
-  ClassicGroup& group = *find_live(asked.group_id.view());
-  ErrorCode error = group.check_member(id, asked.group_instance_id);
-  if (error == ErrorCode::none && asked.generation_id != group.generation) error = ErrorCode::illegal_generation;
+  ClassicGroup& group = *find_mutable(request.group_id.view());
+  ErrorCode error = group.check_member(id, request.group_instance_id);
+  if (error == ErrorCode::none && request.generation_id != group.generation) error = ErrorCode::illegal_generation;
   if (error == ErrorCode::none &&
-      (differs(asked.protocol_type, group.protocol_type) || differs(asked.protocol_name, group.protocol))) {
+      (differs(request.protocol_type, group.protocol_type) || differs(request.protocol_name, group.protocol))) {
     error = ErrorCode::inconsistent_group_protocol;
   }
   if (error == ErrorCode::none && group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
@@ -29,21 +29,21 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& asked, GroupReplyPtr repl
 
   group.unsynced.erase(std::string(id));
   ClassicMember& member = *group.find(id);
-  heard_of(group, member);
+  renew_session(group, member);
   if (group.state == ClassicGroupState::stable) {
-    answer_sync(group, member, std::move(reply));
+    send_sync_response(group, member, std::move(reply));
   } else {
     if (member.syncing != nullptr) {
       refuse_sync(journal_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
     }
     member.syncing = std::move(reply);
-    if (group.is_leader(id)) take_assignment(group, asked);
+    if (group.is_leader(id)) store_assignment(group, request);
   }
   schedule(group);
 }
 
-void ClassicGroups::take_assignment(ClassicGroup& group, const wire::SyncGroupRequest& asked) {
-  for (const auto& assigned : asked.assignments) {
+void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request) {
+  for (const auto& assigned : request.assignments) {
     ClassicMember* member = group.find(assigned.member_id.view());
     if (member != nullptr) member->assignment = assigned.assignment.view().text();
   }
@@ -58,24 +58,24 @@ void ClassicGroups::take_assignment(ClassicGroup& group, const wire::SyncGroupRe
   }
   for (auto& [id, member] : group.members) {
     if (member.syncing == nullptr) continue;
-    heard_of(group, member);
-    answer_sync(group, member, std::move(member.syncing));
+    renew_session(group, member);
+    send_sync_response(group, member, std::move(member.syncing));
   }
 }
 
-void ClassicGroups::answer_sync(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply) {
+void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply) {
   wire::SyncGroupResponse response;
   response.protocol_type = wire::String(std::string_view(*group.protocol_type));
   response.protocol_name = wire::String(std::string_view(*group.protocol));
   response.assignment = BytesView::of(member.assignment);
-  answer_with(response, journal_, std::move(reply));
+  respond_with(response, journal_, std::move(reply));
 }
 
 void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
   for (auto& [id, member] : group.members) {
     member.assignment.clear();
     if (member.syncing == nullptr) continue;
-    heard_of(group, member);
+    renew_session(group, member);
     refuse_sync(journal_, std::move(member.syncing), error);
   }
 }

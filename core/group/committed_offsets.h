@@ -38,17 +38,17 @@ class CommittedOffsets {
       : context_(context), journal_(journal), hard_(hard) {}
 
   // `refused` is what the group says about the client. An error there is the answer for every partition.
-  void commit(const wire::OffsetCommitRequest& asked, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
-  void commit(const wire::TxnOffsetCommitRequest& asked, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
+  void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
+  void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
 
   // Tells what is committed in the log and cannot be lost, as far as this node knows: a node that was replaced as
-  // leader without hearing of it would tell old offsets. `told` keeps views of the hard state (valid until the next
+  // leader without hearing of it would tell old offsets. `out` keeps views of the hard state (valid until the next
   // turn) and of `arena`.
-  void fetch(const wire::OffsetFetchRequest::Group& asked, bool require_stable, wire::Arena& arena,
-             wire::OffsetFetchResponse::Group& told) const;
+  void fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
+             wire::OffsetFetchResponse::Group& out) const;
 
   // `refused`: as in commit().
-  void remove(const wire::OffsetDeleteRequest& asked, ErrorCode refused, const OffsetUse& use, GroupReplyPtr reply);
+  void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use, GroupReplyPtr reply);
   // These three write in parts. False: a part could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
@@ -58,12 +58,12 @@ class CommittedOffsets {
   [[nodiscard]] bool has(std::string_view group) const { return hard_.has_offsets(group); }
 
  private:
-  template <class Asked, class Answered>
-  void commit(const Asked& asked, ErrorCode refused, const ProducerIdAndEpoch& transaction,
+  template <class Request, class Response>
+  void commit(const Request& request, ErrorCode refused, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
-  void tell(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& told) const;
-  void tell_all(std::string_view group, bool require_stable, wire::Arena& arena,
-                wire::OffsetFetchResponse::Group& told) const;
+  void fetch_partition(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& out) const;
+  void fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
+                 wire::OffsetFetchResponse::Group& out) const;
   bool remove_all(const std::vector<OffsetKey>& gone);
 
   const GroupContext& context_;

@@ -9,9 +9,9 @@ namespace ottla {
 namespace {
 
 // The input of an assignor, together with the arrays that it points into.
-class Question {
+class AssignorInput {
  public:
-  Question(const MetadataImage& image, const std::set<std::string_view>& topics) {
+  AssignorInput(const MetadataImage& image, const std::set<std::string_view>& topics) {
     for (const std::string_view name : topics) {
       if (const TopicImage* topic = image.find_topic(name)) images_.push_back(topic);
     }
@@ -19,7 +19,7 @@ class Question {
               [](const TopicImage* a, const TopicImage* b) { return assignor::topic_id_less(a->id, b->id); });
     for (const TopicImage* topic : images_) {
       topics_.push_back({.partition_count = static_cast<int32_t>(topic->partitions.size()), .racks = {}});
-      places_[topic->id] = static_cast<uint32_t>(topics_.size() - 1);
+      index_by_id_[topic->id] = static_cast<uint32_t>(topics_.size() - 1);
       by_name_[topic->name] = static_cast<uint32_t>(topics_.size() - 1);
     }
   }
@@ -27,48 +27,48 @@ class Question {
   // `matched`: the topics that the member's expression matches, if it has one.
   void add(const std::string& id, const ConsumerMember& member, const std::vector<std::string>* matched,
            const Partitions& owned) {
-    Asker& asker = askers_.emplace_back();
-    asker.id = id;
-    asker.instance = member.instance;
+    MemberSpec& spec = specs_.emplace_back();
+    spec.id = id;
+    spec.instance = member.instance;
     for (const std::vector<std::string>* names : {&member.topics, matched}) {
       if (names == nullptr) continue;
       for (const std::string& name : *names) {
         const auto found = by_name_.find(name);
-        if (found != by_name_.end()) asker.topics.emplace_back(found->second);
+        if (found != by_name_.end()) spec.topics.emplace_back(found->second);
       }
     }
-    std::sort(asker.topics.begin(), asker.topics.end());
-    asker.topics.erase(std::unique(asker.topics.begin(), asker.topics.end()), asker.topics.end());
+    std::sort(spec.topics.begin(), spec.topics.end());
+    spec.topics.erase(std::unique(spec.topics.begin(), spec.topics.end()), spec.topics.end());
     for (const AssignedPartition& partition : owned) {
-      const auto place = places_.find(partition.topic);
-      if (place != places_.end()) asker.owned.push_back({assignor::TopicIndex(place->second), partition.partition});
+      const auto index = index_by_id_.find(partition.topic);
+      if (index != index_by_id_.end()) spec.owned.push_back({assignor::TopicIndex(index->second), partition.partition});
     }
   }
 
   // One list for each member, in the order of add().
-  std::vector<Partitions> answer(std::string_view by) const {
+  std::vector<Partitions> assign(std::string_view by) const {
     std::vector<assignor::Member> members;
-    for (const Asker& asker : askers_) {
+    for (const MemberSpec& spec : specs_) {
       assignor::Member& member = members.emplace_back();
-      member.id = asker.id;
-      if (asker.instance) member.instance_id = *asker.instance;
-      member.topics = asker.topics;
-      member.owned = asker.owned;
+      member.id = spec.id;
+      if (spec.instance) member.instance_id = *spec.instance;
+      member.topics = spec.topics;
+      member.owned = spec.owned;
     }
     const assignor::Group group{.topics = topics_, .members = members};
     const assignor::Assignment given =
         by == "range" ? assignor::coordinator_range(group) : assignor::coordinator_uniform(group);
-    std::vector<Partitions> answer;
+    std::vector<Partitions> assignments;
     for (const auto& partitions : given) {
-      Partitions& mine = answer.emplace_back();
+      Partitions& mine = assignments.emplace_back();
       for (const assignor::Partition& one : partitions) mine.push_back({images_[one.topic.value()]->id, one.partition});
       std::sort(mine.begin(), mine.end());
     }
-    return answer;
+    return assignments;
   }
 
  private:
-  struct Asker {
+  struct MemberSpec {
     std::string id;
     std::optional<std::string> instance;
     std::vector<assignor::TopicIndex> topics;
@@ -76,13 +76,13 @@ class Question {
   };
   std::vector<const TopicImage*> images_;
   std::vector<assignor::Topic> topics_;
-  std::map<TopicId, uint32_t> places_;
+  std::map<TopicId, uint32_t> index_by_id_;
   std::map<std::string_view, uint32_t> by_name_;
-  std::vector<Asker> askers_;
+  std::vector<MemberSpec> specs_;
 };
 
 // The assignor that most members ask for. Without votes, and among equal ones, it is the node's first.
-std::string most_wanted(const std::map<std::string, size_t>& votes, const std::string& first) {
+std::string preferred_assignor(const std::map<std::string, size_t>& votes, const std::string& first) {
   std::string wanted = first;
   size_t most = 0;
   for (const auto& [name, count] : votes) {
@@ -96,55 +96,55 @@ std::string most_wanted(const std::map<std::string, size_t>& votes, const std::s
 }  // namespace
 
 // Makes the target of the whole group, with the visiting member as it will be, and returns that member's part.
-Partitions ConsumerGroups::make_target(Visit& visit) {
-  Question question(*context_.image, subscribed(visit));
+Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
+  AssignorInput input(*context_.image, subscribed(update));
   std::vector<std::string> ids;
   std::map<std::string, size_t> votes;
   const auto add = [&](const std::string& id, const ConsumerMember& member, std::string_view known_as) {
-    const Partitions* target = hard_.consumer_target.find(MemberKeyView(visit.group, known_as));
-    const auto matched = member.pattern ? visit.patterns.find(*member.pattern) : visit.patterns.end();
-    question.add(id, member, matched == visit.patterns.end() ? nullptr : &matched->second,
-                 target == nullptr ? Partitions() : *target);
+    const Partitions* target = hard_.member_targets.find(MemberKeyView(update.group, known_as));
+    const auto matched = member.pattern ? update.patterns.find(*member.pattern) : update.patterns.end();
+    input.add(id, member, matched == update.patterns.end() ? nullptr : &matched->second,
+              target == nullptr ? Partitions() : *target);
     ids.push_back(id);
     if (member.assignor) ++votes[*member.assignor];
   };
-  hard_.consumer_members.for_each_from(MemberKeyView(visit.group, {}), [&](const MemberKey& key, const auto& member) {
-    if (key.group != visit.group) return false;
-    if (!visit.is(key.member)) add(key.member, member, key.member);
+  hard_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
+    if (key.group != update.group) return false;
+    if (!update.is(key.member)) add(key.member, member, key.member);
     return true;
   });
-  add(visit.id, visit.member, visit.known_as());
+  add(update.id, update.member, update.known_as());
 
-  const std::vector<Partitions> answer =
-      question.answer(most_wanted(votes, context_.settings.consumer_assignors.front()));
+  const std::vector<Partitions> assignments =
+      input.assign(preferred_assignor(votes, context_.settings.consumer_assignors.front()));
   for (size_t i = 0; i < ids.size(); ++i) {
-    const MemberKeyView key(visit.group, ids[i]);
-    const Partitions* known = hard_.consumer_target.find(key);
-    if (known == nullptr || *known != answer[i]) add_consumer_target_member(visit.records, key, answer[i]);
+    const MemberKeyView key(update.group, ids[i]);
+    const Partitions* known = hard_.member_targets.find(key);
+    if (known == nullptr || *known != assignments[i]) add_consumer_target_member(update.records, key, assignments[i]);
   }
-  add_consumer_target(visit.records, visit.group, {.epoch = visit.group_epoch, .made_at = wall_});
-  return answer.back();
+  add_consumer_target(update.records, update.group, {.epoch = update.group_epoch, .made_at = wall_});
+  return assignments.back();
 }
 
-void ConsumerGroups::reconcile(Visit& visit, const Partitions& target, int32_t target_epoch,
+void ConsumerGroups::reconcile(MemberUpdate& update, const Partitions& target, int32_t target_epoch,
                                const std::optional<Partitions>& owned) const {
-  const CurrentAssignment& current = visit.current;
+  const CurrentAssignment& current = update.current;
   if (current.state == CurrentAssignment::State::stable && current.epoch == target_epoch) return;
   // The member has yet to say that it gave up what it has to.
   const bool revokes = current.state == CurrentAssignment::State::unrevoked &&
                        (!owned || !intersection(*owned, current.revoking).empty());
   if (revokes && current.epoch != 0) return;
-  CurrentAssignment after = next(visit, target, target_epoch, owned);
+  CurrentAssignment after = next_assignment(update, target, target_epoch, owned);
   if (after.epoch != current.epoch) after.previous_epoch = current.epoch;
-  visit.current = std::move(after);
+  update.current = std::move(after);
 }
 
 // One step towards the target. First the member gives up what it is not to have, then it gets what no other member has.
-CurrentAssignment ConsumerGroups::next(const Visit& visit, const Partitions& target, int32_t target_epoch,
-                                       const std::optional<Partitions>& owned) const {
-  CurrentAssignment after = visit.current;
-  after.assigned = intersection(visit.current.assigned, target);
-  const Partitions to_revoke = difference(visit.current.assigned, after.assigned);
+CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, const Partitions& target,
+                                                  int32_t target_epoch, const std::optional<Partitions>& owned) const {
+  CurrentAssignment after = update.current;
+  after.assigned = intersection(update.current.assigned, target);
+  const Partitions to_revoke = difference(update.current.assigned, after.assigned);
   if (!to_revoke.empty() && (!owned || !intersection(*owned, to_revoke).empty())) {
     after.state = CurrentAssignment::State::unrevoked;
     after.revoking = to_revoke;
@@ -152,7 +152,7 @@ CurrentAssignment ConsumerGroups::next(const Visit& visit, const Partitions& tar
   }
   const Partitions wanted = difference(target, after.assigned);
   const Partitions held =
-      held_by_others(wanted, visit.group, [&](std::string_view member) { return visit.is(member); });
+      held_by_others(wanted, update.group, [&](std::string_view member) { return update.is(member); });
   after.assigned = sum(after.assigned, difference(wanted, held));
   after.revoking.clear();
   after.epoch = target_epoch;
@@ -164,7 +164,7 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
                                           const std::function<bool(std::string_view)>& is_member) const {
   Partitions held;
   if (wanted.empty()) return held;
-  hard_.consumer_current.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
+  hard_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
     if (key.group != group) return false;
     if (is_member(key.member)) return true;
     held = sum(held, intersection(wanted, other.assigned));
@@ -175,8 +175,8 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
 }
 
 bool ConsumerGroups::waits_for_others(std::string_view group, std::string_view member) const {
-  const CurrentAssignment& current = *hard_.consumer_current.find(MemberKeyView(group, member));
-  const Partitions* target = hard_.consumer_target.find(MemberKeyView(group, member));
+  const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, member));
+  const Partitions* target = hard_.member_targets.find(MemberKeyView(group, member));
   if (target == nullptr) return false;
   const Partitions wanted = difference(*target, current.assigned);
   return !held_by_others(wanted, group, [&](std::string_view other) { return other == member; }).empty();

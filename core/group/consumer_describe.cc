@@ -14,7 +14,7 @@ std::string_view ConsumerGroups::state(std::string_view group) const {
   const int32_t epoch = hard_.consumer_groups.find(group)->epoch;
   if (target == nullptr || target->epoch < epoch) return "Assigning";
   bool reconciled = true;
-  hard_.consumer_current.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
+  hard_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
     if (key.group != group) return false;
     reconciled = current.state == CurrentAssignment::State::stable && current.epoch == epoch;
     return reconciled;
@@ -22,12 +22,12 @@ std::string_view ConsumerGroups::state(std::string_view group) const {
   return reconciled ? "Stable" : "Reconciling";
 }
 
-void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Described::Group& told) const {
-  told.group_id = group;
+void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Described::Group& out) const {
+  out.group_id = group;
   const ConsumerGroup* known = hard_.consumer_groups.find(group);
   if (known == nullptr) {
-    told.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-    told.error_message = wire::String("There is no such consumer group.");
+    out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
+    out.error_message = wire::String("There is no such consumer group.");
     return;
   }
   const auto list = [&](const Partitions* partitions) {
@@ -50,10 +50,10 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
     return assignment;
   };
   const TargetAssignmentMetadata* target = hard_.consumer_targets.find(group);
-  told.group_state = state(group);
-  told.group_epoch = known->epoch;
-  told.assignment_epoch = target == nullptr ? 0 : target->epoch;
-  told.assignor_name = std::string_view(context_.settings.consumer_assignors.front());
+  out.group_state = state(group);
+  out.group_epoch = known->epoch;
+  out.assignment_epoch = target == nullptr ? 0 : target->epoch;
+  out.assignor_name = std::string_view(context_.settings.consumer_assignors.front());
   const auto members = arena.array<Described::Member>(member_count(group));
   size_t at = 0;
   hard_.consumer_members.for_each_from(MemberKeyView(group, {}),
@@ -72,15 +72,15 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
                                          one.subscribed_topic_names = names;
                                          if (member.pattern)
                                            one.subscribed_topic_regex = wire::String(std::string_view(*member.pattern));
-                                         const CurrentAssignment* current = hard_.consumer_current.find(key);
+                                         const CurrentAssignment* current = hard_.current_assignments.find(key);
                                          if (current != nullptr) one.member_epoch = current->epoch;
                                          one.assignment = list(current == nullptr ? nullptr : &current->assigned);
-                                         one.target_assignment = list(hard_.consumer_target.find(key));
+                                         one.target_assignment = list(hard_.member_targets.find(key));
                                          one.member_type = member.classic ? 0 : 1;
-                                         if (member.assignor) told.assignor_name = std::string_view(*member.assignor);
+                                         if (member.assignor) out.assignor_name = std::string_view(*member.assignor);
                                          return true;
                                        });
-  told.members = members;
+  out.members = members;
 }
 
 }  // namespace ottla

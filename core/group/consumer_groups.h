@@ -52,18 +52,18 @@ class ConsumerGroups {
       : context_(context), journal_(journal), hard_(hard), downgrade_(std::move(downgrade)) {}
 
   // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
-  void heartbeat(const wire::ConsumerGroupHeartbeatRequest& asked, const GroupClient& client, bool is_classic,
+  void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,
                  GroupReplyPtr reply);
   // False: the request contradicts itself and is refused whatever the state of the group.
-  [[nodiscard]] bool is_sound(const wire::ConsumerGroupHeartbeatRequest& asked, wire::Version version) const {
-    return !check_words(asked, version);
+  [[nodiscard]] bool is_valid(const wire::ConsumerGroupHeartbeatRequest& request, wire::Version version) const {
+    return !validate_request(request, version);
   }
 
   // --- Requests of members of the classic protocol, for a group that is here
-  void classic_join(const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
-  void classic_sync(const wire::SyncGroupRequest& asked, GroupReplyPtr reply);
-  void classic_heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr reply);
-  void classic_leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply);
+  void classic_join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
+  void classic_sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
+  void classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
+  void classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
 
   // --- Changes of the protocol
   // Whether members remain without `member`, and all of them are of the classic protocol.
@@ -81,7 +81,7 @@ class ConsumerGroups {
   [[nodiscard]] size_t member_count(std::string_view group) const;
   [[nodiscard]] bool reads(std::string_view group, std::string_view topic) const;
   [[nodiscard]] std::string_view state(std::string_view group) const;
-  void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& told) const;
+  void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const;
   // Whether a client may act for a member: none, unknown_member_id, stale_member_epoch, illegal_generation.
   [[nodiscard]] ErrorCode check_member(std::string_view group, std::string_view member, int32_t epoch) const;
   // Whether the client may commit offsets.
@@ -97,7 +97,7 @@ class ConsumerGroups {
  private:
   struct Session {
     Instant expires;
-    Instant act_by = Instant::never();  // to give up partitions; for a classic member: to join, or to sync
+    Instant rebalance_deadline = Instant::never();  // to give up partitions; for a classic member: to join, or to sync
   };
   struct Soft {
     std::map<MemberKey, Session, MemberKeyLess> sessions;
@@ -116,7 +116,7 @@ class ConsumerGroups {
   };
   using TopicsByPattern = std::map<std::string, std::vector<std::string>, std::less<>>;
   // One request of a member: its state before, and what becomes of it.
-  struct Visit {
+  struct MemberUpdate {
     const GroupReply* client = nullptr;  // knows what the client may do
     std::string group;
     std::string id;
@@ -134,57 +134,61 @@ class ConsumerGroups {
   };
 
   // consumer_heartbeat.cc
-  [[nodiscard]] Failure check_words(const wire::ConsumerGroupHeartbeatRequest& asked, wire::Version version) const;
-  [[nodiscard]] Failure check(const wire::ConsumerGroupHeartbeatRequest& asked, bool is_classic,
+  [[nodiscard]] Failure validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
+                                         wire::Version version) const;
+  [[nodiscard]] Failure check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
                               wire::Version version) const;
-  Failure find_member(const wire::ConsumerGroupHeartbeatRequest& asked, Visit& visit) const;
-  void begin(Visit& visit) const;
-  void replace(Visit& visit, const std::string& holder) const;
-  void take_wishes(const wire::ConsumerGroupHeartbeatRequest& asked, const GroupClient& client, Visit& visit) const;
-  ErrorCode settle(Visit& visit, const std::optional<Partitions>& owned);
-  void raise_epoch_if_changed(Visit& visit);
-  void answer(const wire::ConsumerGroupHeartbeatRequest& asked, const Visit& visit, GroupReplyPtr reply);
+  Failure find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
+  void begin(MemberUpdate& update) const;
+  void replace(MemberUpdate& update, const std::string& holder) const;
+  void apply_request(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
+                     MemberUpdate& update) const;
+  ErrorCode update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned);
+  void maybe_bump_group_epoch(MemberUpdate& update);
+  void send_response(const wire::ConsumerGroupHeartbeatRequest& request, const MemberUpdate& update,
+                     GroupReplyPtr reply);
   void refuse(GroupReplyPtr reply, const Failure& failure);
-  [[nodiscard]] Duration interval(const Visit& visit) const;
+  [[nodiscard]] Duration interval(const MemberUpdate& update) const;
 
   // consumer_patterns.cc
-  bool look_up_patterns(Visit& visit, bool topics_changed) const;
+  bool resolve_patterns(MemberUpdate& update, bool topics_changed) const;
   [[nodiscard]] std::vector<std::string> matching_topics(std::string_view pattern, const GroupReply& client) const;
   [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
-  void drop_unused_patterns(CoordinatorRecords& records, std::string_view group, const std::set<std::string>& used) const;
-  [[nodiscard]] std::set<std::string_view> subscribed(const Visit& visit) const;
+  void drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
+                            const std::set<std::string>& used) const;
+  [[nodiscard]] std::set<std::string_view> subscribed(const MemberUpdate& update) const;
   [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 
   // consumer_assignment.cc
-  Partitions make_target(Visit& visit);
-  void reconcile(Visit& visit, const Partitions& target, int32_t target_epoch,
+  Partitions compute_target_assignment(MemberUpdate& update);
+  void reconcile(MemberUpdate& update, const Partitions& target, int32_t target_epoch,
                  const std::optional<Partitions>& owned) const;
-  [[nodiscard]] CurrentAssignment next(const Visit& visit, const Partitions& target, int32_t target_epoch,
-                                     const std::optional<Partitions>& owned) const;
+  [[nodiscard]] CurrentAssignment next_assignment(const MemberUpdate& update, const Partitions& target,
+                                                  int32_t target_epoch, const std::optional<Partitions>& owned) const;
   // The partitions among `wanted` that members other than `is_member` have, or have yet to give up.
   [[nodiscard]] Partitions held_by_others(const Partitions& wanted, std::string_view group,
                                           const std::function<bool(std::string_view)>& is_member) const;
   [[nodiscard]] bool waits_for_others(std::string_view group, std::string_view member) const;
 
   // consumer_members.cc
-  void leave(const wire::ConsumerGroupHeartbeatRequest& asked, GroupReplyPtr reply);
+  void leave(const wire::ConsumerGroupHeartbeatRequest& request, GroupReplyPtr reply);
   bool remove(std::string_view group, std::string_view member);
   void add_member_tombstones(CoordinatorRecords& records, std::string_view group, std::string_view member) const;
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
-  void heard_of(const Visit& visit);
+  void renew_session(const MemberUpdate& update);
   [[nodiscard]] Duration session_timeout(std::string_view group, const ConsumerMember& member) const;
-  void note(const Session& session) { next_ = std::min({next_, session.expires, session.act_by}); }
+  void schedule(const Session& session) { next_ = std::min({next_, session.expires, session.rebalance_deadline}); }
 
   // consumer_classic.cc
-  ErrorCode take_classic(const wire::JoinGroupRequest& asked, const GroupClient& client, std::string_view new_id,
-                         Visit& visit);
-  ErrorCode find_classic(const wire::JoinGroupRequest& asked, std::string_view new_id, Visit& visit) const;
+  ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
+                               std::string_view new_id, MemberUpdate& update);
+  ErrorCode find_classic(const wire::JoinGroupRequest& request, std::string_view new_id, MemberUpdate& update) const;
   [[nodiscard]] ErrorCode check_classic(std::string_view group, std::string_view member,
                                         const wire::Nullable<wire::String>& instance, int32_t generation) const;
-  [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& asked) const;
-  [[nodiscard]] bool can_take(std::string_view group, const wire::JoinGroupRequest& asked) const;
+  [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
+  [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
   ErrorCode leave_classic(std::string_view group, const wire::LeaveGroupRequest::Member& leaving);
-  void ask_to_join(std::string_view group, std::string_view member);
+  void schedule_join_timeout(std::string_view group, std::string_view member);
 
   GroupContext& context_;
   Journal& journal_;
@@ -197,6 +201,6 @@ class ConsumerGroups {
 };
 
 // The partitions that a heartbeat says its member owns.
-Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::TopicPartitions>& told);
+Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::TopicPartitions>& owned);
 
 }  // namespace ottla

@@ -5,11 +5,7 @@
 #include "core/group/group_records.h"
 
 namespace ottla {
-namespace {
-
-using Asked = wire::ConsumerGroupHeartbeatRequest;
-
-}  // namespace
+namespace {}  // namespace
 
 bool ConsumerGroups::is_empty(std::string_view group) const { return member_count(group) == 0; }
 
@@ -35,7 +31,7 @@ const std::string* ConsumerGroups::static_member(std::string_view group, std::st
 
 ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view member, int32_t epoch) const {
   if (epoch < 0 && is_empty(group)) return ErrorCode::none;
-  const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, member));
+  const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, member));
   const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
   if (current == nullptr || known == nullptr) return ErrorCode::unknown_member_id;
   if (current->epoch == epoch) return ErrorCode::none;
@@ -43,20 +39,20 @@ ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view 
 }
 
 ErrorCode ConsumerGroups::check_commit(const Committer& by) const {
-  if (by.in_transaction && by.is_outside()) return ErrorCode::none;  // the producer does not know the member
+  if (by.in_transaction && by.is_standalone()) return ErrorCode::none;  // the producer does not know the member
   const ErrorCode error = check_member(by.group, by.member, by.generation);
-  const bool is_translated = by.in_transaction && !by.knows_newer_errors() && error == ErrorCode::stale_member_epoch;
+  const bool is_translated = by.in_transaction && !by.supports_newer_errors() && error == ErrorCode::stale_member_epoch;
   return is_translated ? ErrorCode::illegal_generation : error;
 }
 
 // --- Leaving
 
-void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
-  const std::string_view group = asked.group_id.view();
-  std::string id(asked.member_id.view());
+void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, GroupReplyPtr reply) {
+  const std::string_view group = request.group_id.view();
+  std::string id(request.member_id.view());
   const ConsumerMember* member = hard_.consumer_members.find(MemberKeyView(group, id));
-  if (asked.instance_id) {
-    const std::string* holder = static_member(group, asked.instance_id->view());
+  if (request.instance_id) {
+    const std::string* holder = static_member(group, request.instance_id->view());
     if (holder == nullptr)
       return refuse(std::move(reply), {ErrorCode::unknown_member_id, "No member has this instance id."});
     if (*holder != id)
@@ -64,15 +60,15 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
   }
   if (member == nullptr)
     return refuse(std::move(reply), {ErrorCode::unknown_member_id, "The group does not know this member."});
-  if (asked.member_epoch == kStaticLeaveEpoch) {
+  if (request.member_epoch == kStaticLeaveEpoch) {
     // The member keeps what it had until it is back, or until its session ends.
     CurrentAssignment away;
-    if (const CurrentAssignment* current = hard_.consumer_current.find(MemberKeyView(group, id))) away = *current;
+    if (const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, id))) away = *current;
     away.epoch = kStaticLeaveEpoch;
     away.revoking.clear();
     away.state = CurrentAssignment::State::stable;
     CoordinatorRecords records;
-    add_consumer_current(records, {group, id}, away);
+    add_current_assignment(records, {group, id}, away);
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none)
       return refuse(std::move(reply), {error});
   } else if (!remove(group, id)) {
@@ -80,7 +76,7 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
   }
   wire::ConsumerGroupHeartbeatResponse response;
   response.member_id = wire::String(std::string_view(id));
-  response.member_epoch = asked.member_epoch;
+  response.member_epoch = request.member_epoch;
   reply->prepare(response);
   journal_.respond(std::move(reply));
 }
@@ -88,7 +84,7 @@ void ConsumerGroups::leave(const Asked& asked, GroupReplyPtr reply) {
 void ConsumerGroups::add_member_tombstones(CoordinatorRecords& records, std::string_view group,
                                            std::string_view member) const {
   const MemberKeyView key(group, member);
-  add_consumer_current_tombstone(records, key);
+  add_current_assignment_tombstone(records, key);
   add_consumer_target_member_tombstone(records, key);
   add_consumer_member_tombstone(records, key);
 }
@@ -137,7 +133,7 @@ void ConsumerGroups::adopt(std::string_view group) {
     if (key.group != group) return false;
     Session& session = soft_.sessions[key];
     session = {.expires = now_ + session_timeout(key.group, member)};
-    note(session);
+    schedule(session);
     return true;
   });
 }
@@ -151,27 +147,27 @@ void ConsumerGroups::loaded(Instant now, Timestamp wall) {
   next_ = Instant::never();
   hard_.consumer_members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
     Session session{.expires = now + session_timeout(key.group, member)};
-    const CurrentAssignment* current = hard_.consumer_current.find(key);
+    const CurrentAssignment* current = hard_.current_assignments.find(key);
     if (current != nullptr && current->state == CurrentAssignment::State::unrevoked) {
-      session.act_by = now + member.rebalance_timeout;
+      session.rebalance_deadline = now + member.rebalance_timeout;
     }
-    note(session);
+    schedule(session);
     soft_.sessions[key] = session;
     return true;
   });
 }
 
-void ConsumerGroups::heard_of(const Visit& visit) {
-  Session& session = soft_.sessions[MemberKey{visit.group, visit.id}];
-  session.expires = now_ + session_timeout(visit.group, visit.member);
-  if (visit.member.classic) {
-    session.act_by = now_ + visit.member.rebalance_timeout;  // it has to sync until then
-  } else if (visit.current.state != CurrentAssignment::State::unrevoked) {
-    session.act_by = Instant::never();
-  } else if (session.act_by == Instant::never()) {
-    session.act_by = now_ + visit.member.rebalance_timeout;
+void ConsumerGroups::renew_session(const MemberUpdate& update) {
+  Session& session = soft_.sessions[MemberKey{update.group, update.id}];
+  session.expires = now_ + session_timeout(update.group, update.member);
+  if (update.member.classic) {
+    session.rebalance_deadline = now_ + update.member.rebalance_timeout;  // it has to sync until then
+  } else if (update.current.state != CurrentAssignment::State::unrevoked) {
+    session.rebalance_deadline = Instant::never();
+  } else if (session.rebalance_deadline == Instant::never()) {
+    session.rebalance_deadline = now_ + update.member.rebalance_timeout;
   }
-  note(session);
+  schedule(session);
 }
 
 Duration ConsumerGroups::session_timeout(std::string_view group, const ConsumerMember& member) const {
@@ -184,7 +180,7 @@ void ConsumerGroups::tick(Instant now, Timestamp wall) {
   if (now_ < next_) return;
   std::vector<MemberKey> gone;
   for (const auto& [key, session] : soft_.sessions) {
-    if (std::min(session.expires, session.act_by) <= now_) gone.push_back(key);
+    if (std::min(session.expires, session.rebalance_deadline) <= now_) gone.push_back(key);
   }
   for (const MemberKey& key : gone) {
     if (!soft_.sessions.contains(key)) continue;  // its group has just changed to the classic protocol
@@ -193,7 +189,7 @@ void ConsumerGroups::tick(Instant now, Timestamp wall) {
     soft_.sessions[key] = {.expires = now_ + Duration::from_s(1)};  // the next attempt
   }
   next_ = Instant::never();
-  for (const auto& [key, session] : soft_.sessions) note(session);
+  for (const auto& [key, session] : soft_.sessions) schedule(session);
 }
 
 }  // namespace ottla

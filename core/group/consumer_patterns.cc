@@ -9,26 +9,26 @@ namespace ottla {
 
 // Finds the topics that the group's expressions match, the visiting member's included. True when they differ from what
 // was written. Topics that the visiting member may not know of are left out, also for the others.
-bool ConsumerGroups::look_up_patterns(Visit& visit, bool topics_changed) const {
-  std::set<std::string> used = patterns_in_use(visit.group, visit.known_as());
-  if (visit.member.pattern) used.insert(*visit.member.pattern);
+bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed) const {
+  std::set<std::string> used = patterns_in_use(update.group, update.known_as());
+  if (update.member.pattern) used.insert(*update.member.pattern);
   bool changed = false;
   for (const std::string& pattern : used) {
-    const PatternKeyView key(visit.group, pattern);
+    const PatternKeyView key(update.group, pattern);
     const ConsumerPattern* known = hard_.consumer_patterns.find(key);
     if (known != nullptr && !topics_changed) {
-      visit.patterns[pattern] = known->topics;
+      update.patterns[pattern] = known->topics;
       continue;
     }
     ConsumerPattern found{
-        .topics = matching_topics(pattern, *visit.client), .image_end = context_.image->end(), .at = wall_};
+        .topics = matching_topics(pattern, *update.client), .image_end = context_.image->end(), .at = wall_};
     if (known == nullptr || known->topics != found.topics) {
-      add_consumer_pattern(visit.records, key, found);
+      add_consumer_pattern(update.records, key, found);
       changed = true;
     }
-    visit.patterns[pattern] = std::move(found.topics);
+    update.patterns[pattern] = std::move(found.topics);
   }
-  drop_unused_patterns(visit.records, visit.group, used);
+  drop_unused_patterns(update.records, update.group, used);
   return changed;
 }
 
@@ -65,12 +65,12 @@ void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::stri
   });
 }
 
-std::set<std::string_view> ConsumerGroups::subscribed(const Visit& visit) const {
-  std::set<std::string_view> topics(visit.member.topics.begin(), visit.member.topics.end());
-  for (const auto& [pattern, found] : visit.patterns) topics.insert(found.begin(), found.end());
-  hard_.consumer_members.for_each_from(MemberKeyView(visit.group, {}), [&](const MemberKey& key, const auto& member) {
-    if (key.group != visit.group) return false;
-    if (!visit.is(key.member)) topics.insert(member.topics.begin(), member.topics.end());
+std::set<std::string_view> ConsumerGroups::subscribed(const MemberUpdate& update) const {
+  std::set<std::string_view> topics(update.member.topics.begin(), update.member.topics.end());
+  for (const auto& [pattern, found] : update.patterns) topics.insert(found.begin(), found.end());
+  hard_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
+    if (key.group != update.group) return false;
+    if (!update.is(key.member)) topics.insert(member.topics.begin(), member.topics.end());
     return true;
   });
   return topics;

@@ -106,7 +106,7 @@ void add_consumer_target_member(CoordinatorRecords& records, const MemberKeyView
   add_record(records, member_key<wire::ConsumerGroupTargetAssignmentMemberKey>(key), record, 0);
 }
 
-void add_consumer_current(CoordinatorRecords& records, const MemberKeyView& key, const CurrentAssignment& value) {
+void add_current_assignment(CoordinatorRecords& records, const MemberKeyView& key, const CurrentAssignment& value) {
   using Value = wire::ConsumerGroupCurrentMemberAssignmentValue;
   const ByTopic<Value::TopicPartitions> assigned(value.assigned);
   const ByTopic<Value::TopicPartitions> revoking(value.revoking);
@@ -140,7 +140,7 @@ void add_consumer_member_tombstone(CoordinatorRecords& records, const MemberKeyV
 void add_consumer_target_member_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
   add_tombstone(records, member_key<wire::ConsumerGroupTargetAssignmentMemberKey>(key));
 }
-void add_consumer_current_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
+void add_current_assignment_tombstone(CoordinatorRecords& records, const MemberKeyView& key) {
   add_tombstone(records, member_key<wire::ConsumerGroupCurrentMemberAssignmentKey>(key));
 }
 void add_consumer_pattern_tombstone(CoordinatorRecords& records, const PatternKeyView& key) {

@@ -88,7 +88,7 @@ bool GroupState::replay_consumer(const wire::OpenRecord& key, const ReplayedReco
           replay_kind<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(
               key, record, arena, consumer_targets, by_group, [](const auto& value) {
                 return TargetAssignmentMetadata{.epoch = value.assignment_epoch,
-                                      .made_at = Timestamp::from_ms(value.assignment_timestamp)};
+                                                .made_at = Timestamp::from_ms(value.assignment_timestamp)};
               })) {
     return *done;
   }
@@ -97,12 +97,12 @@ bool GroupState::replay_consumer(const wire::OpenRecord& key, const ReplayedReco
     return *done;
   }
   if (const auto done = replay_kind<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(
-          key, record, arena, consumer_target, by_member,
+          key, record, arena, member_targets, by_member,
           [](const auto& value) { return partitions_in(value.topic_partitions); })) {
     return *done;
   }
   if (const auto done = replay_kind<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(
-          key, record, arena, consumer_current, by_member, [](const auto& value) { return current_in(value); })) {
+          key, record, arena, current_assignments, by_member, [](const auto& value) { return current_in(value); })) {
     return *done;
   }
   if (const auto done = replay_kind<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(

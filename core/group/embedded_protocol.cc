@@ -14,9 +14,9 @@ template <wire::WireMessage M>
 std::optional<int16_t> read(std::string_view text, wire::Arena& arena, M& into) {
   const BytesView bytes = BytesView::of(text);
   if (bytes.size() < 2) return std::nullopt;
-  const auto said = static_cast<int16_t>(bytes.data()[0] << 8 | bytes.data()[1]);
-  if (said < 0) return std::nullopt;
-  const int16_t version = std::min(said, M::kRecord.versions.last);
+  const auto received = static_cast<int16_t>(bytes.data()[0] << 8 | bytes.data()[1]);
+  if (received < 0) return std::nullopt;
+  const int16_t version = std::min(received, M::kRecord.versions.last);
   if (!wire::decode_front(wire::message_of<M>(), bytes.from(2), version, arena, &into).ok()) return std::nullopt;
   return version;
 }
@@ -38,16 +38,16 @@ Partitions partitions_of(const Topics& topics, const MetadataImage& image) {
 
 std::optional<Subscription> read_subscription(std::string_view bytes, const MetadataImage& image) {
   wire::Arena arena;
-  wire::ConsumerProtocolSubscription said;
-  const auto version = read(bytes, arena, said);
+  wire::ConsumerProtocolSubscription received;
+  const auto version = read(bytes, arena, received);
   if (!version) return std::nullopt;
   Subscription subscription;
-  for (const wire::String& topic : said.topics) subscription.topics.emplace_back(topic.view());
+  for (const wire::String& topic : received.topics) subscription.topics.emplace_back(topic.view());
   std::sort(subscription.topics.begin(), subscription.topics.end());
   subscription.topics.erase(std::unique(subscription.topics.begin(), subscription.topics.end()),
                             subscription.topics.end());
-  subscription.owned = partitions_of(said.owned_partitions, image);
-  if (!said.rack_id.or_empty().empty()) subscription.rack = std::string(said.rack_id->view());
+  subscription.owned = partitions_of(received.owned_partitions, image);
+  if (!received.rack_id.or_empty().empty()) subscription.rack = std::string(received.rack_id->view());
   subscription.version = *version;
   return subscription;
 }
@@ -55,9 +55,9 @@ std::optional<Subscription> read_subscription(std::string_view bytes, const Meta
 std::optional<Partitions> read_assignment(std::string_view bytes, const MetadataImage& image) {
   if (bytes.empty()) return Partitions();  // nothing has been assigned yet
   wire::Arena arena;
-  wire::ConsumerProtocolAssignment said;
-  if (!read(bytes, arena, said)) return std::nullopt;
-  return partitions_of(said.assigned_partitions, image);
+  wire::ConsumerProtocolAssignment received;
+  if (!read(bytes, arena, received)) return std::nullopt;
+  return partitions_of(received.assigned_partitions, image);
 }
 
 std::string write_assignment(const Partitions& partitions, int16_t version, const MetadataImage& image) {

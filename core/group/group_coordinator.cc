@@ -8,12 +8,12 @@
 namespace ottla {
 namespace {
 
-template <class Asked>
-Committer committer_of(const Asked& asked, bool in_transaction, wire::Version version) {
-  return {.group = asked.group_id.view(),
-          .member = asked.member_id.view(),
-          .instance = asked.group_instance_id,
-          .generation = asked.generation_id_or_member_epoch,
+template <class Request>
+Committer committer_of(const Request& request, bool in_transaction, wire::Version version) {
+  return {.group = request.group_id.view(),
+          .member = request.member_id.view(),
+          .instance = request.group_instance_id,
+          .generation = request.generation_id_or_member_epoch,
           .in_transaction = in_transaction,
           .version = version};
 }
@@ -22,21 +22,21 @@ Committer committer_of(const Asked& asked, bool in_transaction, wire::Version ve
 
 // --- Offsets
 
-void GroupCoordinator::commit_offsets(const wire::OffsetCommitRequest& asked, GroupReplyPtr reply) {
-  const Committer by = committer_of(asked, false, reply->version());
-  commit(asked, by, std::move(reply));
+void GroupCoordinator::commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply) {
+  const Committer by = committer_of(request, false, reply->version());
+  commit(request, by, std::move(reply));
 }
 
-void GroupCoordinator::commit_offsets(const wire::TxnOffsetCommitRequest& asked, GroupReplyPtr reply) {
-  const Committer by = committer_of(asked, true, reply->version());
-  commit(asked, by, std::move(reply));
+void GroupCoordinator::commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply) {
+  const Committer by = committer_of(request, true, reply->version());
+  commit(request, by, std::move(reply));
 }
 
-template <class Asked>
-void GroupCoordinator::commit(const Asked& asked, const Committer& by, GroupReplyPtr reply) {
+template <class Request>
+void GroupCoordinator::commit(const Request& request, const Committer& by, GroupReplyPtr reply) {
   const ErrorCode refused = check_commit(by);
-  if (refused == ErrorCode::none) classic_.heard_commit(by.group, by.member);
-  offsets_.commit(asked, refused, wall_, std::move(reply));
+  if (refused == ErrorCode::none) classic_.on_offset_commit(by.group, by.member);
+  offsets_.commit(request, refused, wall_, std::move(reply));
 }
 
 ErrorCode GroupCoordinator::check_commit(const Committer& by) const {
@@ -45,15 +45,15 @@ ErrorCode GroupCoordinator::check_commit(const Committer& by) const {
   if (!classic_.is_empty(by.group)) return classic_.check_commit(by);
   if (by.generation < 0) return ErrorCode::none;
   if (exists(by.group)) return ErrorCode::unknown_member_id;
-  return by.knows_newer_errors() ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
+  return by.supports_newer_errors() ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
 }
 
-void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& asked, GroupReplyPtr reply) {
-  const std::string_view id = asked.group_id.view();
+void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply) {
+  const std::string_view id = request.group_id.view();
   ErrorCode refused = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   // Only consumers say which topics they read. Any offset of another group may be in use.
   if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) refused = ErrorCode::non_empty_group;
-  offsets_.remove(asked, refused, use_of_offsets(id), std::move(reply));
+  offsets_.remove(request, refused, use_of_offsets(id), std::move(reply));
 }
 
 OffsetUse GroupCoordinator::use_of_offsets(std::string_view id) const {
@@ -74,41 +74,41 @@ void GroupCoordinator::topics_deleted(const std::set<std::string, std::less<>>& 
 
 // --- Members. The classic protocol's requests may come from members of a consumer group, too: see migration.cc.
 
-void GroupCoordinator::join(const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply) {
-  const std::string_view group = asked.group_id.view();
-  ErrorCode error = check_join(asked, client, context_.settings);
+void GroupCoordinator::join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply) {
+  const std::string_view group = request.group_id.view();
+  ErrorCode error = check_join(request, client, context_.settings);
   if (error == ErrorCode::none && consumers_.has(group)) {
-    if (!consumers_.is_empty(group)) return consumers_.classic_join(asked, client, std::move(reply));
+    if (!consumers_.is_empty(group)) return consumers_.classic_join(request, client, std::move(reply));
     error = client_error_of_write(remove_consumer_group(group));
   }
-  if (error != ErrorCode::none) return refuse_join(journal_, std::move(reply), asked.member_id.view(), error);
-  classic_.join(asked, client, std::move(reply));
+  if (error != ErrorCode::none) return refuse_join(journal_, std::move(reply), request.member_id.view(), error);
+  classic_.join(request, client, std::move(reply));
 }
 
-void GroupCoordinator::sync(const wire::SyncGroupRequest& asked, GroupReplyPtr reply) {
-  if (consumers_.has(asked.group_id.view())) return consumers_.classic_sync(asked, std::move(reply));
-  classic_.sync(asked, std::move(reply));
+void GroupCoordinator::sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
+  if (consumers_.has(request.group_id.view())) return consumers_.classic_sync(request, std::move(reply));
+  classic_.sync(request, std::move(reply));
 }
 
-void GroupCoordinator::heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr reply) {
-  if (consumers_.has(asked.group_id.view())) return consumers_.classic_heartbeat(asked, std::move(reply));
-  classic_.heartbeat(asked, std::move(reply));
+void GroupCoordinator::heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
+  if (consumers_.has(request.group_id.view())) return consumers_.classic_heartbeat(request, std::move(reply));
+  classic_.heartbeat(request, std::move(reply));
 }
 
-void GroupCoordinator::leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply) {
-  if (consumers_.has(asked.group_id.view())) return consumers_.classic_leave(asked, std::move(reply));
-  classic_.leave(asked, std::move(reply));
+void GroupCoordinator::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
+  if (consumers_.has(request.group_id.view())) return consumers_.classic_leave(request, std::move(reply));
+  classic_.leave(request, std::move(reply));
 }
 
-void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& asked, const GroupClient& client,
+void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                                           GroupReplyPtr reply) {
-  const std::string id(asked.group_id.view());
+  const std::string id(request.group_id.view());
   const ClassicGroup* classic = classic_.find(id);
   bool is_classic = classic != nullptr && (classic->state != ClassicGroupState::empty || !classic->pending.empty());
-  if (classic != nullptr && asked.member_epoch == 0 && consumers_.is_sound(asked, reply->version())) {
-    is_classic = !make_way_for_consumers(id);
+  if (classic != nullptr && request.member_epoch == 0 && consumers_.is_valid(request, reply->version())) {
+    is_classic = !convert_to_consumer_group(id);
   }
-  consumers_.heartbeat(asked, client, is_classic, std::move(reply));
+  consumers_.heartbeat(request, client, is_classic, std::move(reply));
 }
 
 // --- Groups that go
@@ -119,7 +119,7 @@ ErrorCode GroupCoordinator::delete_group(std::string_view id, ReplyPtr& reply) {
   if (!offsets_.remove_group(id)) return ErrorCode::coordinator_not_available;
   ErrorCode error = classic_.remove(id);
   if (error == ErrorCode::none && consumers_.has(id)) error = remove_consumer_group(id);
-  if (error == ErrorCode::none) journal_.answer(std::move(reply));
+  if (error == ErrorCode::none) journal_.respond(std::move(reply));
   return client_error_of_write(error);
 }
 
@@ -150,8 +150,8 @@ void GroupCoordinator::expire() {
     const ClassicGroup* group = classic_.find(id);
     const bool is_unused = group != nullptr && group->state == ClassicGroupState::empty && group->pending.empty();
     if (is_unused && classic_.remove(id) != ErrorCode::none) return;
-    const bool is_deserted = consumers_.has(id) && consumers_.is_empty(id);
-    if (is_deserted && remove_consumer_group(id) != ErrorCode::none) return;
+    const bool is_empty_consumer_group = consumers_.has(id) && consumers_.is_empty(id);
+    if (is_empty_consumer_group && remove_consumer_group(id) != ErrorCode::none) return;
   }
 }
 

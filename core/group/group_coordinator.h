@@ -50,28 +50,28 @@ class GroupCoordinator final : public CoordinatorShard {
         }) {}
 
   // --- Offsets
-  void commit_offsets(const wire::OffsetCommitRequest& asked, GroupReplyPtr reply);
-  void commit_offsets(const wire::TxnOffsetCommitRequest& asked, GroupReplyPtr reply);
-  void delete_offsets(const wire::OffsetDeleteRequest& asked, GroupReplyPtr reply);
+  void commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply);
+  void commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply);
+  void delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply);
   // Offsets in topics that were deleted go too.
   void topics_deleted(const std::set<std::string, std::less<>>& topics);
 
   // --- Members of groups
-  void join(const wire::JoinGroupRequest& asked, const GroupClient& client, GroupReplyPtr reply);
-  void sync(const wire::SyncGroupRequest& asked, GroupReplyPtr reply);
-  void heartbeat(const wire::HeartbeatRequest& asked, GroupReplyPtr reply);
-  void leave(const wire::LeaveGroupRequest& asked, GroupReplyPtr reply);
-  void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& asked, const GroupClient& client,
+  void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
+  void sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
+  void heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
+  void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
+  void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
 
   // --- Reads. They change nothing and answer at once, with views that are valid until the next turn. A caller that
   // needs to know that this node still leads the partition finds that out first, and calls them then.
-  void fetch_offsets(const wire::OffsetFetchRequest::Group& asked, bool require_stable, wire::Arena& arena,
-                     wire::OffsetFetchResponse::Group& told) const;
+  void fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
+                     wire::OffsetFetchResponse::Group& out) const;
   void describe(std::string_view group, wire::Version version, wire::Arena& arena,
-                wire::DescribeGroupsResponse::Group& told) const;
-  void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& told) const {
-    consumers_.describe(group, arena, told);
+                wire::DescribeGroupsResponse::Group& out) const;
+  void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const {
+    consumers_.describe(group, arena, out);
   }
   // In the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
@@ -100,14 +100,14 @@ class GroupCoordinator final : public CoordinatorShard {
     return classic_.find(group) != nullptr || consumers_.has(group) || offsets_.has(group);
   }
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
-  template <class Asked>
-  void commit(const Asked& asked, const Committer& by, GroupReplyPtr reply);
+  template <class Request>
+  void commit(const Request& request, const Committer& by, GroupReplyPtr reply);
   [[nodiscard]] OffsetUse use_of_offsets(std::string_view group) const;
   ErrorCode remove_consumer_group(std::string_view group);
   void expire();
 
   // migration.cc
-  [[nodiscard]] bool make_way_for_consumers(const std::string& group);
+  [[nodiscard]] bool convert_to_consumer_group(const std::string& group);
   bool upgrade(const ClassicGroup& group);
   bool downgrade_without(std::string_view group, std::string_view leaving);
 

@@ -5,30 +5,30 @@
 
 namespace ottla {
 
-void GroupCoordinator::fetch_offsets(const wire::OffsetFetchRequest::Group& asked, bool require_stable,
-                                     wire::Arena& arena, wire::OffsetFetchResponse::Group& told) const {
-  told.group_id = asked.group_id;
-  const std::string_view group = asked.group_id.view();
-  const std::string_view member = asked.member_id.or_empty().view();
-  if (consumers_.has(group) && (!member.empty() || asked.member_epoch >= 0)) {
-    const ErrorCode error = consumers_.check_member(group, member, asked.member_epoch);
-    told.error_code = static_cast<int16_t>(error);
+void GroupCoordinator::fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable,
+                                     wire::Arena& arena, wire::OffsetFetchResponse::Group& out) const {
+  out.group_id = request.group_id;
+  const std::string_view group = request.group_id.view();
+  const std::string_view member = request.member_id.or_empty().view();
+  if (consumers_.has(group) && (!member.empty() || request.member_epoch >= 0)) {
+    const ErrorCode error = consumers_.check_member(group, member, request.member_epoch);
+    out.error_code = static_cast<int16_t>(error);
     if (error != ErrorCode::none) return;
   }
-  offsets_.fetch(asked, require_stable, arena, told);
+  offsets_.fetch(request, require_stable, arena, out);
 }
 
 void GroupCoordinator::describe(std::string_view id, wire::Version version, wire::Arena& arena,
-                                wire::DescribeGroupsResponse::Group& told) const {
+                                wire::DescribeGroupsResponse::Group& out) const {
   constexpr wire::Version kNotFoundSince = 6;
-  told.group_id = id;
-  if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, told);
+  out.group_id = id;
+  if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, out);
   // A client that commits offsets without being a member makes a group, which has only offsets.
   const bool has_only_offsets = !consumers_.has(id) && hard_.has_offsets(id, true);
-  told.group_state = has_only_offsets ? "Empty" : "Dead";
+  out.group_state = has_only_offsets ? "Empty" : "Dead";
   if (has_only_offsets || version < kNotFoundSince) return;
-  told.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-  told.error_message = wire::String("There is no such group.");
+  out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
+  out.error_message = wire::String("There is no such group.");
 }
 
 std::vector<ListedGroup> GroupCoordinator::list() const {

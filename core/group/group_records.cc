@@ -37,7 +37,9 @@ void add_offset(CoordinatorRecords& records, const OffsetKeyView& key, const Com
   add_record(records, key_of(key), value, offset.expires_at ? kExpiringOffsetVersion : kOffsetVersion);
 }
 
-void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key) { add_tombstone(records, key_of(key)); }
+void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key) {
+  add_tombstone(records, key_of(key));
+}
 
 void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroupRecord& group) {
   wire::GroupMetadataKey key;
@@ -45,15 +47,15 @@ void add_classic_group(CoordinatorRecords& records, std::string_view id, const C
   std::vector<wire::GroupMetadataValue::MemberMetadata> members;
   members.reserve(group.members.size());
   for (const ClassicMemberRecord& member : group.members) {
-    auto& told = members.emplace_back();
-    told.member_id = std::string_view(member.id);
-    told.group_instance_id = nullable(member.instance);
-    told.client_id = std::string_view(member.client_id);
-    told.client_host = std::string_view(member.client_host);
-    told.rebalance_timeout = static_cast<int32_t>(member.rebalance_timeout.ms());
-    told.session_timeout = static_cast<int32_t>(member.session_timeout.ms());
-    told.subscription = BytesView::of(member.subscription);
-    told.assignment = BytesView::of(member.assignment);
+    auto& metadata = members.emplace_back();
+    metadata.member_id = std::string_view(member.id);
+    metadata.group_instance_id = nullable(member.instance);
+    metadata.client_id = std::string_view(member.client_id);
+    metadata.client_host = std::string_view(member.client_host);
+    metadata.rebalance_timeout = static_cast<int32_t>(member.rebalance_timeout.ms());
+    metadata.session_timeout = static_cast<int32_t>(member.session_timeout.ms());
+    metadata.subscription = BytesView::of(member.subscription);
+    metadata.assignment = BytesView::of(member.assignment);
   }
   wire::GroupMetadataValue value;
   value.protocol_type = std::string_view(group.protocol_type);

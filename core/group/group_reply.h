@@ -30,9 +30,9 @@ using GroupReplyPtr = std::unique_ptr<GroupReply>;
 
 // Answers when everything that was written so far is committed.
 template <wire::WireMessage M>
-void answer_with(const M& response, Journal& journal, GroupReplyPtr reply) {
+void respond_with(const M& response, Journal& journal, GroupReplyPtr reply) {
   reply->prepare(response);
-  journal.answer(std::move(reply));
+  journal.respond(std::move(reply));
 }
 
 // The client that sends a request, as descriptions of a group name it.
@@ -52,9 +52,9 @@ struct Committer {
 
   // It claims no membership. Such a client assigns its partitions itself, or is a producer that does not know the
   // member.
-  [[nodiscard]] bool is_outside() const { return generation < 0 && member.empty() && !instance; }
+  [[nodiscard]] bool is_standalone() const { return generation < 0 && member.empty() && !instance; }
   // Older versions hear illegal_generation where newer ones hear what is wrong with a group or an epoch.
-  [[nodiscard]] bool knows_newer_errors() const { return version >= (in_transaction ? 6 : 9); }
+  [[nodiscard]] bool supports_newer_errors() const { return version >= (in_transaction ? 6 : 9); }
 };
 
 }  // namespace ottla

@@ -108,8 +108,8 @@ struct GroupState {
         consumer_groups(timeline),
         consumer_targets(timeline),
         consumer_members(timeline),
-        consumer_target(timeline),
-        consumer_current(timeline),
+        member_targets(timeline),
+        current_assignments(timeline),
         consumer_patterns(timeline) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
@@ -131,8 +131,8 @@ struct GroupState {
   TimelineMap<std::string, ConsumerGroup> consumer_groups;
   TimelineMap<std::string, TargetAssignmentMetadata> consumer_targets;
   TimelineMap<MemberKey, ConsumerMember, MemberKeyLess> consumer_members;
-  TimelineMap<MemberKey, Partitions, MemberKeyLess> consumer_target;  // for each member
-  TimelineMap<MemberKey, CurrentAssignment, MemberKeyLess> consumer_current;
+  TimelineMap<MemberKey, Partitions, MemberKeyLess> member_targets;  // for each member
+  TimelineMap<MemberKey, CurrentAssignment, MemberKeyLess> current_assignments;
   TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess> consumer_patterns;
 
  private:

@@ -68,8 +68,8 @@ void dump(Dump& out, const std::string& id, const ClassicGroupRecord& group) {
 
 std::string GroupState::dump() const {
   Dump out;
-  const auto& [all_offsets, all_pending, all_unstable, all_classic, groups, targets, members, member_targets, currents,
-               patterns] = *this;
+  const auto& [all_offsets, all_pending, all_unstable, all_classic, groups, targets, members, all_member_targets,
+               currents, patterns] = *this;
   all_offsets.for_each([&](const OffsetKey& key, const CommittedOffset& committed) {
     ottla::dump(out, "offset ", key, committed);
     return true;
@@ -101,11 +101,12 @@ std::string GroupState::dump() const {
   });
   members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
     const auto& [group, id] = key;
-    const auto& [instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic_side] = member;
+    const auto& [instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic_metadata] =
+        member;
     out.line("member ", group, id, " instance ", instance, " rack ", rack, " client ", client_id, client_host,
              " topics ", topics, " pattern ", pattern, " rebalance ", rebalance, " assignor ", assignor);
-    if (!classic_side) return true;
-    const auto& [session_timeout, protocols] = *classic_side;
+    if (!classic_metadata) return true;
+    const auto& [session_timeout, protocols] = *classic_metadata;
     out.line("  speaks classic, session ", session_timeout);
     for (const ClassicMemberMetadata::Protocol& protocol : protocols) {
       const auto& [name, metadata] = protocol;
@@ -113,7 +114,7 @@ std::string GroupState::dump() const {
     }
     return true;
   });
-  member_targets.for_each([&](const MemberKey& key, const Partitions& partitions) {
+  all_member_targets.for_each([&](const MemberKey& key, const Partitions& partitions) {
     const auto& [group, id] = key;
     out.line("target ", group, id, " ", partitions);
     return true;

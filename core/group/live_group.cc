@@ -50,14 +50,15 @@ ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Inst
     add(std::move(member), group.protocol_type);
   }
   if (group.leader && members.contains(*group.leader)) leader = group.leader;
-  note_topics();
+  update_subscribed_topics();
 }
 
-std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
-                                               Timestamp wall) {
+std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t generation,
+                                                     std::vector<ClassicMember> members, Timestamp wall) {
   const auto& offered = members.front().protocols;
   const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& one) {
-    return std::all_of(members.begin(), members.end(), [&](const ClassicMember& other) { return other.offers(one.name); });
+    return std::all_of(members.begin(), members.end(),
+                       [&](const ClassicMember& other) { return other.offers(one.name); });
   });
   if (!shared) return std::nullopt;
   ClassicGroup group(std::move(id));
@@ -66,7 +67,7 @@ std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t gen
   group.generation = generation;
   group.protocol = group.choose_protocol();
   group.since = wall;
-  group.note_topics();
+  group.update_subscribed_topics();
   return group;
 }
 
@@ -77,8 +78,8 @@ ClassicMember* ClassicGroup::find(std::string_view member) {
 
 ErrorCode ClassicGroup::check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const {
   if (instance) {
-    const auto known = statics.find(instance->view());
-    if (known == statics.end()) return ErrorCode::unknown_member_id;
+    const auto known = static_members.find(instance->view());
+    if (known == static_members.end()) return ErrorCode::unknown_member_id;
     if (known->second != member) return ErrorCode::fenced_instance_id;
   }
   return members.contains(member) ? ErrorCode::none : ErrorCode::unknown_member_id;
@@ -93,7 +94,8 @@ Timestamp ClassicGroup::empty_since() const {
   return protocol_type && state == ClassicGroupState::empty ? since : Timestamp::none();
 }
 
-bool ClassicGroup::can_take(std::string_view type, const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
+bool ClassicGroup::supports_protocols(std::string_view type,
+                                      const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
   if (members.empty()) return !type.empty() && !offered.empty();
   if (protocol_type != type) return false;
   return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& one) {
@@ -116,7 +118,7 @@ Duration ClassicGroup::rebalance_timeout() const {
 ClassicMember& ClassicGroup::add(ClassicMember member, std::string_view type) {
   if (members.empty()) protocol_type = std::string(type);
   if (!leader) leader = member.id;
-  if (member.instance) statics[*member.instance] = member.id;
+  if (member.instance) static_members[*member.instance] = member.id;
   pending.erase(member.id);
   const std::string id = member.id;
   return members[id] = std::move(member);
@@ -124,11 +126,11 @@ ClassicMember& ClassicGroup::add(ClassicMember member, std::string_view type) {
 
 void ClassicGroup::remove(std::string_view member) {
   if (const auto given = pending.find(member); given != pending.end()) pending.erase(given);
-  if (const auto unheard = unsynced.find(member); unheard != unsynced.end()) unsynced.erase(unheard);
+  if (const auto not_synced = unsynced.find(member); not_synced != unsynced.end()) unsynced.erase(not_synced);
   const auto found = members.find(member);
   if (found == members.end()) return;
   const ClassicMember& gone = found->second;
-  if (gone.instance && statics[*gone.instance] == gone.id) statics.erase(*gone.instance);
+  if (gone.instance && static_members[*gone.instance] == gone.id) static_members.erase(*gone.instance);
   const bool led = is_leader(member);
   members.erase(found);
   if (!led) return;
@@ -140,7 +142,7 @@ ClassicMember& ClassicGroup::rename(const std::string& member, const std::string
   auto node = members.extract(member);
   node.key() = to;
   node.mapped().id = to;
-  statics[*node.mapped().instance] = to;
+  static_members[*node.mapped().instance] = to;
   if (unsynced.erase(member) > 0) unsynced.insert(to);
   if (is_leader(member)) leader = to;
   return members.insert(std::move(node)).position->second;
@@ -169,7 +171,7 @@ std::string ClassicGroup::choose_protocol() const {
       break;
     }
   }
-  OTTLA_ASSERT(!votes.empty());  // can_take() lets in only members that share a protocol with the others
+  OTTLA_ASSERT(!votes.empty());  // supports_protocols() lets in only members that share a protocol with the others
   return std::max_element(votes.begin(), votes.end(), [](const auto& a, const auto& b) { return a.second < b.second; })
       ->first;
 }
@@ -187,10 +189,10 @@ void ClassicGroup::begin_generation(Timestamp wall) {
     state = ClassicGroupState::completing;
     protocol = choose_protocol();
   }
-  note_topics();
+  update_subscribed_topics();
 }
 
-void ClassicGroup::note_topics() {
+void ClassicGroup::update_subscribed_topics() {
   topics.reset();
   if (!uses_consumer_protocol()) return;
   topics.emplace();
@@ -203,11 +205,11 @@ void ClassicGroup::note_topics() {
 
 ClassicGroupRecord ClassicGroup::record() const {
   ClassicGroupRecord group{.protocol_type = protocol_type.value_or(""),
-                     .generation = generation,
-                     .protocol = protocol,
-                     .leader = leader,
-                     .since = since,
-                     .members = {}};
+                           .generation = generation,
+                           .protocol = protocol,
+                           .leader = leader,
+                           .since = since,
+                           .members = {}};
   for (const auto& [id, member] : members) {
     group.members.push_back({.id = member.id,
                              .instance = member.instance,

@@ -1,6 +1,6 @@
 // A classic group as it is now, while members come and go: soft state. The lasting part is written when a generation is
-// complete (ClassicGroupRecord in group_state.h), and a load makes the group from that again. If a rebalance was under way,
-// its members begin it anew.
+// complete (ClassicGroupRecord in group_state.h), and a load makes the group from that again. If a rebalance was under
+// way, its members begin it anew.
 //
 //   empty        no members
 //   preparing    members join; their answers wait until all have joined, or until the join deadline
@@ -52,21 +52,21 @@ class ClassicGroup {
   ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now);
   // A stable group of type "consumer". Nothing: the members have no protocol in common.
   static std::optional<ClassicGroup> of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
-                                             Timestamp wall);
+                                                Timestamp wall);
 
   [[nodiscard]] const std::string& id() const { return id_; }
 
   ClassicGroupState state = ClassicGroupState::empty;
-  bool initial = false;      // preparing, and was empty before: waits for more members even when all have joined
-  bool member_came = false;  // during this part of the initial wait
-  Duration initial_left;     // how much longer the initial wait may become
+  bool initial = false;           // preparing, and was empty before: waits for more members even when all have joined
+  bool new_member_added = false;  // during this part of the initial wait
+  Duration initial_left;          // how much longer the initial wait may become
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol;
   std::optional<std::string> leader;
   Timestamp since = Timestamp::none();  // when it came into its state
   std::map<std::string, ClassicMember, std::less<>> members;
-  std::map<std::string, std::string, std::less<>> statics;  // member id by instance id
+  std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
   std::map<std::string, Instant, std::less<>> pending;  // ids given to clients that have yet to join, each with its end
   std::set<std::string, std::less<>> unsynced;          // members that have not sent SyncGroup in this generation
   std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
@@ -91,8 +91,8 @@ class ClassicGroup {
   [[nodiscard]] Timestamp empty_since() const;
 
   // Whether a client that offers these protocols can become a member.
-  [[nodiscard]] bool can_take(std::string_view type,
-                              const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const;
+  [[nodiscard]] bool supports_protocols(std::string_view type,
+                                        const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const;
   [[nodiscard]] size_t joined_count() const;
   [[nodiscard]] bool all_joined() const { return joined_count() == members.size() && pending.empty(); }
   [[nodiscard]] Duration rebalance_timeout() const;  // the longest of any member
@@ -112,7 +112,7 @@ class ClassicGroup {
   [[nodiscard]] Instant next_deadline() const;
 
  private:
-  void note_topics();
+  void update_subscribed_topics();
 
   std::string id_;
 };

@@ -13,7 +13,7 @@
 namespace ottla {
 
 // A member of the consumer protocol wants to join a group that is classic. True: the group is not in its way any more.
-bool GroupCoordinator::make_way_for_consumers(const std::string& id) {
+bool GroupCoordinator::convert_to_consumer_group(const std::string& id) {
   const ClassicGroup& group = *classic_.find(id);
   if (!group.members.empty()) return upgrade(group);
   const bool is_unused = group.state == ClassicGroupState::empty && group.pending.empty();
@@ -54,12 +54,12 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
     // A cooperative member gives up partitions only when it has heard its new assignment, and then it joins again.
     const Partitions revoking = difference(subscription->owned, *assignment);
     using State = CurrentAssignment::State;
-    add_consumer_current(records, key,
-                         {.epoch = group.generation,
-                          .previous_epoch = group.generation,
-                          .state = revoking.empty() ? State::stable : State::unrevoked,
-                          .assigned = *assignment,
-                          .revoking = revoking});
+    add_current_assignment(records, key,
+                           {.epoch = group.generation,
+                            .previous_epoch = group.generation,
+                            .state = revoking.empty() ? State::stable : State::unrevoked,
+                            .assigned = *assignment,
+                            .revoking = revoking});
   }
   add_consumer_group(records, id, {.epoch = group.generation, .metadata_hash = 0});
   add_consumer_target(records, id, {.epoch = group.generation, .made_at = wall_});
@@ -69,7 +69,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
     return false;
   }
   context_.sink->info("changed a group to the consumer protocol", {{"group", id}, {"members", group.members.size()}});
-  classic_.hand_over(id);
+  classic_.on_upgrade(id);
   consumers_.adopt(id);
   return true;
 }
@@ -90,7 +90,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     member.protocols = was.classic->protocols;
     member.expires = now_ + member.session_timeout;
     // Its target may lack partitions that it still reads. If the group soon changes back, nobody else may get those.
-    const CurrentAssignment* current = hard_.consumer_current.find(key);
+    const CurrentAssignment* current = hard_.current_assignments.find(key);
     const auto subscription =
         member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
     if (current != nullptr) {
@@ -113,7 +113,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
   }
   context_.sink->info("changed a group to the classic protocol", {{"group", group}, {"members", made->members.size()}});
   consumers_.forget(group);
-  classic_.take_over(std::move(*made));
+  classic_.on_downgrade(std::move(*made));
   return true;
 }
 

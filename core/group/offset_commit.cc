@@ -7,33 +7,34 @@ namespace ottla {
 namespace {
 
 template <class Topic>
-const TopicImage* find_topic(const MetadataImage& image, const Topic& asked) {
-  return asked.topic_id.is_zero() ? image.find_topic(asked.name.view()) : image.find_topic(asked.topic_id);
+const TopicImage* find_topic(const MetadataImage& image, const Topic& request) {
+  return request.topic_id.is_zero() ? image.find_topic(request.name.view()) : image.find_topic(request.topic_id);
 }
 
 }  // namespace
 
-void CommittedOffsets::commit(const wire::OffsetCommitRequest& asked, ErrorCode refused, Timestamp wall,
+void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
                               GroupReplyPtr reply) {
   std::optional<Timestamp> expires_at;
-  if (asked.retention_time_ms != -1) expires_at = wall + Duration::from_ms(asked.retention_time_ms);
-  commit<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(asked, refused, {}, expires_at, wall, std::move(reply));
+  if (request.retention_time_ms != -1) expires_at = wall + Duration::from_ms(request.retention_time_ms);
+  commit<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(request, refused, {}, expires_at, wall,
+                                                                std::move(reply));
 }
 
-void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& asked, ErrorCode refused, Timestamp wall,
+void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
                               GroupReplyPtr reply) {
-  const ProducerIdAndEpoch transaction{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
-  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(asked, refused, transaction, std::nullopt, wall,
+  const ProducerIdAndEpoch transaction{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
+  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, refused, transaction, std::nullopt, wall,
                                                                       std::move(reply));
 }
 
-template <class Asked, class Answered>
-void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const ProducerIdAndEpoch& transaction,
+template <class Request, class Response>
+void CommittedOffsets::commit(const Request& request, ErrorCode refused, const ProducerIdAndEpoch& transaction,
                               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply) {
   constexpr int64_t kNow = -1;
   CoordinatorRecords records;
   std::vector<ErrorCode> errors;  // one for each partition, in the order of the request
-  for (const auto& topic : asked.topics) {
+  for (const auto& topic : request.topics) {
     const TopicImage* image = find_topic(*context_.image, topic);
     const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
     const bool may_read = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
@@ -64,14 +65,14 @@ void CommittedOffsets::commit(const Asked& asked, ErrorCode refused, const Produ
       if constexpr (requires { partition.commit_timestamp; }) {
         if (partition.commit_timestamp != kNow) offset.committed_at = Timestamp::from_ms(partition.commit_timestamp);
       }
-      add_offset(records, {asked.group_id.view(), image->name, index}, offset);
+      add_offset(records, {request.group_id.view(), image->name, index}, offset);
     }
   }
   const ErrorCode written =
       client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
-  const auto answered = make_offset_commit_response<Answered>(
-      reply->arena(), asked, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
-  answer_with(answered, journal_, std::move(reply));
+  const auto response = make_offset_commit_response<Response>(
+      reply->arena(), request, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
+  respond_with(response, journal_, std::move(reply));
 }
 
 }  // namespace ottla

@@ -6,21 +6,21 @@
 
 namespace ottla {
 
-void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode refused, const OffsetUse& use,
+void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use,
                               GroupReplyPtr reply) {
-  using Answered = wire::OffsetDeleteResponse;
-  Answered answered;
-  answered.error_code = static_cast<int16_t>(refused);
-  if (refused != ErrorCode::none) return answer_with(answered, journal_, std::move(reply));
+  using Response = wire::OffsetDeleteResponse;
+  Response response;
+  response.error_code = static_cast<int16_t>(refused);
+  if (refused != ErrorCode::none) return respond_with(response, journal_, std::move(reply));
   wire::Arena& arena = reply->arena();
   CoordinatorRecords records;
-  const auto topics = arena.array<Answered::Topic>(asked.topics.size());
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
-    const auto& topic = asked.topics[t];
+    const auto& topic = request.topics[t];
     const TopicImage* image = context_.image->find_topic(topic.name.view());
     const bool is_read = use.reads(topic.name.view());
     const bool may_read = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
-    const auto partitions = arena.array<Answered::Partition>(topic.partitions.size());
+    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
       const PartitionIndex index(topic.partitions[p].partition_index);
       ErrorCode error = ErrorCode::none;
@@ -30,7 +30,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode 
         error = ErrorCode::unknown_topic_or_partition;
       } else if (is_read) {
         error = ErrorCode::group_subscribed_to_topic;
-      } else if (const OffsetKeyView key(asked.group_id.view(), topic.name.view(), index);
+      } else if (const OffsetKeyView key(request.group_id.view(), topic.name.view(), index);
                  hard_.offsets.find(key) != nullptr || hard_.unstable.find(key) != nullptr) {
         add_offset_tombstone(records, key);
       }
@@ -40,12 +40,12 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& asked, ErrorCode 
     topics[t].name = topic.name;
     topics[t].partitions = partitions;
   }
-  answered.topics = topics;
+  response.topics = topics;
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
-    answered = Answered();
-    answered.error_code = static_cast<int16_t>(client_error_of_write(error));
+    response = Response();
+    response.error_code = static_cast<int16_t>(client_error_of_write(error));
   }
-  answer_with(answered, journal_, std::move(reply));
+  respond_with(response, journal_, std::move(reply));
 }
 
 bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {

@@ -32,12 +32,12 @@ TransactionCoordinator::Decision TransactionCoordinator::decide(const Transactio
 TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transaction& now,
                                                                    const ProducerIdAndEpoch& producer, bool commit) {
   const bool current = now.is_of(producer);
-  const bool raised_since = now.producer == producer.producer && now.epoch == producer.epoch + 1;
+  const bool bumped_since = now.producer == producer.producer && now.epoch == producer.epoch + 1;
   const bool replaced_since = now.producer != producer.producer && now.previous_producer == producer.producer &&
                               producer.epoch.value() == INT16_MAX - 1 && now.epoch.value() == 0;
   if (now.producer != producer.producer && !replaced_since) return {ErrorCode::invalid_producer_id_mapping};
   if (now.status == TransactionStatus::ongoing) return {current ? ErrorCode::none : ErrorCode::producer_fenced};
-  if (now.status != TransactionStatus::empty && (raised_since || replaced_since)) {
+  if (now.status != TransactionStatus::empty && (bumped_since || replaced_since)) {
     if (now.status != done(commit)) return {ErrorCode::invalid_txn_state};
     return {ErrorCode::none, true};
   }
@@ -47,29 +47,29 @@ TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transac
 
 void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit,
                                  int16_t client_version, TransactionReplyPtr reply) {
-  if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
+  if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
   const TransactionPtr now = find(id);
-  if (now == nullptr) return say(std::move(reply), ErrorCode::invalid_producer_id_mapping);
-  const bool v2 = client_version >= kTransactionsV2 && epochs_rise_at_ends();
+  if (now == nullptr) return respond(std::move(reply), ErrorCode::invalid_producer_id_mapping);
+  const bool v2 = client_version >= kTransactionsV2 && bumps_epoch_at_end();
   // Looked at before the producer's id and epoch are. A v2 producer goes on as soon as its end is decided, perhaps with
   // a new id, and its next end may come while markers of the last one are written.
-  if (now->ending()) return say(std::move(reply), ErrorCode::concurrent_transactions);
+  if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
   const Decision decision = v2 ? decide_v2(*now, producer, commit) : decide(*now, producer, commit);
   ErrorCode error = decision.error;
   if (error == ErrorCode::none && !decision.repeated) error = prepare(id, *now, commit, v2);
-  if (error != ErrorCode::none) return say(std::move(reply), error);
+  if (error != ErrorCode::none) return respond(std::move(reply), error);
   const TransactionPtr next = find(id);
-  ProducerIdAndEpoch goes_on{next->producer, next->epoch};
-  if (next->next_producer != kNoProducer) goes_on = {next->next_producer, ProducerEpoch(0)};
-  say(std::move(reply), TransactionResult{error, goes_on});
+  ProducerIdAndEpoch continued{next->producer, next->epoch};
+  if (next->next_producer != kNoProducer) continued = {next->next_producer, ProducerEpoch(0)};
+  respond(std::move(reply), TransactionResult{error, continued});
 }
 
 // Waits for the decision to be committed, and then has the markers sent.
-class TransactionCoordinator::Prepared final : public Reply {
+class TransactionCoordinator::DecisionWaiter final : public Reply {
  public:
-  Prepared(TransactionCoordinator& coordinator, std::string_view id) : coordinator_(coordinator), id_(id) {}
+  DecisionWaiter(TransactionCoordinator& coordinator, std::string_view id) : coordinator_(coordinator), id_(id) {}
   void send() override { coordinator_.prepared(id_); }
-  // The decision is lost, or its commit is late. A late one is found by look_after_ending().
+  // The decision is lost, or its commit is late. A late one is found by send_markers().
   void refuse(ErrorCode) override {}
 
  private:
@@ -80,7 +80,7 @@ class TransactionCoordinator::Prepared final : public Reply {
 ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction& now, bool commit, bool v2) {
   Transaction next = now;
   if (v2) {
-    if (now.epochs_used_up()) {
+    if (now.is_epoch_exhausted()) {
       const auto fresh = context_.producer_ids->take();
       if (!fresh) return ErrorCode::coordinator_load_in_progress;
       next.next_producer = *fresh;
@@ -96,7 +96,7 @@ ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction
 
 // Aborts with a higher epoch, so that the producer cannot go on as if nothing had happened.
 ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& now) {
-  if (epochs_rise_at_ends()) return prepare(id, now, false, true);
+  if (bumps_epoch_at_end()) return prepare(id, now, false, true);
   Transaction next = now;
   next.previous_producer = kNoProducer;
   next.epoch = now.next_epoch();
@@ -107,13 +107,13 @@ ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& 
 
 ErrorCode TransactionCoordinator::write_decision(std::string_view id, Transaction next) {
   const ErrorCode error = write(id, std::move(next));
-  if (error == ErrorCode::none) journal_.respond(std::make_unique<Prepared>(*this, id));
+  if (error == ErrorCode::none) journal_.respond(std::make_unique<DecisionWaiter>(*this, id));
   return error;
 }
 
 void TransactionCoordinator::timed_out(const std::string& id, const Transaction& now) {
   const ErrorCode error = fence(id, now);
-  if (error != ErrorCode::none) return wake_at(id, now_ + kMarkerPauseMax);
+  if (error != ErrorCode::none) return wake_at(id, now_ + kMarkerBackoffMax);
   context_.sink->info("aborted a transaction that timed out",
                       {{"id", id}, {"producer", now.producer.value()}, {"epoch", now.epoch.value()}});
 }

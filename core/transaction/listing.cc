@@ -5,20 +5,20 @@ namespace ottla {
 
 // If the transaction is ending, only the partitions that still lack their marker are listed.
 void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
-                                      wire::DescribeTransactionsResponse::TransactionState& told) const {
-  told.transactional_id = arena.copy(id);
+                                      wire::DescribeTransactionsResponse::TransactionState& described) const {
+  described.transactional_id = arena.copy(id);
   const TransactionPtr* found = hard_.transactions.find_committed(id);
   if (id.empty() || found == nullptr) {
-    told.error_code =
+    described.error_code =
         static_cast<int16_t>(id.empty() ? ErrorCode::invalid_request : ErrorCode::transactional_id_not_found);
     return;
   }
   const Transaction& transaction = **found;
-  told.transaction_state = name_of(transaction.status);
-  told.transaction_timeout_ms = static_cast<int32_t>(transaction.timeout.ms());
-  told.transaction_start_time_ms = transaction.started_at.ms();
-  told.producer_id = transaction.producer.value();
-  told.producer_epoch = transaction.epoch.value();
+  described.transaction_state = name_of(transaction.status);
+  described.transaction_timeout_ms = static_cast<int32_t>(transaction.timeout.ms());
+  described.transaction_start_time_ms = transaction.started_at.ms();
+  described.producer_id = transaction.producer.value();
+  described.producer_epoch = transaction.epoch.value();
   const auto ending = soft_.endings.find(id);
   const bool ends = transaction.ending() && ending != soft_.endings.end();
   const auto waits = [&](const TopicPartition& partition) {
@@ -39,7 +39,7 @@ void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
     indexes[index_count++] = partition.partition.value();
     topics[topic_count - 1].partitions = indexes.subspan(first, index_count - first);
   }
-  told.topics = topics.first(topic_count);
+  described.topics = topics.first(topic_count);
 }
 
 }  // namespace ottla

@@ -36,7 +36,7 @@ class MarkerReply {
   //                                     happens after a power cut that took the coordinator's last records.
   //   transaction_coordinator_fenced    a newer coordinator has the transaction, and will see to its end
   //   anything else                     the coordinator asks again after a pause
-  virtual void told(const TopicPartition& partition, ErrorCode error) = 0;
+  virtual void on_result(const TopicPartition& partition, ErrorCode error) = 0;
 };
 using MarkerReplyPtr = std::unique_ptr<MarkerReply>;
 

@@ -4,30 +4,30 @@
 
 namespace ottla {
 
-class TransactionCoordinator::Told final : public MarkerReply {
+class TransactionCoordinator::MarkerHandler final : public MarkerReply {
  public:
-  Told(std::shared_ptr<TransactionCoordinator*> coordinator, std::string id, uint64_t question)
-      : coordinator_(std::move(coordinator)), id_(std::move(id)), question_(question) {}
-  ~Told() override {
-    if (*coordinator_ != nullptr) (*coordinator_)->question_ended(id_, question_);
+  MarkerHandler(std::shared_ptr<TransactionCoordinator*> coordinator, std::string id, uint64_t request_id)
+      : coordinator_(std::move(coordinator)), id_(std::move(id)), request_id_(request_id) {}
+  ~MarkerHandler() override {
+    if (*coordinator_ != nullptr) (*coordinator_)->on_marker_request_ended(id_, request_id_);
   }
-  void told(const TopicPartition& partition, ErrorCode error) override {
-    if (*coordinator_ != nullptr) (*coordinator_)->told(id_, question_, partition, error);
+  void on_result(const TopicPartition& partition, ErrorCode error) override {
+    if (*coordinator_ != nullptr) (*coordinator_)->on_marker_result(id_, request_id_, partition, error);
   }
 
  private:
   std::shared_ptr<TransactionCoordinator*> coordinator_;
   std::string id_;
-  uint64_t question_;
+  uint64_t request_id_;
 };
 
 void TransactionCoordinator::prepared(const std::string& id) {
   const auto found = soft_.endings.find(id);
-  if (found != soft_.endings.end() && found->second.question == 0) wake_at(id, now_);
+  if (found != soft_.endings.end() && found->second.request_id == 0) wake_at(id, now_);
 }
 
-void TransactionCoordinator::look_after_ending(const std::string& id, const TransactionPtr& transaction) {
-  if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerPauseMax);
+void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
+  if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerBackoffMax);
   Ending& ending = soft_.endings.find(id)->second;
   std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_gone(partition); });
   if (ending.unwritten.empty()) return complete(id);
@@ -36,10 +36,10 @@ void TransactionCoordinator::look_after_ending(const std::string& id, const Tran
                              .coordinator_epoch = journal_.epoch(),
                              .transaction_version = transaction->client_version,
                              .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
-  ending.question = ++question_count_;
+  ending.request_id = ++marker_request_count_;
   wake_at(id, Instant::never());
   // The answer may come from inside, and the ending go.
-  context_.markers->write_markers(markers, std::make_unique<Told>(self_, id, ending.question));
+  context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, ending.request_id));
 }
 
 bool TransactionCoordinator::is_gone(const TopicPartition& partition) const {
@@ -47,10 +47,10 @@ bool TransactionCoordinator::is_gone(const TopicPartition& partition) const {
   return topic == nullptr || topic->find(partition.partition) == nullptr;
 }
 
-void TransactionCoordinator::told(const std::string& id, uint64_t question, const TopicPartition& partition,
-                                  ErrorCode error) {
+void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t request_id,
+                                              const TopicPartition& partition, ErrorCode error) {
   const auto found = soft_.endings.find(id);
-  if (found == soft_.endings.end() || found->second.question != question) return;
+  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
   if (error != ErrorCode::none) {
     context_.sink->debug("a partition refused a marker",
                          {{"id", id}, {"partition", partition.text()}, {"why", error_name(error)}});
@@ -60,16 +60,16 @@ void TransactionCoordinator::told(const std::string& id, uint64_t question, cons
   if (found->second.unwritten.empty()) complete(id);
 }
 
-void TransactionCoordinator::question_ended(const std::string& id, uint64_t question) {
+void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint64_t request_id) {
   const auto found = soft_.endings.find(id);
-  if (found == soft_.endings.end() || found->second.question != question) return;
+  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
   Ending& ending = found->second;
-  ending.question = 0;
-  wake_at(id, now_ + ending.pause);
-  ending.pause = std::min(ending.pause * 2, kMarkerPauseMax);
+  ending.request_id = 0;
+  wake_at(id, now_ + ending.backoff);
+  ending.backoff = std::min(ending.backoff * 2, kMarkerBackoffMax);
 }
 
-// When this record cannot be written, look_after_ending() comes back here: it finds no partition without a marker.
+// When this record cannot be written, send_markers() comes back here: it finds no partition without a marker.
 void TransactionCoordinator::complete(const std::string& id) {
   const TransactionPtr now = find(id);
   Transaction next = *now;
@@ -81,7 +81,7 @@ void TransactionCoordinator::complete(const std::string& id) {
     next.epoch = ProducerEpoch(0);
     next.next_producer = kNoProducer;
   }
-  if (write(id, std::move(next)) != ErrorCode::none) wake_at(id, now_ + kMarkerPauseMax);
+  if (write(id, std::move(next)) != ErrorCode::none) wake_at(id, now_ + kMarkerBackoffMax);
 }
 
 }  // namespace ottla

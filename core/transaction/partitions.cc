@@ -22,10 +22,10 @@ ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& produ
 void TransactionCoordinator::add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
                                             std::span<const TopicPartition> partitions, int16_t client_version,
                                             TransactionReplyPtr reply) {
-  if (id.empty()) return say(std::move(reply), ErrorCode::invalid_request);
+  if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
   const TransactionPtr now = find(id);
   const ErrorCode refused = check_producer(now.get(), producer);
-  if (refused != ErrorCode::none) return say(std::move(reply), refused);
+  if (refused != ErrorCode::none) return respond(std::move(reply), refused);
   std::vector<TopicPartition> added(partitions.begin(), partitions.end());
   std::sort(added.begin(), added.end());
   added.erase(std::unique(added.begin(), added.end()), added.end());
@@ -36,14 +36,14 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
     std::set_union(now->partitions.begin(), now->partitions.end(), added.begin(), added.end(),
                    std::back_inserter(next.partitions));
     // All of them are in it already. The answer still waits until the record that says so is committed.
-    if (next.partitions.size() == now->partitions.size()) return say(std::move(reply), ErrorCode::none);
+    if (next.partitions.size() == now->partitions.size()) return respond(std::move(reply), ErrorCode::none);
   } else {
     next.partitions = std::move(added);
     next.started_at = wall_;
   }
   next.status = TransactionStatus::ongoing;
   next.client_version = client_version;
-  say(std::move(reply), write(id, std::move(next)));
+  respond(std::move(reply), write(id, std::move(next)));
 }
 
 // Answers from the committed state, because a leader lets records in when it hears yes. The transaction may end before

@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kRefusedPause = Duration::from_ms(500);
+constexpr Duration kRollbackBackoff = Duration::from_ms(500);
 constexpr int16_t kTaggedRecordsSince = 1;  // a level of the feature transaction.version
 
 }  // namespace
@@ -29,7 +29,7 @@ bool TransactionCoordinator::is_committed(std::string_view id, const Transaction
   return found != nullptr && *found == transaction;
 }
 
-bool TransactionCoordinator::epochs_rise_at_ends() const {
+bool TransactionCoordinator::bumps_epoch_at_end() const {
   return context_.image->feature(kTransactionVersion) >= kTransactionsV2;
 }
 
@@ -42,7 +42,7 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   const bool opens = next.status == TransactionStatus::ongoing;
   if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) return ErrorCode::message_too_large;
   const ErrorCode error = journal_.write(records);
-  if (error == ErrorCode::none) follow(id);
+  if (error == ErrorCode::none) update_soft_state(id);
   return error;
 }
 
@@ -51,14 +51,14 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
 void TransactionCoordinator::loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  make_soft();
+  rebuild_soft_state();
 }
 
 // What was due is due again at once. If the log has just refused it for the second time, it will do so for a while.
 void TransactionCoordinator::rolled_back(ErrorCode) {
-  make_soft();
-  const auto before = std::exchange(refused_at_, now_);
-  if (before.has_value() && now_ - *before < kRefusedPause) soft_.rests_until = now_ + kRefusedPause;
+  rebuild_soft_state();
+  const auto before = std::exchange(rolled_back_at_, now_);
+  if (before.has_value() && now_ - *before < kRollbackBackoff) soft_.backoff_until = now_ + kRollbackBackoff;
 }
 
 void TransactionCoordinator::unloaded(ErrorCode) {
@@ -66,18 +66,18 @@ void TransactionCoordinator::unloaded(ErrorCode) {
   soft_ = Soft();
 }
 
-void TransactionCoordinator::make_soft() {
+void TransactionCoordinator::rebuild_soft_state() {
   soft_ = Soft();
   soft_.expire_at = now_ + context_.settings.id_check_interval;
   hard_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
-    if (transaction->open()) follow(id);
+    if (transaction->open()) update_soft_state(id);
     if (transaction->ending()) wake_at(id, now_);
     return true;
   });
 }
 
 // The wall clock may jump. So the time left is at most the whole time-out, counted from now.
-void TransactionCoordinator::follow(std::string_view id) {
+void TransactionCoordinator::update_soft_state(std::string_view id) {
   const TransactionPtr now = find(id);
   if (!now->ending()) {
     if (const auto found = soft_.endings.find(id); found != soft_.endings.end()) soft_.endings.erase(found);
@@ -85,8 +85,8 @@ void TransactionCoordinator::follow(std::string_view id) {
     const Duration left = now->started_at + now->timeout - wall_;
     return wake_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), now->timeout)));
   }
-  soft_.endings[std::string(id)] = {{now->partitions.begin(), now->partitions.end()}, 0, kMarkerPauseFirst};
-  wake_at(id, now_ + kMarkerPauseMax);
+  soft_.endings[std::string(id)] = {{now->partitions.begin(), now->partitions.end()}, 0, kMarkerBackoffMin};
+  wake_at(id, now_ + kMarkerBackoffMax);
 }
 
 void TransactionCoordinator::wake_at(std::string_view id, Instant at) {
@@ -108,12 +108,12 @@ void TransactionCoordinator::wake_at(std::string_view id, Instant at) {
 void TransactionCoordinator::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if (now_ < soft_.rests_until) return;
+  if (now_ < soft_.backoff_until) return;
   while (!soft_.due.empty() && soft_.due.begin()->first <= now_) {
     const std::string id = soft_.due.begin()->second;
     const TransactionPtr transaction = find(id);
     if (transaction->ending()) {
-      look_after_ending(id, transaction);
+      send_markers(id, transaction);
     } else {
       timed_out(id, *transaction);
     }
@@ -125,7 +125,7 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
 
 Instant TransactionCoordinator::next_deadline() const {
   const Instant next = soft_.due.empty() ? Instant::never() : soft_.due.begin()->first;
-  return std::max(soft_.rests_until, hard_.transactions.empty() ? next : std::min(next, soft_.expire_at));
+  return std::max(soft_.backoff_until, hard_.transactions.empty() ? next : std::min(next, soft_.expire_at));
 }
 
 }  // namespace ottla

@@ -43,7 +43,7 @@ struct TransactionResult {
 // Answered once: the runtime either sends what was prepared, or refuses.
 class TransactionReply : public Reply {
  public:
-  virtual void prepare(const TransactionResult& answer) = 0;
+  virtual void prepare(const TransactionResult& result) = 0;
 };
 using TransactionReplyPtr = std::unique_ptr<TransactionReply>;
 
@@ -63,8 +63,8 @@ class TransactionCoordinator final : public CoordinatorShard {
   [[nodiscard]] bool needs_producer_id(std::string_view id) const;
   // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if the partitions' leaders ask
   // for the producer, and 0 if the producer asks itself.
-  void add_partitions(std::string_view id, const ProducerIdAndEpoch& producer, std::span<const TopicPartition> partitions,
-                      int16_t client_version, TransactionReplyPtr reply);
+  void add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
+                      std::span<const TopicPartition> partitions, int16_t client_version, TransactionReplyPtr reply);
   // Whether the partition is in the transaction, and that cannot be lost: none if so, else transaction_abortable or why
   // the producer may not write.
   [[nodiscard]] ErrorCode verify(std::string_view id, const ProducerIdAndEpoch& producer,
@@ -75,7 +75,7 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   // --- Requests of people
   void describe(std::string_view id, wire::Arena& arena,
-                wire::DescribeTransactionsResponse::TransactionState& told) const;
+                wire::DescribeTransactionsResponse::TransactionState& described) const;
   // Calls visit(const std::string& id, const Transaction&) in the order of ids. Both stay valid until the next turn.
   template <class Visit>
   void list(Visit&& visit) const {
@@ -100,8 +100,8 @@ class TransactionCoordinator final : public CoordinatorShard {
   // A transaction whose end is decided.
   struct Ending {
     std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
-    uint64_t question = 0;               // number of the request that is now at the marker channel; 0: none
-    Duration pause;                      // before the next request, if this one leaves markers unwritten
+    uint64_t request_id = 0;             // number of the request that is now at the marker channel; 0: none
+    Duration backoff;                    // before the next request, if this one leaves markers unwritten
   };
   // Rebuilt from the hard state after a load or a rollback.
   struct Soft {
@@ -111,26 +111,26 @@ class TransactionCoordinator final : public CoordinatorShard {
     std::map<std::string, Instant, std::less<>> wake;
     std::set<std::pair<Instant, std::string>> due;  // the same, ordered by time
     Instant expire_at;                              // the next check for unused ids
-    Instant rests_until;                            // after the log has refused a batch
+    Instant backoff_until;                          // after the log has refused a batch
   };
-  class Prepared;  // waits for a decision to be committed
-  class Told;      // takes the marker channel's answers to this coordinator, if it still exists
+  class DecisionWaiter;  // waits for a decision to be committed
+  class MarkerHandler;   // takes the marker channel's answers to this coordinator, if it still exists
 
   [[nodiscard]] TransactionPtr find(std::string_view id) const;
   [[nodiscard]] bool is_committed(std::string_view id, const TransactionPtr& transaction) const;
-  [[nodiscard]] bool epochs_rise_at_ends() const;
+  [[nodiscard]] bool bumps_epoch_at_end() const;
 
   // Writes the record, and then updates the soft state.
   ErrorCode write(std::string_view id, Transaction next);
-  void follow(std::string_view id);
+  void update_soft_state(std::string_view id);
   void wake_at(std::string_view id, Instant at);
-  void make_soft();
+  void rebuild_soft_state();
 
-  void say(TransactionReplyPtr reply, const TransactionResult& answer) {
-    reply->prepare(answer);
-    journal_.answer(std::move(reply));
+  void respond(TransactionReplyPtr reply, const TransactionResult& result) {
+    reply->prepare(result);
+    journal_.respond(std::move(reply));
   }
-  void say(TransactionReplyPtr reply, ErrorCode error) { say(std::move(reply), TransactionResult{error}); }
+  void respond(TransactionReplyPtr reply, ErrorCode error) { respond(std::move(reply), TransactionResult{error}); }
 
   // ending.cc
   struct Decision {
@@ -147,10 +147,10 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   // markers.cc
   void prepared(const std::string& id);
-  void look_after_ending(const std::string& id, const TransactionPtr& transaction);
+  void send_markers(const std::string& id, const TransactionPtr& transaction);
   [[nodiscard]] bool is_gone(const TopicPartition& partition) const;
-  void told(const std::string& id, uint64_t question, const TopicPartition& partition, ErrorCode error);
-  void question_ended(const std::string& id, uint64_t question);
+  void on_marker_result(const std::string& id, uint64_t request_id, const TopicPartition& partition, ErrorCode error);
+  void on_marker_request_ended(const std::string& id, uint64_t request_id);
   void complete(const std::string& id);
 
   // expiry.cc
@@ -159,9 +159,9 @@ class TransactionCoordinator final : public CoordinatorShard {
   TransactionContext& context_;
   Journal& journal_;
   TransactionState hard_;
-  std::optional<Instant> refused_at_;  // when the log last refused a batch
+  std::optional<Instant> rolled_back_at_;  // when the log last refused a batch
   Soft soft_;
-  uint64_t question_count_ = 0;
+  uint64_t marker_request_count_ = 0;
   std::shared_ptr<TransactionCoordinator*> self_;  // points to null once this coordinator has gone
   wire::Arena arena_;                              // for replay()
   Instant now_;

@@ -68,7 +68,7 @@ struct Transaction {
   [[nodiscard]] bool open() const { return status == TransactionStatus::ongoing || ending(); }
   [[nodiscard]] bool contains(const TopicPartition& partition) const;
   // The last epoch is reserved for fencing, so a producer may have the one below it at most.
-  [[nodiscard]] bool epochs_used_up() const { return epoch.value() >= INT16_MAX - 1; }
+  [[nodiscard]] bool is_epoch_exhausted() const { return epoch.value() >= INT16_MAX - 1; }
   [[nodiscard]] ProducerEpoch next_epoch() const { return epoch.value() == INT16_MAX ? epoch : epoch + 1; }
   [[nodiscard]] bool is_of(const ProducerIdAndEpoch& claimed) const {
     return producer == claimed.producer && epoch == claimed.epoch && epoch.value() < INT16_MAX;

@@ -5,7 +5,7 @@
 
 namespace ottla {
 
-inline constexpr Duration kMarkerPauseFirst = Duration::from_ms(20);
-inline constexpr Duration kMarkerPauseMax = Duration::from_s(1);
+inline constexpr Duration kMarkerBackoffMin = Duration::from_ms(20);
+inline constexpr Duration kMarkerBackoffMax = Duration::from_s(1);
 
 }  // namespace ottla

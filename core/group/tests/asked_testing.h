@@ -12,47 +12,47 @@ namespace ottla::group_testing {
 
 class TestReply final : public GroupReply {
  public:
-  explicit TestReply(QuestionPtr question) : question_(std::move(question)) {}
+  explicit TestReply(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
   // A request goes back to the broker's pool with its reply. A coordinator that still looks at it reads something else.
-  ~TestReply() override { std::fill(question_->frame.begin(), question_->frame.end(), uint8_t{'?'}); }
+  ~TestReply() override { std::fill(exchange_->frame.begin(), exchange_->frame.end(), uint8_t{'?'}); }
   TestReply(const TestReply&) = delete;
   TestReply& operator=(const TestReply&) = delete;
-  [[nodiscard]] wire::Version version() const override { return question_->version; }
-  wire::Arena& arena() override { return question_->of_request; }
+  [[nodiscard]] wire::Version version() const override { return exchange_->version; }
+  wire::Arena& arena() override { return exchange_->request_arena; }
   [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer out;
-    OTTLA_ASSERT(wire::encode(message, response, question_->version, out).ok());
-    question_->body = out.freeze();
+    OTTLA_ASSERT(wire::encode(message, response, exchange_->version, out).ok());
+    exchange_->body = out.freeze();
   }
-  void send() override { ++question_->answers; }
+  void send() override { ++exchange_->response_count; }
   void refuse(ErrorCode error) override {
-    ++question_->answers;
-    question_->refused = error;
+    ++exchange_->response_count;
+    exchange_->refused = error;
   }
 
  private:
-  QuestionPtr question_;
+  ExchangePtr exchange_;
 };
 
 // A request as the coordinator gets it: decoded, in the arena of its question.
 template <wire::WireMessage M>
-struct Asked {
-  QuestionPtr question = std::make_shared<Question>();
+struct DecodedRequest {
+  ExchangePtr exchange = std::make_shared<Exchange>();
   const M* request = nullptr;
 
-  Asked(const M& made, wire::Version version) {
-    question->version = version;
+  DecodedRequest(const M& made, wire::Version version) {
+    exchange->version = version;
     BytesBuffer out;
     OTTLA_ASSERT(wire::encode(made, version, out).ok());
-    const std::span<uint8_t> bytes = question->frame = question->of_request.array<uint8_t>(out.size());
+    const std::span<uint8_t> bytes = exchange->frame = exchange->request_arena.array<uint8_t>(out.size());
     std::copy(out.data(), out.data() + out.size(), bytes.begin());
-    M* decoded = question->of_request.make<M>();
-    OTTLA_ASSERT(wire::decode(BytesView(bytes.data(), bytes.size()), version, question->of_request, *decoded).ok());
+    M* decoded = exchange->request_arena.make<M>();
+    OTTLA_ASSERT(wire::decode(BytesView(bytes.data(), bytes.size()), version, exchange->request_arena, *decoded).ok());
     request = decoded;
   }
-  GroupReplyPtr reply() { return std::make_unique<TestReply>(question); }
+  GroupReplyPtr reply() { return std::make_unique<TestReply>(exchange); }
 };
 
 inline wire::Nullable<wire::String> nullable(const std::optional<std::string>& text) {

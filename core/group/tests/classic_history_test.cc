@@ -10,7 +10,7 @@ using namespace group_testing;
 
 // Members come, leave, fall silent and come back, and the coordinator moves. Every request is answered once, and at
 // every batch the log says exactly what the coordinator knew.
-TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state) {
+TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
   int stable_seen = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
@@ -19,10 +19,10 @@ TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state)
     fixture.context.settings.offset_retention = Duration::from_s(60);
     fixture.context.settings.offset_check_interval = Duration::from_s(5);
     std::vector<Member> members;
-    std::vector<QuestionPtr> questions;
+    std::vector<ExchangePtr> exchanges;
     struct Waiting {
       JoinAs as;
-      QuestionPtr question;
+      ExchangePtr exchange;
     };
     std::vector<Waiting> joining;
     for (int step = 0; step < 150; ++step) {
@@ -32,13 +32,13 @@ TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state)
         case 1: {
           JoinAs as{.group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
           if (prng.chance(1, 3)) as.instance = "i" + std::to_string(prng.below(3));
-          QuestionPtr question = fixture.join(as);
-          if (!as.instance && error_of(question) == ErrorCode::member_id_required) {
-            as.member = std::string(question->read<wire::JoinGroupResponse>().member_id.view());
-            question = fixture.join(as);
+          ExchangePtr exchange = fixture.join(as);
+          if (!as.instance && error_of(exchange) == ErrorCode::member_id_required) {
+            as.member = std::string(exchange->read<wire::JoinGroupResponse>().member_id.view());
+            exchange = fixture.join(as);
           }
-          joining.push_back({as, question});
-          questions.push_back(question);
+          joining.push_back({as, exchange});
+          exchanges.push_back(exchange);
           break;
         }
         case 2:
@@ -51,7 +51,7 @@ TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state)
                           .protocols = {{"range", subscription_to({kTopicA})}},
                           .rebalance_ms = 20'000};
           joining.push_back({as, fixture.join(as)});
-          questions.push_back(joining.back().question);
+          exchanges.push_back(joining.back().exchange);
           break;
         }
         case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(15'000)))); break;
@@ -69,27 +69,27 @@ TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state)
             const auto lost = fixture.commit_offset({.group = group, .id = ""}, kTopicA, 0, step);
             fixture.log.fail_next_append(LogError::no_space);
             fixture.runtime->flush();
-            questions.push_back(lost);
+            exchanges.push_back(lost);
             fixture.log.hold_reads(false);
           }
           break;
         default:
           if (!members.empty()) {
             const Member& member = prng.pick(std::span(members));
-            questions.push_back(fixture.sync(member, {{member.id, "a" + std::to_string(step)}}));
+            exchanges.push_back(fixture.sync(member, {{member.id, "a" + std::to_string(step)}}));
             fixture.commit_offset(member, kTopicA, static_cast<int32_t>(prng.below(4)), step);
             fixture.heartbeat(member);
           }
           break;
       }
       for (auto at = joining.begin(); at != joining.end();) {
-        if (!at->question->answered()) {
+        if (!at->exchange->has_response()) {
           ++at;
           continue;
         }
-        if (error_of(at->question) == ErrorCode::none) {
-          members.push_back(member_of(at->as, at->question));
-          if (prng.chance(3, 4)) questions.push_back(fixture.sync(members.back()));
+        if (error_of(at->exchange) == ErrorCode::none) {
+          members.push_back(member_of(at->as, at->exchange));
+          if (prng.chance(3, 4)) exchanges.push_back(fixture.sync(members.back()));
         }
         at = joining.erase(at);
       }
@@ -97,7 +97,7 @@ TEST(ClassicGroupRecord, random_histories_leave_a_log_that_gives_the_live_state)
       fixture.commit();
     }
     fixture.pass(Duration::from_s(400));  // all members are silent now
-    for (const QuestionPtr& question : questions) EXPECT_EQ(question->answers, 1);
+    for (const ExchangePtr& exchange : exchanges) EXPECT_EQ(exchange->response_count, 1);
     EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
     fixture.expect_every_prefix_equals_live();
     if (testing::Test::HasFailure()) return;

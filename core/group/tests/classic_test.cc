@@ -14,16 +14,16 @@ using Left = wire::LeaveGroupResponse;
 
 const Duration kInitialDelay = Duration::from_s(3);
 
-std::string assignment_of(const QuestionPtr& question) {
-  return std::string(question->read<Synced>().assignment.view().text());
+std::string assignment_of(const ExchangePtr& exchange) {
+  return std::string(exchange->read<Synced>().assignment.view().text());
 }
 
-TEST(ClassicGroupRecord, members_of_a_new_group_join_together_and_the_leader_assigns_partitions) {
+TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_partitions) {
   GroupFixture fixture;
   const auto first = fixture.join_new({});
   const auto second = fixture.join_new({});
   EXPECT_EQ(fixture.state_of("g"), "PreparingRebalance");
-  EXPECT_FALSE(first->answered());
+  EXPECT_FALSE(first->has_response());
   fixture.pass(kInitialDelay + kInitialDelay);  // the second member prolonged the wait
   const Member leader = member_of({}, first);
   const Member other = member_of({}, second);
@@ -35,7 +35,7 @@ TEST(ClassicGroupRecord, members_of_a_new_group_join_together_and_the_leader_ass
   EXPECT_EQ(second->read<Joined>().members.size(), 0U);
 
   const auto waiting = fixture.sync(other);
-  EXPECT_FALSE(waiting->answered());
+  EXPECT_FALSE(waiting->has_response());
   const auto synced = fixture.sync(leader, {{leader.id, "a"}, {other.id, "b"}});
   EXPECT_EQ(assignment_of(synced), "a");
   EXPECT_EQ(assignment_of(waiting), "b");
@@ -44,20 +44,20 @@ TEST(ClassicGroupRecord, members_of_a_new_group_join_together_and_the_leader_ass
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ClassicGroupRecord, the_first_member_alone_waits_the_initial_delay) {
+TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
   GroupFixture fixture;
-  const auto question = fixture.join_new({});
+  const auto exchange = fixture.join_new({});
   fixture.pass(kInitialDelay - Duration::from_ms(200));
-  EXPECT_FALSE(question->answered());
+  EXPECT_FALSE(exchange->has_response());
   fixture.pass(Duration::from_ms(300));
-  EXPECT_TRUE(question->answered());
+  EXPECT_TRUE(exchange->has_response());
 }
 
-TEST(ClassicGroupRecord, members_hear_an_assignment_only_when_it_is_committed) {
+TEST(ClassicGroup, members_hear_an_assignment_only_when_it_is_committed) {
   GroupFixture fixture;
-  const auto question = fixture.join_new({});
+  const auto exchange = fixture.join_new({});
   fixture.pass(kInitialDelay);
-  const Member member = member_of({}, question);
+  const Member member = member_of({}, exchange);
   fixture.log.fail_next_append(LogError::no_space);
   const auto lost = fixture.sync(member, {{member.id, "a"}});
   EXPECT_EQ(error_of(lost), ErrorCode::coordinator_not_available);
@@ -66,21 +66,21 @@ TEST(ClassicGroupRecord, members_hear_an_assignment_only_when_it_is_committed) {
   EXPECT_EQ(error_of(again), ErrorCode::member_id_required);
 }
 
-TEST(ClassicGroupRecord, an_assignment_that_no_batch_can_hold_is_refused) {
+TEST(ClassicGroup, an_assignment_that_no_batch_can_hold_is_refused) {
   GroupFixture fixture;
-  const auto question = fixture.join_new({});
+  const auto exchange = fixture.join_new({});
   fixture.pass(kInitialDelay);
-  const Member member = member_of({}, question);
+  const Member member = member_of({}, exchange);
   const auto refused = fixture.sync(member, {{member.id, std::string(1'000'000, 'a')}});
   EXPECT_EQ(error_of(refused), ErrorCode::unknown_server_error);
   EXPECT_EQ(fixture.heartbeat(member), ErrorCode::rebalance_in_progress);
 }
 
-TEST(ClassicGroupRecord, a_new_member_makes_the_others_join_again) {
+TEST(ClassicGroup, a_new_member_makes_the_others_join_again) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   const auto second = fixture.join_new({});
-  EXPECT_FALSE(second->answered());
+  EXPECT_FALSE(second->has_response());
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::rebalance_in_progress);
   const auto again = fixture.join({.member = members[0].id});
   EXPECT_EQ(member_of({}, again).generation, members[0].generation + 1);
@@ -88,13 +88,13 @@ TEST(ClassicGroupRecord, a_new_member_makes_the_others_join_again) {
   EXPECT_EQ(fixture.state_of("g"), "CompletingRebalance");
 }
 
-TEST(ClassicGroupRecord, a_member_that_does_not_join_again_in_time_is_removed) {
+TEST(ClassicGroup, a_member_that_does_not_join_again_in_time_is_removed) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 200'000});
   const auto third = fixture.join_new({.session_ms = 200'000});
   const auto again = fixture.join({.member = members[1].id, .session_ms = 200'000});
   fixture.pass(Duration::from_s(59));
-  EXPECT_FALSE(third->answered());
+  EXPECT_FALSE(third->has_response());
   fixture.pass(Duration::from_s(2));
   EXPECT_EQ(member_of({}, third).generation, members[0].generation + 1);
   EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 2U);
@@ -102,7 +102,7 @@ TEST(ClassicGroupRecord, a_member_that_does_not_join_again_in_time_is_removed) {
   EXPECT_EQ(again->read<Joined>().members.size() + third->read<Joined>().members.size(), 2U) << "one of them leads";
 }
 
-TEST(ClassicGroupRecord, a_silent_member_is_removed_after_its_session) {
+TEST(ClassicGroup, a_silent_member_is_removed_after_its_session) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 10'000});
   for (int i = 0; i < 4; ++i) {
@@ -115,7 +115,7 @@ TEST(ClassicGroupRecord, a_silent_member_is_removed_after_its_session) {
   EXPECT_EQ(again->read<Joined>().members.size(), 1U);
 }
 
-TEST(ClassicGroupRecord, leaving_makes_the_others_join_again_at_once) {
+TEST(ClassicGroup, leaving_makes_the_others_join_again_at_once) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto left = fixture.leave("g", {{members[1].id, std::nullopt}, {"nobody", std::nullopt}});
@@ -124,10 +124,10 @@ TEST(ClassicGroupRecord, leaving_makes_the_others_join_again_at_once) {
   EXPECT_EQ(error_from_wire(left->read<Left>().members[1].error_code), ErrorCode::unknown_member_id);
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(fixture.heartbeat(members[1]), ErrorCode::unknown_member_id);
-  EXPECT_TRUE(fixture.join({.member = members[0].id})->answered());
+  EXPECT_TRUE(fixture.join({.member = members[0].id})->has_response());
 }
 
-TEST(ClassicGroupRecord, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_generation) {
+TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_generation) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   fixture.leave("g", {{members[0].id, std::nullopt}});
@@ -140,15 +140,15 @@ TEST(ClassicGroupRecord, when_the_last_member_leaves_the_group_is_empty_and_has_
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ClassicGroupRecord, old_clients_join_without_asking_for_an_id_first) {
+TEST(ClassicGroup, old_clients_join_without_asking_for_an_id_first) {
   GroupFixture fixture;
-  const auto question = fixture.join({.version = 3});
+  const auto exchange = fixture.join({.version = 3});
   fixture.pass(kInitialDelay);
-  EXPECT_EQ(question->read<Joined>().error_code, 0);
-  EXPECT_EQ(question->read<Joined>().generation_id, 1);
+  EXPECT_EQ(exchange->read<Joined>().error_code, 0);
+  EXPECT_EQ(exchange->read<Joined>().generation_id, 1);
 }
 
-TEST(ClassicGroupRecord, a_member_id_expires_when_no_client_joins_with_it) {
+TEST(ClassicGroup, a_member_id_expires_when_no_client_joins_with_it) {
   GroupFixture fixture;
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
   ASSERT_NE(fixture.groups().classic_group("g"), nullptr);
@@ -157,14 +157,14 @@ TEST(ClassicGroupRecord, a_member_id_expires_when_no_client_joins_with_it) {
 }
 
 // Nothing has to be committed for this answer. So it goes out at once, and the request's memory is released.
-TEST(ClassicGroupRecord, a_group_is_dropped_when_its_only_client_leaves_before_it_has_joined) {
+TEST(ClassicGroup, a_group_is_dropped_when_its_only_client_leaves_before_it_has_joined) {
   GroupFixture fixture;
-  const auto asked = fixture.join({});
-  fixture.leave("g", {{std::string(asked->read<Joined>().member_id.view()), std::nullopt}});
+  const auto sent = fixture.join({});
+  fixture.leave("g", {{std::string(sent->read<Joined>().member_id.view()), std::nullopt}});
   EXPECT_EQ(fixture.groups().classic_group("g"), nullptr);
 }
 
-TEST(ClassicGroupRecord, invalid_requests_are_refused) {
+TEST(ClassicGroup, invalid_requests_are_refused) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   EXPECT_EQ(error_of(fixture.join({.group = ""})), ErrorCode::invalid_group_id);
@@ -185,7 +185,7 @@ TEST(ClassicGroupRecord, invalid_requests_are_refused) {
   EXPECT_EQ(fixture.state_of("g"), "Stable");
 }
 
-TEST(ClassicGroupRecord, a_full_group_refuses_new_members) {
+TEST(ClassicGroup, a_full_group_refuses_new_members) {
   GroupFixture fixture;
   fixture.context.settings.size_max = 2;
   const auto members = fixture.stable_group(2);
@@ -193,7 +193,7 @@ TEST(ClassicGroupRecord, a_full_group_refuses_new_members) {
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
 }
 
-TEST(ClassicGroupRecord, the_protocol_is_the_one_most_wanted_among_those_that_all_members_offer) {
+TEST(ClassicGroup, the_protocol_is_the_one_most_wanted_among_those_that_all_members_offer) {
   GroupFixture fixture;
   const auto a = fixture.join_new({.protocols = {{"sticky", ""}, {"range", ""}}});
   const auto b = fixture.join_new({.protocols = {{"range", ""}, {"sticky", ""}, {"robin", ""}}});
@@ -204,7 +204,7 @@ TEST(ClassicGroupRecord, the_protocol_is_the_one_most_wanted_among_those_that_al
   EXPECT_EQ(b->read<Joined>().protocol_name->view(), c->read<Joined>().protocol_name->view());
 }
 
-TEST(ClassicGroupRecord, members_that_do_not_sync_are_removed) {
+TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
   GroupFixture fixture;
   const JoinAs patient{.session_ms = 300'000};
   const auto a = fixture.join_new(patient);
@@ -217,14 +217,14 @@ TEST(ClassicGroupRecord, members_that_do_not_sync_are_removed) {
   EXPECT_EQ(fixture.heartbeat(member_of(patient, b)), ErrorCode::unknown_member_id);
 }
 
-TEST(ClassicGroupRecord, a_leader_that_joins_again_starts_a_rebalance_and_a_follower_does_not) {
+TEST(ClassicGroup, a_leader_that_joins_again_starts_a_rebalance_and_a_follower_does_not) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto follower = fixture.join({.member = members[1].id});
   EXPECT_EQ(member_of({}, follower).generation, members[1].generation);
   EXPECT_EQ(fixture.state_of("g"), "Stable");
   const auto leader = fixture.join({.member = members[0].id});
-  EXPECT_FALSE(leader->answered());
+  EXPECT_FALSE(leader->has_response());
   EXPECT_EQ(fixture.heartbeat(members[1]), ErrorCode::rebalance_in_progress);
 }
 
@@ -261,18 +261,18 @@ TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_give_u
   const MetadataImage& image = *fixture.context.image;
   const Uuid topic = image.find_topic(kTopicA)->id;
   const Partitions all{{topic, PartitionIndex(0)}, {topic, PartitionIndex(1)}};
-  for (const bool gives_up : {true, false}) {
-    const JoinAs as{.group = gives_up ? "gives-up" : "keeps",
+  for (const bool revokes : {true, false}) {
+    const JoinAs as{.group = revokes ? "gives-up" : "keeps",
                     .instance = "one",
                     .protocols = {{"cooperative-sticky", subscription_to({kTopicA}, all, image)}}};
     const auto first = fixture.join(as);
     fixture.pass(kInitialDelay);
     const Member member = member_of(as, first);
-    const Partitions kept{all.begin(), all.end() - (gives_up ? 1 : 0)};
+    const Partitions kept{all.begin(), all.end() - (revokes ? 1 : 0)};
     fixture.sync(member, {{member.id, write_assignment(kept, 1, image)}});
     const auto back = fixture.join(as);
-    EXPECT_EQ(member_of(as, back).generation, member.generation + (gives_up ? 1 : 0));
-    EXPECT_EQ(back->read<Joined>().skip_assignment, !gives_up);
+    EXPECT_EQ(member_of(as, back).generation, member.generation + (revokes ? 1 : 0));
+    EXPECT_EQ(back->read<Joined>().skip_assignment, !revokes);
   }
 }
 
@@ -311,7 +311,7 @@ TEST(StaticMember, keeps_its_place_through_a_rebalance_while_its_session_lasts) 
   const auto third = fixture.join_new({.session_ms = 300'000});
   fixture.join({.member = follower.id, .session_ms = 300'000});
   fixture.pass(Duration::from_s(61));
-  ASSERT_TRUE(third->answered());
+  ASSERT_TRUE(third->has_response());
   EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 3U);
 }
 
@@ -329,7 +329,7 @@ TEST(StaticMember, can_be_removed_by_an_administrator_who_names_its_instance_id)
 
 // --- A new coordinator
 
-TEST(ClassicGroupRecord, members_stay_in_the_group_under_a_new_coordinator) {
+TEST(ClassicGroup, members_stay_in_the_group_under_a_new_coordinator) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(3);
   fixture.fail_over();
@@ -341,7 +341,7 @@ TEST(ClassicGroupRecord, members_stay_in_the_group_under_a_new_coordinator) {
       << "silence counts under the new coordinator too";
 }
 
-TEST(ClassicGroupRecord, waiting_members_hear_not_coordinator_when_the_coordinator_moves) {
+TEST(ClassicGroup, waiting_members_hear_not_coordinator_when_the_coordinator_moves) {
   GroupFixture fixture;
   const auto joining = fixture.join_new({});
   fixture.fail_over();

@@ -10,9 +10,9 @@ namespace {
 
 using namespace group_testing;
 
-class Silent final : public GroupReply {
+class NullReply final : public GroupReply {
  public:
-  explicit Silent(wire::Arena& arena) : arena_(arena) {}
+  explicit NullReply(wire::Arena& arena) : arena_(arena) {}
   [[nodiscard]] wire::Version version() const override { return 9; }
   wire::Arena& arena() override { return arena_; }
   [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
@@ -57,7 +57,7 @@ void measure(int partition_count) {
         partitions[static_cast<size_t>(p)].committed_offset = ++offset;
       }
       wire::Arena arena;
-      fixture.groups().commit_offsets(request, std::make_unique<Silent>(arena));
+      fixture.groups().commit_offsets(request, std::make_unique<NullReply>(arena));
     }
     fixture.runtime->flush();
     fixture.log.commit();

@@ -10,9 +10,9 @@ namespace {
 
 using namespace group_testing;
 
-class Silent final : public GroupReply {
+class NullReply final : public GroupReply {
  public:
-  explicit Silent(wire::Arena& arena) : arena_(arena) {}
+  explicit NullReply(wire::Arena& arena) : arena_(arena) {}
   [[nodiscard]] wire::Version version() const override { return 9; }
   wire::Arena& arena() override { return arena_; }
   [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
@@ -45,7 +45,7 @@ TEST(CommitCost, a_turn_of_commits_is_one_batch_and_few_allocations) {
       wire::Arena arena;
       one.partition_index = i % 4;
       ++one.committed_offset;
-      fixture.groups().commit_offsets(request, std::make_unique<Silent>(arena));
+      fixture.groups().commit_offsets(request, std::make_unique<NullReply>(arena));
     }
   };
   turn();

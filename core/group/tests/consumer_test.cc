@@ -26,15 +26,15 @@ TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_given_up
   a.join();
   b.join();
   EXPECT_TRUE(b.owned().empty());
-  EXPECT_EQ(a.beat(false, false), ErrorCode::none) << "hears that it has to give up two";
+  EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none) << "hears that it has to give up two";
   EXPECT_EQ(a.epoch(), 1) << "does not reach the new epoch before that";
-  b.beat();
+  b.heartbeat();
   EXPECT_TRUE(b.owned().empty()) << "they are not given up yet";
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Reconciling");
-  a.obey();
-  a.beat();
+  a.apply_assignment();
+  a.heartbeat();
   EXPECT_EQ(a.epoch(), 2);
-  b.beat();
+  b.heartbeat();
   EXPECT_EQ(a.owned().size(), 2U);
   EXPECT_EQ(b.owned().size(), 2U);
   expect_no_shared_partitions({&a, &b});
@@ -48,14 +48,14 @@ TEST(ConsumerGroup, the_heartbeat_interval_is_short_while_the_group_changes) {
   a.join();
   EXPECT_EQ(a.interval_ms(), 500);
   fixture.pass(Duration::from_s(31));
-  a.beat();
+  a.heartbeat();
   EXPECT_EQ(a.interval_ms(), 5000);
 }
 
 // The heartbeat interval is that of an embedded cluster, and the first member's next heartbeat may be due at any time
 // in it. A member that has given up partitions says so at once, as real clients do.
 TEST(ConsumerGroup, a_second_member_has_its_part_within_a_second) {
-  struct Living {
+  struct Scheduled {
     Consumer* member;
     Instant due;
   };
@@ -66,17 +66,17 @@ TEST(ConsumerGroup, a_second_member_has_its_part_within_a_second) {
     a.join();
     for (int i = 0; i < 4; ++i) {
       fixture.pass(Duration::from_s(10));
-      a.beat();
+      a.heartbeat();
     }
     Consumer b(fixture, "b", {kTopicA});
     const Instant start = fixture.now;
     b.join();
-    Living both[] = {{&a, start + Duration::from_ms(phase_ms)}, {&b, start + Duration::from_ms(b.interval_ms())}};
+    Scheduled both[] = {{&a, start + Duration::from_ms(phase_ms)}, {&b, start + Duration::from_ms(b.interval_ms())}};
     while (b.owned().size() < 2 && fixture.now - start < Duration::from_s(3)) {
-      for (Living& one : both) {
+      for (Scheduled& one : both) {
         if (fixture.now < one.due) continue;
         const Partitions had = one.member->owned();
-        one.member->beat();
+        one.member->heartbeat();
         one.due =
             fixture.now + (one.member->owned() == had ? Duration::from_ms(one.member->interval_ms()) : Duration());
       }
@@ -96,17 +96,17 @@ TEST(ConsumerGroup, partitions_of_members_that_leave_or_fall_silent_go_to_the_ot
   b.join();
   c.join();
   for (int i = 0; i < 4; ++i) {
-    for (Consumer* one : {&a, &b, &c}) one->beat();
+    for (Consumer* one : {&a, &b, &c}) one->heartbeat();
   }
   expect_no_shared_partitions({&a, &b, &c});
   EXPECT_EQ(a.owned().size() + b.owned().size() + c.owned().size(), 4U);
   EXPECT_EQ(c.leave(), ErrorCode::none);
   for (int i = 0; i < 5; ++i) {
     fixture.pass(Duration::from_s(10));
-    EXPECT_EQ(a.beat(), ErrorCode::none);
+    EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   }
   EXPECT_EQ(a.owned().size(), 4U) << "b said nothing for 45 s";
-  EXPECT_EQ(b.beat(), ErrorCode::unknown_member_id);
+  EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
 }
 
 TEST(ConsumerGroup, a_member_that_does_not_give_up_partitions_in_time_is_removed) {
@@ -116,12 +116,12 @@ TEST(ConsumerGroup, a_member_that_does_not_give_up_partitions_in_time_is_removed
   a.join();
   b.join();
   for (int i = 0; i < 5; ++i) {
-    EXPECT_EQ(a.beat(false, false), ErrorCode::none);
-    b.beat();
+    EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none);
+    b.heartbeat();
     fixture.pass(Duration::from_s(13));
   }
-  EXPECT_EQ(a.beat(), ErrorCode::unknown_member_id) << "its rebalance timeout of 60 s is over";
-  b.beat();
+  EXPECT_EQ(a.heartbeat(), ErrorCode::unknown_member_id) << "its rebalance timeout of 60 s is over";
+  b.heartbeat();
   EXPECT_EQ(b.owned().size(), 4U);
 }
 
@@ -132,22 +132,22 @@ TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
   Consumer b(fixture, "b", {kTopicA});
   b.join();
   Member old = a.as_member();
-  a.beat();
-  a.beat();
+  a.heartbeat();
+  a.heartbeat();
   EXPECT_EQ(a.epoch(), 2);
   const auto stale = fixture.commit_offset(old, kTopicA, 0, 5);
   const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
-  const auto outside = fixture.commit_offset({}, kTopicA, 0, 7);
+  const auto standalone = fixture.commit_offset({}, kTopicA, 0, 7);
   fixture.commit();
-  const auto error = [](const QuestionPtr& question) {
-    return error_from_wire(question->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+  const auto error = [](const ExchangePtr& exchange) {
+    return error_from_wire(exchange->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
   };
   EXPECT_EQ(error(stale), ErrorCode::stale_member_epoch);
   EXPECT_EQ(error(right), ErrorCode::none);
-  EXPECT_EQ(error(outside), ErrorCode::unknown_member_id);
+  EXPECT_EQ(error(standalone), ErrorCode::unknown_member_id);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 6);
-  const auto told = fixture.consumer_heartbeat({.member = "a", .epoch = 9, .topics = {}, .owned = {}});
-  EXPECT_EQ(error_from_wire(told->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
+  const auto response = fixture.consumer_heartbeat({.member = "a", .epoch = 9, .topics = {}, .owned = {}});
+  EXPECT_EQ(error_from_wire(response->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
             ErrorCode::fenced_member_epoch);
 }
 
@@ -157,8 +157,8 @@ TEST(ConsumerGroup, a_member_that_missed_an_answer_may_repeat_its_heartbeat) {
   Consumer b(fixture, "b", {kTopicA});
   a.join();
   b.join();
-  a.beat();
-  a.beat();
+  a.heartbeat();
+  a.heartbeat();
   const auto again = fixture.consumer_heartbeat({.member = "a", .epoch = 1, .topics = {}, .owned = a.owned()});
   EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().error_code, 0);
   EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().member_epoch, 2);
@@ -171,27 +171,27 @@ TEST(ConsumerGroup, a_static_member_that_leaves_for_a_while_gets_back_its_partit
   a.join();
   b.join();
   for (int i = 0; i < 3; ++i) {
-    a.beat();
-    b.beat();
+    a.heartbeat();
+    b.heartbeat();
   }
   const Partitions had = a.owned();
   ASSERT_EQ(had.size(), 2U);
   Consumer twin(fixture, "twin", {kTopicA}, "one");
   EXPECT_EQ(twin.join(), ErrorCode::unreleased_instance_id);
   EXPECT_EQ(a.leave(kStaticLeaveEpoch), ErrorCode::none);
-  b.beat();
+  b.heartbeat();
   EXPECT_EQ(b.owned().size(), 2U) << "the absent member keeps its partitions";
   EXPECT_EQ(twin.join(), ErrorCode::none);
   EXPECT_EQ(twin.owned(), had);
-  EXPECT_EQ(b.beat(), ErrorCode::none);
-  EXPECT_EQ(a.beat(), ErrorCode::fenced_instance_id);
+  EXPECT_EQ(b.heartbeat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::fenced_instance_id);
   fixture.expect_every_prefix_equals_live();
 }
 
 TEST(ConsumerGroup, requests_that_contradict_themselves_are_refused) {
   GroupFixture fixture;
-  const auto error = [&](const ConsumerBeat& beat) {
-    return error_from_wire(fixture.consumer_heartbeat(beat)->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
+  const auto error = [&](const ConsumerHeartbeat& fields) {
+    return error_from_wire(fixture.consumer_heartbeat(fields)->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
   };
   EXPECT_EQ(error({.group = "", .member = "m", .topics = std::vector<std::string>{}, .owned = Partitions()}),
             ErrorCode::invalid_request);
@@ -286,20 +286,20 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
         case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(2'000)))); break;
         default:
           if (!alive.empty()) {
-            EXPECT_EQ(alive[prng.below(alive.size())]->beat(), ErrorCode::none);
+            EXPECT_EQ(alive[prng.below(alive.size())]->heartbeat(), ErrorCode::none);
           }
           break;
       }
       expect_one_owner();
       if (step % 10 == 9) {
-        for (Consumer* one : alive) EXPECT_EQ(one->beat(), ErrorCode::none);
+        for (Consumer* one : alive) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
       }
       if (testing::Test::HasFailure()) return;
     }
     if (alive.empty()) continue;
     for (int i = 0; i < 12; ++i) {
       fixture.pass(Duration::from_s(8));
-      for (Consumer* one : alive) EXPECT_EQ(one->beat(), ErrorCode::none);
+      for (Consumer* one : alive) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
       expect_one_owner();
     }
     size_t owned = 0;

@@ -41,10 +41,10 @@ TEST(GroupSettings, members_can_use_only_the_assignors_of_the_node) {
   GroupFixture fixture;
   fixture.context.settings = GroupSettings(node);
   const auto join = [&](const std::string& assignor) {
-    const QuestionPtr asked = fixture.consumer_heartbeat(
+    const ExchangePtr sent = fixture.consumer_heartbeat(
         {.member = "m", .topics = std::vector<std::string>{kTopicA}, .owned = Partitions(), .assignor = assignor});
     fixture.commit();
-    return static_cast<ErrorCode>(asked->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
+    return static_cast<ErrorCode>(sent->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
   };
   EXPECT_EQ(join("uniform"), ErrorCode::unsupported_assignor);
   EXPECT_EQ(join("range"), ErrorCode::none);

@@ -50,7 +50,7 @@ void GroupFixture::expect_every_prefix_equals_live() {
   compare_every_prefix(replay, [&](const std::string& live) { EXPECT_EQ(state.dump(), live); });
 }
 
-QuestionPtr GroupFixture::join(const JoinAs& as) {
+ExchangePtr GroupFixture::join(const JoinAs& as) {
   wire::JoinGroupRequest made;
   made.group_id = std::string_view(as.group);
   made.session_timeout_ms = as.session_ms;
@@ -63,20 +63,20 @@ QuestionPtr GroupFixture::join(const JoinAs& as) {
     protocols.push_back({std::string_view(name), BytesView::of(metadata)});
   }
   made.protocols = protocols;
-  Asked<wire::JoinGroupRequest> asked(made, as.version);
-  groups().join(*asked.request, {"client", "10.0.0.1"}, asked.reply());
+  DecodedRequest<wire::JoinGroupRequest> sent(made, as.version);
+  groups().join(*sent.request, {"client", "10.0.0.1"}, sent.reply());
   commit();
-  return asked.question;
+  return sent.exchange;
 }
 
-QuestionPtr GroupFixture::join_new(JoinAs as) {
+ExchangePtr GroupFixture::join_new(JoinAs as) {
   const auto first = join(as);
   EXPECT_EQ(error_of(first), ErrorCode::member_id_required);
   as.member = std::string(first->read<wire::JoinGroupResponse>().member_id.view());
   return join(as);
 }
 
-QuestionPtr GroupFixture::sync(const Member& member,
+ExchangePtr GroupFixture::sync(const Member& member,
                                const std::vector<std::pair<std::string, std::string>>& assignments) {
   wire::SyncGroupRequest made;
   made.group_id = std::string_view(member.group);
@@ -88,10 +88,10 @@ QuestionPtr GroupFixture::sync(const Member& member,
     assigned.push_back({std::string_view(id), BytesView::of(assignment)});
   }
   made.assignments = assigned;
-  Asked<wire::SyncGroupRequest> asked(made, 5);
-  groups().sync(*asked.request, asked.reply());
+  DecodedRequest<wire::SyncGroupRequest> sent(made, 5);
+  groups().sync(*sent.request, sent.reply());
   commit();
-  return asked.question;
+  return sent.exchange;
 }
 
 ErrorCode GroupFixture::heartbeat(const Member& member) {
@@ -100,45 +100,45 @@ ErrorCode GroupFixture::heartbeat(const Member& member) {
   made.generation_id = member.generation;
   made.member_id = std::string_view(member.id);
   made.group_instance_id = nullable(member.instance);
-  Asked<wire::HeartbeatRequest> asked(made, 4);
-  groups().heartbeat(*asked.request, asked.reply());
+  DecodedRequest<wire::HeartbeatRequest> sent(made, 4);
+  groups().heartbeat(*sent.request, sent.reply());
   commit();
-  return error_from_wire(asked.question->read<wire::HeartbeatResponse>().error_code);
+  return error_from_wire(sent.exchange->read<wire::HeartbeatResponse>().error_code);
 }
 
-QuestionPtr GroupFixture::consumer_heartbeat(const ConsumerBeat& beat) {
+ExchangePtr GroupFixture::consumer_heartbeat(const ConsumerHeartbeat& fields) {
   using Made = wire::ConsumerGroupHeartbeatRequest;
   Made made;
-  made.group_id = std::string_view(beat.group);
-  made.member_id = std::string_view(beat.member);
-  made.member_epoch = beat.epoch;
-  made.instance_id = nullable(beat.instance);
-  made.rebalance_timeout_ms = beat.topics || beat.pattern ? 60'000 : -1;
-  made.server_assignor = nullable(beat.assignor);
-  made.subscribed_topic_regex = nullable(beat.pattern);
+  made.group_id = std::string_view(fields.group);
+  made.member_id = std::string_view(fields.member);
+  made.member_epoch = fields.epoch;
+  made.instance_id = nullable(fields.instance);
+  made.rebalance_timeout_ms = fields.topics || fields.pattern ? 60'000 : -1;
+  made.server_assignor = nullable(fields.assignor);
+  made.subscribed_topic_regex = nullable(fields.pattern);
   std::vector<wire::String> names;
-  if (beat.topics) {
-    names = std::vector<wire::String>(beat.topics->begin(), beat.topics->end());
+  if (fields.topics) {
+    names = std::vector<wire::String>(fields.topics->begin(), fields.topics->end());
     made.subscribed_topic_names = wire::Array<wire::String>(names);
   }
   std::vector<int32_t> indexes;
   std::vector<Made::TopicPartitions> topics;
-  if (beat.owned) {
-    indexes.reserve(beat.owned->size());
-    topics.reserve(beat.owned->size());
-    for (const AssignedPartition& one : *beat.owned) {
+  if (fields.owned) {
+    indexes.reserve(fields.owned->size());
+    topics.reserve(fields.owned->size());
+    for (const AssignedPartition& one : *fields.owned) {
       indexes.push_back(one.partition.value());
       topics.push_back({one.topic, std::span(&indexes.back(), 1)});
     }
     made.topic_partitions = wire::Array<Made::TopicPartitions>(topics);
   }
-  Asked<Made> asked(made, 1);
-  groups().consumer_heartbeat(*asked.request, {"client", "10.0.0.1"}, asked.reply());
+  DecodedRequest<Made> sent(made, 1);
+  groups().consumer_heartbeat(*sent.request, {"client", "10.0.0.1"}, sent.reply());
   commit();
-  return asked.question;
+  return sent.exchange;
 }
 
-QuestionPtr GroupFixture::leave(const std::string& group,
+ExchangePtr GroupFixture::leave(const std::string& group,
                                 const std::vector<std::pair<std::string, std::optional<std::string>>>& members) {
   wire::LeaveGroupRequest made;
   made.group_id = std::string_view(group);
@@ -149,44 +149,44 @@ QuestionPtr GroupFixture::leave(const std::string& group,
     one.group_instance_id = nullable(instance);
   }
   made.members = leaving;
-  Asked<wire::LeaveGroupRequest> asked(made, 5);
-  groups().leave(*asked.request, asked.reply());
+  DecodedRequest<wire::LeaveGroupRequest> sent(made, 5);
+  groups().leave(*sent.request, sent.reply());
   commit();
-  return asked.question;
+  return sent.exchange;
 }
 
 ErrorCode GroupFixture::delete_group(const std::string& group) {
-  const auto question = std::make_shared<Question>();
-  ReplyPtr reply = plain_reply(question);
+  const auto exchange = std::make_shared<Exchange>();
+  ReplyPtr reply = plain_reply(exchange);
   const ErrorCode error = groups().delete_group(group, reply);
   commit();
   if (error == ErrorCode::none) {
-    EXPECT_EQ(question->answers, 1);
+    EXPECT_EQ(exchange->response_count, 1);
   }
   return error;
 }
 
-ReplyPtr GroupFixture::plain_reply(const QuestionPtr& question) { return std::make_unique<TestReply>(question); }
+ReplyPtr GroupFixture::plain_reply(const ExchangePtr& exchange) { return std::make_unique<TestReply>(exchange); }
 
 std::string GroupFixture::state_of(const std::string& group) {
   wire::Arena arena;
-  wire::DescribeGroupsResponse::Group told;
-  groups().describe(group, 5, arena, told);
-  return std::string(told.group_state.view());
+  wire::DescribeGroupsResponse::Group response;
+  groups().describe(group, 5, arena, response);
+  return std::string(response.group_state.view());
 }
 
 std::vector<Member> GroupFixture::stable_group(size_t count, const JoinAs& as) {
-  std::vector<QuestionPtr> joins;
+  std::vector<ExchangePtr> joins;
   for (size_t i = 0; i < count; ++i) joins.push_back(join_new(as));
   pass(Duration::from_s(10));
   std::vector<Member> members;
   std::vector<std::pair<std::string, std::string>> assignments;
-  for (const QuestionPtr& question : joins) {
-    members.push_back(member_of(as, question));
+  for (const ExchangePtr& exchange : joins) {
+    members.push_back(member_of(as, exchange));
     assignments.emplace_back(members.back().id, "part of " + members.back().id);
   }
   for (const Member& member : members) {
-    const bool leads = joins[0]->answers == 1 && groups().classic_group(as.group)->is_leader(member.id);
+    const bool leads = joins[0]->response_count == 1 && groups().classic_group(as.group)->is_leader(member.id);
     sync(member, leads ? assignments : std::vector<std::pair<std::string, std::string>>());
   }
   std::stable_partition(members.begin(), members.end(),
@@ -218,17 +218,17 @@ std::string subscription_to(const std::vector<std::string>& topics, const Partit
   return std::string(out.view().text());
 }
 
-ErrorCode error_of(const QuestionPtr& question) {
-  EXPECT_EQ(question->answers, 1);
-  if (question->refused) return *question->refused;
+ErrorCode error_of(const ExchangePtr& exchange) {
+  EXPECT_EQ(exchange->response_count, 1);
+  if (exchange->refused) return *exchange->refused;
   // The answers to JoinGroup and SyncGroup both begin with the throttle time and the error.
-  return error_from_wire(static_cast<int16_t>(question->body.data()[4] << 8 | question->body.data()[5]));
+  return error_from_wire(static_cast<int16_t>(exchange->body.data()[4] << 8 | exchange->body.data()[5]));
 }
 
-Member member_of(const JoinAs& as, const QuestionPtr& joined) {
-  const auto answer = joined->read<wire::JoinGroupResponse>();
-  EXPECT_EQ(answer.error_code, 0);
-  return {as.group, std::string(answer.member_id.view()), answer.generation_id, as.instance};
+Member member_of(const JoinAs& as, const ExchangePtr& joined) {
+  const auto reply_body = joined->read<wire::JoinGroupResponse>();
+  EXPECT_EQ(reply_body.error_code, 0);
+  return {as.group, std::string(reply_body.member_id.view()), reply_body.generation_id, as.instance};
 }
 
 }  // namespace ottla::group_testing

@@ -27,25 +27,25 @@ inline const std::string kTopicA = metadata_testing::topic_name(0);
 inline const std::string kTopicB = metadata_testing::topic_name(1);
 
 // One request and what became of it. The test and the coordinator's reply share it.
-struct Question {
+struct Exchange {
   wire::Version version = 0;
-  int answers = 0;
+  int response_count = 0;
   std::optional<ErrorCode> refused;  // by the runtime, instead of the answer that was prepared
   Bytes body;
-  wire::Arena of_request;
-  std::span<uint8_t> frame;  // in `of_request`; overwritten when the request is answered
-  wire::Arena of_answer;
+  wire::Arena request_arena;
+  std::span<uint8_t> frame;  // in `request_arena`; overwritten when the request is answered
+  wire::Arena response_arena;
 
-  [[nodiscard]] bool answered() const { return answers > 0; }
+  [[nodiscard]] bool has_response() const { return response_count > 0; }
   template <wire::WireMessage M>
   M read() {
-    EXPECT_EQ(answers, 1);
+    EXPECT_EQ(response_count, 1);
     M response;
-    OTTLA_ASSERT(wire::decode(body.view(), version, of_answer, response).ok());
+    OTTLA_ASSERT(wire::decode(body.view(), version, response_arena, response).ok());
     return response;
   }
 };
-using QuestionPtr = std::shared_ptr<Question>;
+using ExchangePtr = std::shared_ptr<Exchange>;
 
 struct JoinAs {
   std::string group = "g";
@@ -59,7 +59,7 @@ struct JoinAs {
 };
 
 // A heartbeat of the consumer protocol. Fields without a value are null in the request.
-struct ConsumerBeat {
+struct ConsumerHeartbeat {
   std::string group = "g";
   std::string member = "";
   int32_t epoch = 0;
@@ -82,32 +82,32 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
  public:
   explicit GroupFixture(uint64_t seed = 1);
 
-  GroupCoordinator& groups() { return static_cast<GroupCoordinator&>(tenant()); }
+  GroupCoordinator& groups() { return static_cast<GroupCoordinator&>(shard()); }
   // The topics of the cluster become those of the image.
   void set_image(ImagePtr image);
   // Commits everything. Then, for each batch, compares the state of a coordinator that has read the log up to there
   // with the state that the live one had at that point.
   void expect_every_prefix_equals_live();
 
-  QuestionPtr join(const JoinAs& as);
+  ExchangePtr join(const JoinAs& as);
   // Asks for a member id first, then joins with it.
-  QuestionPtr join_new(JoinAs as);
-  QuestionPtr sync(const Member& member, const std::vector<std::pair<std::string, std::string>>& assignments = {});
+  ExchangePtr join_new(JoinAs as);
+  ExchangePtr sync(const Member& member, const std::vector<std::pair<std::string, std::string>>& assignments = {});
   ErrorCode heartbeat(const Member& member);
-  QuestionPtr consumer_heartbeat(const ConsumerBeat& beat);
-  QuestionPtr leave(const std::string& group,
+  ExchangePtr consumer_heartbeat(const ConsumerHeartbeat& fields);
+  ExchangePtr leave(const std::string& group,
                     const std::vector<std::pair<std::string, std::optional<std::string>>>& members);
-  QuestionPtr commit_offset(const Member& member, const std::string& topic, int32_t partition, int64_t offset,
+  ExchangePtr commit_offset(const Member& member, const std::string& topic, int32_t partition, int64_t offset,
                             wire::Version version = 9, const std::string& metadata = "");
-  QuestionPtr commit_in_transaction(int64_t producer, const Member& member, const std::string& topic, int32_t partition,
+  ExchangePtr commit_in_transaction(int64_t producer, const Member& member, const std::string& topic, int32_t partition,
                                     int64_t offset);
   // Nothing: no offset is committed. kUnstable: an open transaction may change it.
   static constexpr int64_t kUnstable = -2;
   std::optional<int64_t> fetch_offset(const std::string& group, const std::string& topic, int32_t partition,
                                       bool require_stable = false);
-  QuestionPtr delete_offset(const std::string& group, const std::string& topic, int32_t partition);
+  ExchangePtr delete_offset(const std::string& group, const std::string& topic, int32_t partition);
   ErrorCode delete_group(const std::string& group);
-  static ReplyPtr plain_reply(const QuestionPtr& question);  // for operations that prepare no answer
+  static ReplyPtr plain_reply(const ExchangePtr& exchange);  // for operations that prepare no answer
   std::string state_of(const std::string& group);
 
   // A stable group with that many members. The first one in the answer leads.
@@ -125,8 +125,8 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
 std::string subscription_to(const std::vector<std::string>& topics);
 std::string subscription_to(const std::vector<std::string>& topics, const Partitions& owned,
                             const MetadataImage& image);
-ErrorCode error_of(const QuestionPtr& question);  // of a JoinGroup or a SyncGroup
+ErrorCode error_of(const ExchangePtr& exchange);  // of a JoinGroup or a SyncGroup
 // The member that a JoinGroup made.
-Member member_of(const JoinAs& as, const QuestionPtr& joined);
+Member member_of(const JoinAs& as, const ExchangePtr& joined);
 
 }  // namespace ottla::group_testing

@@ -10,30 +10,30 @@ namespace ottla::group_testing {
 ErrorCode Consumer::join() {
   epoch_ = 0;
   owned_.clear();
-  return beat(true);
+  return heartbeat(true);
 }
 
-ErrorCode Consumer::beat(bool whole, bool gives_up) {
-  const auto answer =
+ErrorCode Consumer::heartbeat(bool whole, bool revokes) {
+  const auto reply_body =
       fixture_.consumer_heartbeat({.member = id_,
                                    .epoch = epoch_,
                                    .instance = instance_,
                                    .topics = whole ? std::optional(topics_) : std::nullopt,
                                    .owned = owned_,
                                    .pattern = whole ? std::optional(pattern_.value_or("")) : std::nullopt});
-  const auto told = answer->read<wire::ConsumerGroupHeartbeatResponse>();
-  const ErrorCode error = error_from_wire(told.error_code);
-  message_ = told.error_message.or_empty().view();
+  const auto response = reply_body->read<wire::ConsumerGroupHeartbeatResponse>();
+  const ErrorCode error = error_from_wire(response.error_code);
+  message_ = response.error_message.or_empty().view();
   if (error != ErrorCode::none) return error;
-  epoch_ = told.member_epoch;
-  interval_ms_ = told.heartbeat_interval_ms;
-  if (told.assignment) {
+  epoch_ = response.member_epoch;
+  interval_ms_ = response.heartbeat_interval_ms;
+  if (response.assignment) {
     Partitions given;
-    for (const auto& topic : told.assignment->topic_partitions) {
+    for (const auto& topic : response.assignment->topic_partitions) {
       for (const int32_t index : topic.partitions) given.push_back({topic.topic_id, PartitionIndex(index)});
     }
     std::sort(given.begin(), given.end());
-    if (gives_up) {
+    if (revokes) {
       owned_ = given;
     } else {
       wanted_ = given;
@@ -45,9 +45,9 @@ ErrorCode Consumer::beat(bool whole, bool gives_up) {
 ErrorCode Consumer::leave(int32_t epoch) {
   epoch_ = epoch;
   owned_.clear();
-  const auto answer =
+  const auto reply_body =
       fixture_.consumer_heartbeat({.member = id_, .epoch = epoch, .instance = instance_, .topics = {}, .owned = {}});
-  return error_from_wire(answer->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
+  return error_from_wire(reply_body->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
 }
 
 // --- The classic protocol
@@ -64,14 +64,14 @@ void ClassicConsumer::join() {
   if (!cooperative_) owned_.clear();
   syncing_.reset();
   joining_ = fixture_.join(as());
-  if (joining_->answered()) joined();
+  if (joining_->has_response()) joined();
 }
 
 void ClassicConsumer::step() {
   if (joining_ != nullptr) {
-    if (joining_->answered()) joined();
+    if (joining_->has_response()) joined();
   } else if (syncing_ != nullptr) {
-    if (syncing_->answered()) synced();
+    if (syncing_->has_response()) synced();
   } else {
     switch (fixture_.heartbeat(as_member())) {
       case ErrorCode::none: break;
@@ -82,34 +82,34 @@ void ClassicConsumer::step() {
 }
 
 void ClassicConsumer::joined() {
-  const QuestionPtr joining = std::exchange(joining_, nullptr);
+  const ExchangePtr joining = std::exchange(joining_, nullptr);
   if (joining->refused) return join();  // the coordinator has moved
-  const auto told = joining->read<wire::JoinGroupResponse>();
-  switch (error_from_wire(told.error_code)) {
+  const auto response = joining->read<wire::JoinGroupResponse>();
+  switch (error_from_wire(response.error_code)) {
     case ErrorCode::none: break;
-    case ErrorCode::member_id_required: id_ = told.member_id.view(); return join();
+    case ErrorCode::member_id_required: id_ = response.member_id.view(); return join();
     case ErrorCode::rebalance_in_progress: return join();
     default: return lost();
   }
-  id_ = told.member_id.view();
-  generation_ = told.generation_id;
-  const bool leads = told.leader.view() == id_;
-  syncing_ = fixture_.sync(as_member(), leads ? assign(told) : std::vector<std::pair<std::string, std::string>>());
-  if (syncing_->answered()) synced();
+  id_ = response.member_id.view();
+  generation_ = response.generation_id;
+  const bool leads = response.leader.view() == id_;
+  syncing_ = fixture_.sync(as_member(), leads ? assign(response) : std::vector<std::pair<std::string, std::string>>());
+  if (syncing_->has_response()) synced();
 }
 
 void ClassicConsumer::synced() {
-  const QuestionPtr syncing = std::exchange(syncing_, nullptr);
+  const ExchangePtr syncing = std::exchange(syncing_, nullptr);
   if (syncing->refused) return join();
-  const auto told = syncing->read<wire::SyncGroupResponse>();
-  const ErrorCode error = error_from_wire(told.error_code);
+  const auto response = syncing->read<wire::SyncGroupResponse>();
+  const ErrorCode error = error_from_wire(response.error_code);
   if (error == ErrorCode::rebalance_in_progress) return join();
   if (error != ErrorCode::none) return lost();
-  const auto given = read_assignment(told.assignment.view().text(), *fixture_.context.image);
+  const auto given = read_assignment(response.assignment.view().text(), *fixture_.context.image);
   ASSERT_TRUE(given.has_value());
-  const bool gave_up = !std::includes(given->begin(), given->end(), owned_.begin(), owned_.end());
+  const bool revoked = !std::includes(given->begin(), given->end(), owned_.begin(), owned_.end());
   owned_ = *given;
-  if (cooperative_ && gave_up) join();  // so that others get the partitions
+  if (cooperative_ && revoked) join();  // so that others get the partitions
 }
 
 // The group does not know the member any more, so it begins anew.
@@ -130,38 +130,39 @@ void ClassicConsumer::leave() {
 }
 
 std::vector<std::pair<std::string, std::string>> ClassicConsumer::assign(const wire::JoinGroupResponse& joined) const {
-  std::map<std::string, Partitions> shares;
+  std::map<std::string, Partitions> assigned;
   std::set<AssignedPartition> taken;
   std::set<std::string> topics;
   for (const auto& member : joined.members) {
-    const auto said = read_subscription(member.metadata.view().text(), *fixture_.context.image);
-    Partitions& share = shares[std::string(member.member_id.view())];
-    if (!said) continue;
-    topics.insert(said->topics.begin(), said->topics.end());
-    share = said->owned;
-    taken.insert(share.begin(), share.end());
+    const auto received = read_subscription(member.metadata.view().text(), *fixture_.context.image);
+    Partitions& of_member = assigned[std::string(member.member_id.view())];
+    if (!received) continue;
+    topics.insert(received->topics.begin(), received->topics.end());
+    of_member = received->owned;
+    taken.insert(of_member.begin(), of_member.end());
   }
   size_t partition_count = 0;
   for (const std::string& name : topics) {
     partition_count += fixture_.context.image->find_topic(name)->partitions.size();
   }
   // What a member has to give up stays free until it has joined again.
-  const size_t most = (partition_count + shares.size() - 1) / shares.size();
-  for (auto& [id, share] : shares) share.resize(std::min(share.size(), most));
+  const size_t most = (partition_count + assigned.size() - 1) / assigned.size();
+  for (auto& [id, of_member] : assigned) of_member.resize(std::min(of_member.size(), most));
   for (const std::string& name : topics) {
     const TopicImage* topic = fixture_.context.image->find_topic(name);
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const AssignedPartition partition{topic->id, PartitionIndex(static_cast<int32_t>(i))};
       if (taken.contains(partition)) continue;
-      const auto least = std::min_element(
-          shares.begin(), shares.end(), [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); });
+      const auto least = std::min_element(assigned.begin(), assigned.end(), [](const auto& a, const auto& b) {
+        return a.second.size() < b.second.size();
+      });
       least->second.push_back(partition);
     }
   }
   std::vector<std::pair<std::string, std::string>> assignments;
-  for (auto& [id, share] : shares) {
-    std::sort(share.begin(), share.end());
-    assignments.emplace_back(id, write_assignment(share, 1, *fixture_.context.image));
+  for (auto& [id, of_member] : assigned) {
+    std::sort(of_member.begin(), of_member.end());
+    assignments.emplace_back(id, write_assignment(of_member, 1, *fixture_.context.image));
   }
   return assignments;
 }

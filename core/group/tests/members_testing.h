@@ -21,10 +21,10 @@ class Consumer {
         pattern_(std::move(pattern)) {}
 
   ErrorCode join();
-  // Sends a heartbeat. `gives_up`: the member gives up at once what it is not to have any more. Otherwise obey() does
-  // that.
-  ErrorCode beat(bool whole = false, bool gives_up = true);
-  void obey() { owned_ = wanted_; }
+  // Sends a heartbeat. `revokes`: the member gives up at once what it is not to have any more. Otherwise
+  // apply_assignment() does that.
+  ErrorCode heartbeat(bool whole = false, bool revokes = true);
+  void apply_assignment() { owned_ = wanted_; }
   ErrorCode leave(int32_t epoch = kLeaveEpoch);
   void subscribe(std::vector<std::string> topics, std::optional<std::string> pattern = {}) {
     topics_ = std::move(topics);
@@ -82,8 +82,8 @@ class ClassicConsumer {
   std::string id_;
   int32_t generation_ = -1;
   Partitions owned_;
-  QuestionPtr joining_;
-  QuestionPtr syncing_;
+  ExchangePtr joining_;
+  ExchangePtr syncing_;
 };
 
 template <class Members>

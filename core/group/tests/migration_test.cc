@@ -11,23 +11,23 @@ namespace {
 using namespace group_testing;
 
 // Lets every member act a few times, as its timers would make it do.
-void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& modern,
-            int rounds = 12) {
+void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
+            const std::vector<Consumer*>& consumers, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     fixture.pass(Duration::from_ms(500));
     for (ClassicConsumer* one : classic) one->step();
-    for (Consumer* one : modern) EXPECT_EQ(one->beat(), ErrorCode::none);
+    for (Consumer* one : consumers) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
   }
 }
 
-size_t owned_by_all(const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& modern) {
+size_t owned_by_all(const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& consumers) {
   std::set<AssignedPartition> all;
   size_t count = 0;
   for (const ClassicConsumer* one : classic) {
     all.insert(one->owned().begin(), one->owned().end());
     count += one->owned().size();
   }
-  for (const Consumer* one : modern) {
+  for (const Consumer* one : consumers) {
     all.insert(one->owned().begin(), one->owned().end());
     count += one->owned().size();
   }
@@ -107,7 +107,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   }
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
   EXPECT_EQ(a.owned().size(), 4U);
-  EXPECT_EQ(c.beat(), ErrorCode::group_id_not_found);
+  EXPECT_EQ(c.heartbeat(), ErrorCode::group_id_not_found);
   fixture.expect_every_prefix_equals_live();
 }
 
@@ -132,7 +132,7 @@ TEST_P(Migration, a_new_member_does_not_get_what_another_still_reads) {
     Consumer c(fixture, "c", {kTopicA, kTopicB});
     EXPECT_EQ(c.join(), ErrorCode::none);
     for (int i = 0; i < 5; ++i) {
-      EXPECT_EQ(c.beat(), ErrorCode::none);
+      EXPECT_EQ(c.heartbeat(), ErrorCode::none);
       owned_by_all({&a, &b, &late}, {&c});
     }
     settle(fixture, {&a, &b, &late}, {&c}, 20);
@@ -169,9 +169,9 @@ TEST(MigrationPolicy, does_not_matter_to_groups_that_are_not_of_consumers) {
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
   fixture.leave("g", {{members[0].id, std::nullopt}});
   fixture.stable_group(1, {.group = "h", .protocols = {{"range", "no subscription"}}});
-  const auto told = fixture.consumer_heartbeat(
+  const auto response = fixture.consumer_heartbeat(
       {.group = "h", .member = "m", .topics = std::vector<std::string>{kTopicA}, .owned = Partitions()});
-  EXPECT_EQ(error_from_wire(told->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
+  EXPECT_EQ(error_from_wire(response->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
             ErrorCode::group_id_not_found)
       << "the subscription of its member cannot be read";
 }
@@ -190,8 +190,8 @@ TEST(MixedGroup, classic_members_get_the_errors_of_the_classic_protocol) {
   const auto committed = fixture.commit_offset(wrong, kTopicA, 0, 5);
   const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
   fixture.commit();
-  const auto error = [](const QuestionPtr& question) {
-    return error_from_wire(question->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+  const auto error = [](const ExchangePtr& exchange) {
+    return error_from_wire(exchange->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
   };
   EXPECT_EQ(error(committed), ErrorCode::illegal_generation);
   EXPECT_EQ(error(right), ErrorCode::none);
@@ -216,8 +216,8 @@ TEST(MixedGroup, a_classic_member_that_does_not_join_when_asked_is_removed) {
   d.join();
   for (int i = 0; i < 12; ++i) {  // it sends heartbeats, but does not join
     EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress) << i;
-    EXPECT_EQ(c.beat(), ErrorCode::none);
-    EXPECT_EQ(d.beat(), ErrorCode::none);
+    EXPECT_EQ(c.heartbeat(), ErrorCode::none);
+    EXPECT_EQ(d.heartbeat(), ErrorCode::none);
     fixture.pass(Duration::from_s(5));
   }
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::unknown_member_id) << "its 60 s are over";
@@ -225,7 +225,7 @@ TEST(MixedGroup, a_classic_member_that_does_not_join_when_asked_is_removed) {
   EXPECT_EQ(c.owned().size() + d.owned().size(), 4U);
   // It joins again as if it still had its partitions. It must hear that it has lost them.
   const std::string owns = subscription_to({kTopicA}, a.owned(), *fixture.context.image);
-  const QuestionPtr joining =
+  const ExchangePtr joining =
       fixture.join({.member = a.as_member().id, .protocols = {{"cooperative-sticky", owns}}, .session_ms = 45'000});
   EXPECT_EQ(joining->read<wire::JoinGroupResponse>().error_code, static_cast<int16_t>(ErrorCode::unknown_member_id));
 }
@@ -246,7 +246,7 @@ TEST(MixedGroup, a_static_member_changes_its_protocol_and_keeps_its_partitions) 
   ClassicConsumer back(fixture, {kTopicA}, true, "one");
   back.join();
   EXPECT_EQ(back.owned(), had);
-  EXPECT_EQ(next.beat(), ErrorCode::fenced_instance_id);
+  EXPECT_EQ(next.heartbeat(), ErrorCode::fenced_instance_id);
   fixture.expect_every_prefix_equals_live();
 }
 
@@ -259,14 +259,14 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
     Prng prng(seed);
     GroupFixture fixture(seed);
     fixture.context.settings.initial_delay = Duration();
-    std::vector<std::unique_ptr<Consumer>> made_modern;
+    std::vector<std::unique_ptr<Consumer>> made_consumers;
     std::vector<std::unique_ptr<ClassicConsumer>> made_classic;
-    std::vector<Consumer*> modern;
+    std::vector<Consumer*> consumers;
     std::vector<ClassicConsumer*> classic;
     std::string type;
     int names = 0;
-    const auto beat = [&](Consumer& one) {
-      if (const ErrorCode error = one.beat(); error != ErrorCode::none) {
+    const auto fields = [&](Consumer& one) {
+      if (const ErrorCode error = one.heartbeat(); error != ErrorCode::none) {
         EXPECT_TRUE(error == ErrorCode::unknown_member_id || error == ErrorCode::fenced_member_epoch ||
                     error == ErrorCode::group_id_not_found)
             << error_name(error);
@@ -274,17 +274,17 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
       }
     };
     const auto everyone = [&] {
-      for (Consumer* one : modern) beat(*one);
+      for (Consumer* one : consumers) heartbeat(*one);
       for (ClassicConsumer* one : classic) one->step();
     };
     for (int step = 0; step < 150; ++step) {
       switch (prng.below(12)) {
         case 0:
-          if (modern.size() < 3) {
-            made_modern.push_back(
+          if (consumers.size() < 3) {
+            made_consumers.push_back(
                 std::make_unique<Consumer>(fixture, "m" + std::to_string(names++), std::vector{kTopicA, kTopicB}));
-            modern.push_back(made_modern.back().get());
-            EXPECT_EQ(modern.back()->join(), ErrorCode::none);
+            consumers.push_back(made_consumers.back().get());
+            EXPECT_EQ(consumers.back()->join(), ErrorCode::none);
           }
           break;
         case 1:
@@ -296,9 +296,9 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
           }
           break;
         case 2:
-          if (!modern.empty()) {
-            if (prng.chance(2, 3)) modern.front()->leave();
-            modern.erase(modern.begin());
+          if (!consumers.empty()) {
+            if (prng.chance(2, 3)) consumers.front()->leave();
+            consumers.erase(consumers.begin());
           }
           break;
         case 3:
@@ -312,25 +312,25 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
           break;
         case 5: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(1'500)))); break;
         default:
-          if (!modern.empty() && prng.chance(1, 2)) beat(*modern[prng.below(modern.size())]);
+          if (!consumers.empty() && prng.chance(1, 2)) heartbeat(*consumers[prng.below(consumers.size())]);
           if (!classic.empty() && prng.chance(1, 2)) classic[prng.below(classic.size())]->step();
           break;
       }
-      owned_by_all(classic, modern);
+      owned_by_all(classic, consumers);
       if (step % 6 == 5) everyone();
       const auto listed = fixture.groups().list();
       const std::string now = listed.empty() ? "" : std::string(listed[0].type);
-      if (now != type && !now.empty() && !type.empty() && !modern.empty() && !classic.empty()) ++changes;
+      if (now != type && !now.empty() && !type.empty() && !consumers.empty() && !classic.empty()) ++changes;
       type = now;
       if (testing::Test::HasFailure()) return;
     }
-    if (modern.empty() && classic.empty()) continue;
+    if (consumers.empty() && classic.empty()) continue;
     for (int i = 0; i < 200; ++i) {
       fixture.pass(Duration::from_ms(700));
       everyone();
-      owned_by_all(classic, modern);
+      owned_by_all(classic, consumers);
     }
-    EXPECT_EQ(owned_by_all(classic, modern), 8U);
+    EXPECT_EQ(owned_by_all(classic, consumers), 8U);
     fixture.expect_every_prefix_equals_live();
     if (testing::Test::HasFailure()) return;
   }

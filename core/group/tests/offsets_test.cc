@@ -8,20 +8,20 @@ namespace {
 
 using namespace group_testing;
 
-const Member kOutside{};  // not a member: a client that assigns its partitions itself
+const Member kStandalone{};  // not a member: a client that assigns its partitions itself
 
-ErrorCode committed(const QuestionPtr& question) {
-  return error_from_wire(question->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+ErrorCode committed(const ExchangePtr& exchange) {
+  return error_from_wire(exchange->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
 }
 
 TEST(GroupOffsets, a_commit_is_answered_and_visible_once_its_record_is_committed) {
   GroupFixture fixture;
-  const auto question = fixture.commit_offset(kOutside, kTopicA, 1, 42);
+  const auto exchange = fixture.commit_offset(kStandalone, kTopicA, 1, 42);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), std::nullopt);
   fixture.runtime->flush();
-  EXPECT_FALSE(question->answered());
+  EXPECT_FALSE(exchange->has_response());
   fixture.log.commit();
-  EXPECT_EQ(committed(question), ErrorCode::none);
+  EXPECT_EQ(committed(exchange), ErrorCode::none);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), 42);
   fixture.fail_over();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), 42);
@@ -32,22 +32,22 @@ TEST(GroupOffsets, a_commit_is_answered_and_visible_once_its_record_is_committed
 
 TEST(GroupOffsets, a_commit_that_cannot_be_written_is_refused_and_never_visible) {
   GroupFixture fixture;
-  fixture.commit_offset(kOutside, kTopicA, 0, 1);
+  fixture.commit_offset(kStandalone, kTopicA, 0, 1);
   fixture.commit();
-  const auto question = fixture.commit_offset(kOutside, kTopicA, 0, 2);
+  const auto exchange = fixture.commit_offset(kStandalone, kTopicA, 0, 2);
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
-  EXPECT_EQ(question->refused, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(exchange->refused, ErrorCode::coordinator_not_available);
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 1);
 }
 
 TEST(GroupOffsets, unknown_partitions_and_long_metadata_are_refused) {
   GroupFixture fixture;
-  const auto unknown = fixture.commit_offset(kOutside, "nowhere", 0, 1);
-  const auto beyond = fixture.commit_offset(kOutside, kTopicA, 99, 1);
+  const auto unknown = fixture.commit_offset(kStandalone, "nowhere", 0, 1);
+  const auto beyond = fixture.commit_offset(kStandalone, kTopicA, 99, 1);
   fixture.context.settings.offset_metadata_size_max = 4;
-  const auto long_note = fixture.commit_offset(kOutside, kTopicA, 0, 1, 9, "abcde");
+  const auto long_note = fixture.commit_offset(kStandalone, kTopicA, 0, 1, 9, "abcde");
   fixture.commit();
   EXPECT_EQ(committed(long_note), ErrorCode::offset_metadata_too_large);
   EXPECT_EQ(committed(unknown), ErrorCode::unknown_topic_or_partition);
@@ -58,7 +58,7 @@ TEST(GroupOffsets, unknown_partitions_and_long_metadata_are_refused) {
 TEST(GroupOffsets, only_members_of_the_generation_commit_while_there_are_members) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
-  const auto outside = fixture.commit_offset(kOutside, kTopicA, 0, 1);
+  const auto standalone = fixture.commit_offset(kStandalone, kTopicA, 0, 1);
   Member old = members[0];
   --old.generation;
   const auto zombie = fixture.commit_offset(old, kTopicA, 0, 1);
@@ -69,7 +69,7 @@ TEST(GroupOffsets, only_members_of_the_generation_commit_while_there_are_members
   const auto no_group = fixture.commit_offset({"other", "m", 1}, kTopicA, 0, 1);
   const auto no_group_old = fixture.commit_offset({"other", "m", 1}, kTopicA, 0, 1, 8);
   fixture.commit();
-  EXPECT_EQ(committed(outside), ErrorCode::unknown_member_id);
+  EXPECT_EQ(committed(standalone), ErrorCode::unknown_member_id);
   EXPECT_EQ(committed(zombie), ErrorCode::illegal_generation);
   EXPECT_EQ(committed(unknown), ErrorCode::unknown_member_id);
   EXPECT_EQ(committed(right), ErrorCode::none);
@@ -107,8 +107,8 @@ TEST(GroupOffsets, can_be_deleted_only_in_topics_that_no_member_reads) {
   fixture.commit_offset(members[0], kTopicA, 0, 5);
   fixture.commit_offset(members[0], kTopicB, 0, 6);
   fixture.commit();
-  const auto error = [](const QuestionPtr& question) {
-    return error_from_wire(question->read<wire::OffsetDeleteResponse>().topics[0].partitions[0].error_code);
+  const auto error = [](const ExchangePtr& exchange) {
+    return error_from_wire(exchange->read<wire::OffsetDeleteResponse>().topics[0].partitions[0].error_code);
   };
   EXPECT_EQ(error(fixture.delete_offset("g", kTopicA, 0)), ErrorCode::group_subscribed_to_topic);
   EXPECT_EQ(error(fixture.delete_offset("g", kTopicB, 0)), ErrorCode::none);
@@ -133,8 +133,8 @@ TEST(GroupOffsets, go_with_their_group_which_can_be_deleted_when_it_has_no_membe
 
 TEST(GroupOffsets, go_with_their_topic) {
   GroupFixture fixture;
-  fixture.commit_offset(kOutside, kTopicA, 0, 5);
-  fixture.commit_offset(kOutside, kTopicB, 0, 6);
+  fixture.commit_offset(kStandalone, kTopicA, 0, 5);
+  fixture.commit_offset(kStandalone, kTopicB, 0, 6);
   fixture.groups().topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
@@ -143,8 +143,8 @@ TEST(GroupOffsets, go_with_their_topic) {
 
 // Writes the marker that ends the transaction.
 void end_transaction(GroupFixture& fixture, int64_t producer, bool commit) {
-  const auto question = std::make_shared<Question>();
-  ReplyPtr reply = fixture.plain_reply(question);
+  const auto exchange = std::make_shared<Exchange>();
+  ReplyPtr reply = fixture.plain_reply(exchange);
   const TransactionEnd end{.type = commit ? ControlRecordType::commit : ControlRecordType::abort,
                            .marker = {},
                            .producer_id = ProducerId(producer),
@@ -152,15 +152,15 @@ void end_transaction(GroupFixture& fixture, int64_t producer, bool commit) {
                            .timestamp = fixture.wall};
   ASSERT_EQ(fixture.runtime->end_transaction(end, 0, reply), ErrorCode::none);
   fixture.commit();
-  EXPECT_TRUE(question->answered());
+  EXPECT_TRUE(exchange->has_response());
 }
 
 TEST(GroupOffsets, in_a_transaction_are_visible_once_it_is_committed) {
   GroupFixture fixture;
-  fixture.commit_offset(kOutside, kTopicA, 0, 1);
+  fixture.commit_offset(kStandalone, kTopicA, 0, 1);
   fixture.commit();
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
-  fixture.commit_in_transaction(8, kOutside, kTopicA, 1, 20);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
+  fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 20);
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 1);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
@@ -179,10 +179,10 @@ TEST(GroupOffsets, in_a_transaction_are_visible_once_it_is_committed) {
 // The marker is written but not committed. A client that requires stable offsets has to wait for that too.
 TEST(GroupOffsets, in_a_transaction_are_unstable_until_its_marker_is_committed) {
   GroupFixture fixture;
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
   fixture.commit();
-  const auto question = std::make_shared<Question>();
-  ReplyPtr reply = fixture.plain_reply(question);
+  const auto exchange = std::make_shared<Exchange>();
+  ReplyPtr reply = fixture.plain_reply(exchange);
   const TransactionEnd end{.type = ControlRecordType::commit,
                            .marker = {},
                            .producer_id = ProducerId(7),
@@ -197,8 +197,8 @@ TEST(GroupOffsets, in_a_transaction_are_unstable_until_its_marker_is_committed) 
 
 TEST(GroupOffsets, in_two_transactions_are_unstable_until_both_have_ended) {
   GroupFixture fixture;
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
-  fixture.commit_in_transaction(8, kOutside, kTopicA, 0, 20);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
+  fixture.commit_in_transaction(8, kStandalone, kTopicA, 0, 20);
   fixture.commit();
   end_transaction(fixture, 8, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
@@ -210,8 +210,8 @@ TEST(GroupOffsets, in_two_transactions_are_unstable_until_both_have_ended) {
 
 TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   GroupFixture fixture;
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
-  fixture.commit_in_transaction(7, kOutside, kTopicB, 0, 10);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
+  fixture.commit_in_transaction(7, kStandalone, kTopicB, 0, 10);
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0, true), GroupFixture::kUnstable);
   fixture.delete_offset("g", kTopicB, 0);
@@ -221,7 +221,7 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   end_transaction(fixture, 7, true);
   EXPECT_EQ(fixture.groups().hard().dump(), "");
-  fixture.commit_in_transaction(8, kOutside, kTopicA, 1, 10);
+  fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 10);
   fixture.groups().topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.groups().hard().dump(), "");
@@ -237,7 +237,7 @@ TEST(GroupOffsets, do_not_expire_while_an_open_transaction_has_an_offset_for_the
   fixture.commit_offset(members[0], kTopicA, 0, 5);
   fixture.commit_offset(members[0], kTopicA, 1, 5);
   fixture.leave("g", {{members[0].id, std::nullopt}});
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
   fixture.pass(Duration::from_s(200));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 5);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), std::nullopt);
@@ -258,22 +258,22 @@ TEST(GroupOffsets, in_a_transaction_are_taken_from_members_of_the_generation_and
   Member nobody = members[0];
   nobody.id = "nobody";
   const auto error = [&](const Member& member) {
-    const auto question = fixture.commit_in_transaction(7, member, kTopicA, 0, 10);
+    const auto exchange = fixture.commit_in_transaction(7, member, kTopicA, 0, 10);
     fixture.commit();
-    return error_from_wire(question->read<wire::TxnOffsetCommitResponse>().topics[0].partitions[0].error_code);
+    return error_from_wire(exchange->read<wire::TxnOffsetCommitResponse>().topics[0].partitions[0].error_code);
   };
   EXPECT_EQ(error(old), ErrorCode::illegal_generation);
   EXPECT_EQ(error(nobody), ErrorCode::unknown_member_id);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), std::nullopt);
   EXPECT_EQ(error(members[0]), ErrorCode::none);
-  EXPECT_EQ(error(kOutside), ErrorCode::none);
+  EXPECT_EQ(error(kStandalone), ErrorCode::none);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
 }
 
 TEST(GroupOffsets, committed_after_those_of_a_transaction_were_staged_stay_when_it_ends) {
   GroupFixture fixture;
-  fixture.commit_in_transaction(7, kOutside, kTopicA, 0, 10);
-  fixture.commit_offset(kOutside, kTopicA, 0, 30);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
+  fixture.commit_offset(kStandalone, kTopicA, 0, 30);
   fixture.commit();
   end_transaction(fixture, 7, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 30);

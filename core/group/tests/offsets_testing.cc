@@ -3,7 +3,7 @@
 
 namespace ottla::group_testing {
 
-QuestionPtr GroupFixture::commit_offset(const Member& member, const std::string& topic, int32_t partition,
+ExchangePtr GroupFixture::commit_offset(const Member& member, const std::string& topic, int32_t partition,
                                         int64_t offset, wire::Version version, const std::string& metadata) {
   wire::OffsetCommitRequest::Partition one;
   one.partition_index = partition;
@@ -18,12 +18,12 @@ QuestionPtr GroupFixture::commit_offset(const Member& member, const std::string&
   made.generation_id_or_member_epoch = member.generation;
   made.group_instance_id = nullable(member.instance);
   made.topics = std::span(&of, 1);
-  Asked<wire::OffsetCommitRequest> asked(made, version);
-  groups().commit_offsets(*asked.request, asked.reply());
-  return asked.question;
+  DecodedRequest<wire::OffsetCommitRequest> sent(made, version);
+  groups().commit_offsets(*sent.request, sent.reply());
+  return sent.exchange;
 }
 
-QuestionPtr GroupFixture::commit_in_transaction(int64_t producer, const Member& member, const std::string& topic,
+ExchangePtr GroupFixture::commit_in_transaction(int64_t producer, const Member& member, const std::string& topic,
                                                 int32_t partition, int64_t offset) {
   wire::TxnOffsetCommitRequest::Partition one;
   one.partition_index = partition;
@@ -38,9 +38,9 @@ QuestionPtr GroupFixture::commit_in_transaction(int64_t producer, const Member& 
   made.member_id = std::string_view(member.id);
   made.generation_id_or_member_epoch = member.generation;
   made.topics = std::span(&of, 1);
-  Asked<wire::TxnOffsetCommitRequest> asked(made, 3);
-  groups().commit_offsets(*asked.request, asked.reply());
-  return asked.question;
+  DecodedRequest<wire::TxnOffsetCommitRequest> sent(made, 3);
+  groups().commit_offsets(*sent.request, sent.reply());
+  return sent.exchange;
 }
 
 std::optional<int64_t> GroupFixture::fetch_offset(const std::string& group, const std::string& topic, int32_t partition,
@@ -48,20 +48,20 @@ std::optional<int64_t> GroupFixture::fetch_offset(const std::string& group, cons
   wire::OffsetFetchRequest::Topic of;
   of.name = std::string_view(topic);
   of.partition_indexes = std::span(&partition, 1);
-  wire::OffsetFetchRequest::Group asked;
-  asked.group_id = std::string_view(group);
-  asked.topics = wire::Array<wire::OffsetFetchRequest::Topic>(std::span(&of, 1));
+  wire::OffsetFetchRequest::Group sent;
+  sent.group_id = std::string_view(group);
+  sent.topics = wire::Array<wire::OffsetFetchRequest::Topic>(std::span(&of, 1));
   wire::Arena arena;
-  wire::OffsetFetchResponse::Group told;
-  groups().fetch_offsets(asked, require_stable, arena, told);
-  const auto& one = told.topics[0].partitions[0];
+  wire::OffsetFetchResponse::Group response;
+  groups().fetch_offsets(sent, require_stable, arena, response);
+  const auto& one = response.topics[0].partitions[0];
   if (error_from_wire(one.error_code) == ErrorCode::unstable_offset_commit) return kUnstable;
   EXPECT_EQ(one.error_code, 0);
   if (one.committed_offset == -1) return std::nullopt;
   return one.committed_offset;
 }
 
-QuestionPtr GroupFixture::delete_offset(const std::string& group, const std::string& topic, int32_t partition) {
+ExchangePtr GroupFixture::delete_offset(const std::string& group, const std::string& topic, int32_t partition) {
   wire::OffsetDeleteRequest::Partition one;
   one.partition_index = partition;
   wire::OffsetDeleteRequest::Topic of;
@@ -70,10 +70,10 @@ QuestionPtr GroupFixture::delete_offset(const std::string& group, const std::str
   wire::OffsetDeleteRequest made;
   made.group_id = std::string_view(group);
   made.topics = std::span(&of, 1);
-  Asked<wire::OffsetDeleteRequest> asked(made, 0);
-  groups().delete_offsets(*asked.request, asked.reply());
+  DecodedRequest<wire::OffsetDeleteRequest> sent(made, 0);
+  groups().delete_offsets(*sent.request, sent.reply());
   commit();
-  return asked.question;
+  return sent.exchange;
 }
 
 }  // namespace ottla::group_testing

@@ -25,8 +25,8 @@ TEST(ConsumerPattern, a_member_reads_every_topic_that_matches) {
   Consumer whole(fixture, "b", {}, {}, "opic-.*");
   EXPECT_EQ(whole.join(), ErrorCode::none);
   for (int i = 0; i < 3; ++i) {
-    a.beat();
-    whole.beat();
+    a.heartbeat();
+    whole.heartbeat();
   }
   EXPECT_EQ(a.owned().size(), 8U) << "an expression has to match the whole name";
   EXPECT_TRUE(whole.owned().empty());
@@ -39,16 +39,16 @@ TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
   a.join();
   ASSERT_EQ(a.owned().size(), 8U);
   fixture.set_image(cluster_of(5, 4));
-  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.owned().size(), 20U) << "at the very next heartbeat";
   EXPECT_EQ(a.epoch(), 2);
   fixture.set_image(cluster_of(1, 4));
-  EXPECT_EQ(a.beat(), ErrorCode::none);
-  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.owned().size(), 4U);
   const int32_t epoch = a.epoch();
   fixture.set_image(fixture.context.image);
-  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.epoch(), epoch) << "nothing that it reads has changed";
   fixture.expect_every_prefix_equals_live();
 }
@@ -62,7 +62,7 @@ TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   EXPECT_NE(fixture.groups().hard().dump().find("pattern \"g\"\".*-0*1\" topics \"" + kTopicB), std::string::npos)
       << fixture.groups().hard().dump();
   fixture.fail_over();
-  EXPECT_EQ(a.beat(), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
   EXPECT_EQ(a.epoch(), 2) << "the next coordinator finds the topics that were written";
   EXPECT_EQ(a.leave(), ErrorCode::none);
@@ -77,11 +77,11 @@ TEST(ConsumerPattern, names_and_an_expression_add_up_and_both_may_change) {
   a.join();
   EXPECT_EQ(a.owned().size(), 4U);
   a.subscribe({kTopicA}, "topic-.*");
-  EXPECT_EQ(a.beat(true), ErrorCode::none);
+  EXPECT_EQ(a.heartbeat(true), ErrorCode::none);
   EXPECT_EQ(a.owned().size(), 8U);
   a.subscribe({kTopicB});
-  EXPECT_EQ(a.beat(true), ErrorCode::none) << "an empty expression withdraws the previous one";
-  a.beat();
+  EXPECT_EQ(a.heartbeat(true), ErrorCode::none) << "an empty expression withdraws the previous one";
+  a.heartbeat();
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
   fixture.expect_every_prefix_equals_live();
 }
@@ -97,8 +97,8 @@ TEST(ConsumerPattern, an_invalid_expression_is_refused_with_its_mistake) {
   Consumer fine(fixture, "c", {}, {}, "topic-.*");
   EXPECT_EQ(fine.join(), ErrorCode::none);
   fine.subscribe({}, "[");
-  EXPECT_EQ(fine.beat(true), ErrorCode::invalid_regular_expression);
-  EXPECT_EQ(fine.beat(), ErrorCode::none) << "the member keeps the expression it had";
+  EXPECT_EQ(fine.heartbeat(true), ErrorCode::invalid_regular_expression);
+  EXPECT_EQ(fine.heartbeat(), ErrorCode::none) << "the member keeps the expression it had";
 }
 
 TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
@@ -112,7 +112,7 @@ TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
   fixture.commit_offset(a.as_member(), kTopicB, 0, 8);
   for (int i = 0; i < 8; ++i) {
     fixture.pass(Duration::from_s(20));
-    ASSERT_EQ(a.beat(), ErrorCode::none);
+    ASSERT_EQ(a.heartbeat(), ErrorCode::none);
   }
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 7);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), std::nullopt);

@@ -16,8 +16,8 @@ using namespace transaction_testing;
 struct Client {
   std::string id;
   ProducerIdAndEpoch producer;
-  int16_t speaks = 0;
-  std::vector<TopicPartition> inside;  // partitions whose addition was acknowledged
+  int16_t version = 0;
+  std::vector<TopicPartition> added_partitions;  // partitions whose addition was acknowledged
 };
 
 class History {
@@ -27,11 +27,11 @@ class History {
   void step() {
     const std::string id = prng_.chance(2, 3) ? "t" : "u";
     switch (prng_.below(24)) {
-      case 0: return come(id, std::nullopt);
-      case 1: return clients_.empty() ? come(id, std::nullopt) : come_again(Client(client()));
+      case 0: return init(id, std::nullopt);
+      case 1: return clients_.empty() ? init(id, std::nullopt) : reinit(Client(client()));
       case 2:
       case 3:
-      case 4: return clients_.empty() ? come(id, std::nullopt) : add(client());
+      case 4: return clients_.empty() ? init(id, std::nullopt) : add(client());
       case 5:
       case 6:
       case 7:
@@ -51,7 +51,7 @@ class History {
         return;
       case 12:
         if (fixture.runtime->flush()) fixture.log.commit();
-        if (!clients_.empty()) (void)fixture.ask_end(client().id, client().producer, true);
+        if (!clients_.empty()) (void)fixture.send_end(client().id, client().producer, true);
         fixture.log.fail_next_append(LogError::no_space);  // this one, or the next if nothing was written
         fixture.runtime->flush();
         return;
@@ -81,12 +81,12 @@ class History {
         EXPECT_FALSE(last->open()) << id;
       }
     }
-    for (const auto& [producer, partition] : promised_) {
+    for (const auto& [producer, partition] : acknowledged_) {
       EXPECT_EQ(fixture.markers.end_of(producer, partition), true) << partition.text();
     }
     fixture.expect_every_prefix_equals_live();
   }
-  [[nodiscard]] size_t promise_count() const { return promised_.size(); }
+  [[nodiscard]] size_t acknowledged_count() const { return acknowledged_.size(); }
 
   TransactionFixture fixture;
 
@@ -98,41 +98,42 @@ class History {
     return {metadata_testing::topic_name(prng_.below(2)), PartitionIndex(index)};
   }
 
-  void come(const std::string& id, const std::optional<Client>& as) {
+  void init(const std::string& id, const std::optional<Client>& as) {
     std::optional<ProducerIdAndEpoch> known;
     if (as) known = as->producer;
-    const auto answer = fixture.init(id, known, Duration::from_s(10));
-    if (answer->error() != ErrorCode::none) return;
-    const ProducerIdAndEpoch given = answer->producer();
+    const auto result = fixture.init(id, known, Duration::from_s(10));
+    if (result->error() != ErrorCode::none) return;
+    const ProducerIdAndEpoch given = result->producer();
     if (!as) {
       const auto number = std::pair(given.producer.value(), given.epoch.value());
       EXPECT_TRUE(given_.insert(number).second) << "given twice";
     }
-    const int16_t speaks = as ? as->speaks : prng_.chance(1, 2) ? level_ : int16_t{0};
-    clients_.push_back({id, given, speaks, {}});
+    const int16_t version = as ? as->version : prng_.chance(1, 2) ? level_ : int16_t{0};
+    clients_.push_back({id, given, version, {}});
     if (clients_.size() > 6) clients_.erase(clients_.begin());
   }
 
-  void come_again(const Client& as) { come(as.id, as); }
+  void reinit(const Client& as) { init(as.id, as); }
 
   void add(Client& client) {
-    fixture.client_version = client.speaks;
+    fixture.client_version = client.version;
     const TopicPartition added = partition();
-    if (fixture.add(client.id, client.producer, {added})->error() == ErrorCode::none) client.inside.push_back(added);
+    if (fixture.add(client.id, client.producer, {added})->error() == ErrorCode::none)
+      client.added_partitions.push_back(added);
   }
 
   void end(Client& client, bool commits) {
-    fixture.client_version = client.speaks;
-    const auto answer = fixture.end(client.id, client.producer, commits);
+    fixture.client_version = client.version;
+    const auto result = fixture.end(client.id, client.producer, commits);
     if (prng_.chance(1, 4)) return;  // the answer is lost
-    if (answer->error() != ErrorCode::none) return;
-    const ProducerIdAndEpoch next = answer->producer();
-    const bool v2 = client.speaks >= kTransactionsV2;
+    if (result->error() != ErrorCode::none) return;
+    const ProducerIdAndEpoch next = result->producer();
+    const bool v2 = client.version >= kTransactionsV2;
     const ProducerIdAndEpoch marked{client.producer.producer, client.producer.epoch + (v2 ? 1 : 0)};
     if (commits && v2) {
-      for (const TopicPartition& partition : client.inside) promised_.emplace_back(marked, partition);
+      for (const TopicPartition& partition : client.added_partitions) acknowledged_.emplace_back(marked, partition);
     }
-    client.inside.clear();
+    client.added_partitions.clear();
     if (v2) client.producer = next;
   }
 
@@ -140,11 +141,11 @@ class History {
   int16_t level_;
   std::vector<Client> clients_;
   std::set<std::pair<int64_t, int16_t>> given_;
-  std::vector<std::pair<ProducerIdAndEpoch, TopicPartition>> promised_;
+  std::vector<std::pair<ProducerIdAndEpoch, TopicPartition>> acknowledged_;
 };
 
 TEST(TransactionHistories, keep_every_promise) {
-  size_t promises = 0;
+  size_t acknowledged = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
     History history(seed, seed % 5 == 0 ? int16_t{1} : kTransactionsV2);
@@ -153,10 +154,10 @@ TEST(TransactionHistories, keep_every_promise) {
       if (testing::Test::HasFailure()) return;
     }
     history.finish();
-    promises += history.promise_count();
+    acknowledged += history.acknowledged_count();
     if (testing::Test::HasFailure()) return;
   }
-  EXPECT_GT(promises, 500U);
+  EXPECT_GT(acknowledged, 500U);
 }
 
 }  // namespace

@@ -10,24 +10,24 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-ProducerIdAndEpoch raised(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
+ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
 
 TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   fixture.markers.refusals = {{kB1, ErrorCode::not_leader_or_follower}};
   fixture.end("t", producer, true);
-  EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), true);
+  EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), true);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kB1));
   fixture.pass(Duration::from_s(10));
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");
   // The pauses grow from 20 ms to a second.
-  EXPECT_GT(fixture.markers.asked().size(), 10U);
-  EXPECT_LT(fixture.markers.asked().size(), 20U);
-  EXPECT_THAT(fixture.markers.asked().back().partitions, ElementsAre(kB1));
+  EXPECT_GT(fixture.markers.requests().size(), 10U);
+  EXPECT_LT(fixture.markers.requests().size(), 20U);
+  EXPECT_THAT(fixture.markers.requests().back().partitions, ElementsAre(kB1));
   fixture.markers.refusals.clear();
   fixture.pass(Duration::from_s(2));
-  EXPECT_EQ(fixture.markers.end_of(raised(producer), kB1), true);
+  EXPECT_EQ(fixture.markers.end_of(bumped(producer), kB1), true);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
@@ -37,7 +37,7 @@ TEST(TransactionMarkers, are_requested_again_when_no_answer_comes) {
   fixture.markers.hold = true;
   fixture.end("t", producer, false);
   fixture.pass(Duration::from_s(60));
-  EXPECT_EQ(fixture.markers.asked().size(), 1U);  // one request at a time
+  EXPECT_EQ(fixture.markers.requests().size(), 1U);  // one request at a time
   fixture.markers.hold = false;
   fixture.markers.drop_waiting();
   fixture.pass(Duration::from_s(1));
@@ -51,7 +51,7 @@ TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_new
   fixture.markers.refusals = {{kA0, ErrorCode::invalid_producer_epoch}};
   fixture.end("t", producer, true);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
-  EXPECT_THAT(fixture.markers.asked().at(0).partitions, ElementsAre(kA0));
+  EXPECT_THAT(fixture.markers.requests().at(0).partitions, ElementsAre(kA0));
 }
 
 TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
@@ -71,12 +71,12 @@ TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.refusals = {{kA0, ErrorCode::transaction_coordinator_fenced}};
   fixture.end("t", producer, true);
-  const LeaderEpoch first = fixture.markers.asked().back().coordinator_epoch;
+  const LeaderEpoch first = fixture.markers.requests().back().coordinator_epoch;
   EXPECT_EQ(first, fixture.log.leading());
   fixture.markers.refusals.clear();
   fixture.fail_over();
   fixture.settle();
-  EXPECT_GT(fixture.markers.asked().back().coordinator_epoch, first);
+  EXPECT_GT(fixture.markers.requests().back().coordinator_epoch, first);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
@@ -92,7 +92,7 @@ TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
     EXPECT_EQ(fixture.status("t"), commits ? "PrepareCommit" : "PrepareAbort");
     fixture.settle();
     EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
-    EXPECT_EQ(fixture.markers.asked().size(), 2U);
+    EXPECT_EQ(fixture.markers.requests().size(), 2U);
     EXPECT_EQ(fixture.markers.end_of(next, kB1), commits);
     EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
     fixture.expect_every_prefix_equals_live();
@@ -122,8 +122,8 @@ TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
     EXPECT_EQ(fixture.status("t"), "Ongoing");
     fixture.pass(Duration::from_ms(500));
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
-    EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), false);
-    EXPECT_EQ(fixture.markers.end_of(raised(producer), kB1), false);
+    EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), false);
+    EXPECT_EQ(fixture.markers.end_of(bumped(producer), kB1), false);
     EXPECT_EQ(fixture.add("t", producer, {kA0})->error(), ErrorCode::producer_fenced);
     const bool v2 = level == kTransactionsV2;
     EXPECT_EQ(fixture.end("t", producer, true)->error(),
@@ -152,7 +152,7 @@ TEST(TransactionTimeouts, survive_a_change_of_coordinator_and_a_wall_clock_that_
 TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_epochs_are_used_up) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
-  fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
+  fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.ids_left = 0;
   fixture.pass(Duration::from_s(5));
@@ -161,7 +161,7 @@ TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_epochs_are_used_up) {
   fixture.pass(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
   EXPECT_EQ(fixture.find("t")->epoch, ProducerEpoch(0));
-  EXPECT_EQ(fixture.markers.end_of(raised(last), kA0), false);
+  EXPECT_EQ(fixture.markers.end_of(bumped(last), kA0), false);
 }
 
 TEST(TransactionTimeouts, abort_again_when_the_first_abort_is_lost) {
@@ -173,7 +173,7 @@ TEST(TransactionTimeouts, abort_again_when_the_first_abort_is_lost) {
   fixture.runtime->tick(fixture.now, fixture.wall);
   fixture.runtime->flush();
   EXPECT_EQ(fixture.status("t"), "Ongoing");
-  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
+  EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   fixture.settle();
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
 }

@@ -6,21 +6,23 @@ namespace {
 
 using namespace transaction_testing;
 
-ProducerIdAndEpoch raised(ProducerIdAndEpoch producer, int16_t by = 1) { return {producer.producer, producer.epoch + by}; }
+ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer, int16_t by = 1) {
+  return {producer.producer, producer.epoch + by};
+}
 
 constexpr ProducerEpoch kLastGiven{INT16_MAX - 1};
 
 TEST(TransactionalProducers, get_an_id_and_an_epoch_that_rises_with_each_new_producer) {
   TransactionFixture fixture;
-  const auto asked = fixture.ask_init("t");
-  EXPECT_FALSE(asked->answered());  // the record may still be lost
+  const auto request = fixture.send_init("t");
+  EXPECT_FALSE(request->has_response());  // the record may still be lost
   fixture.commit();
-  const ProducerIdAndEpoch first = asked->producer();
+  const ProducerIdAndEpoch first = request->producer();
   EXPECT_EQ(first.epoch, ProducerEpoch(0));
-  EXPECT_EQ(fixture.init("t")->producer(), raised(first));
+  EXPECT_EQ(fixture.init("t")->producer(), bumped(first));
   EXPECT_NE(fixture.init("u")->producer().producer, first.producer);
   fixture.fail_over();
-  EXPECT_EQ(fixture.init("t")->producer(), raised(first, 2));
+  EXPECT_EQ(fixture.init("t")->producer(), bumped(first, 2));
   fixture.expect_every_prefix_equals_live();
 }
 
@@ -46,11 +48,11 @@ TEST(TransactionalProducers, are_told_to_retry_while_no_producer_id_is_at_hand) 
 TEST(TransactionalProducers, get_the_next_epoch_after_an_error_and_may_ask_for_it_twice) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch first = fixture.init("t")->producer();
-  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));
-  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));  // the answer was lost
+  EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));
+  EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));  // the answer was lost
   fixture.fail_over();
-  EXPECT_EQ(fixture.init("t", first)->producer(), raised(first));
-  EXPECT_EQ(fixture.init("t", raised(first))->producer(), raised(first, 2));
+  EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));
+  EXPECT_EQ(fixture.init("t", bumped(first))->producer(), bumped(first, 2));
   EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
   fixture.expect_every_prefix_equals_live();
 }
@@ -60,8 +62,9 @@ TEST(TransactionalProducers, are_fenced_when_another_took_over_their_id) {
   const ProducerIdAndEpoch first = fixture.init("t")->producer();
   const ProducerIdAndEpoch second = fixture.init("t")->producer();
   EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.init("t", ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(0)})->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.init("t", second)->producer(), raised(second));
+  EXPECT_EQ(fixture.init("t", ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(0)})->error(),
+            ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.init("t", second)->producer(), bumped(second));
 }
 
 // The coordinator forgets ids that expire.
@@ -73,18 +76,18 @@ TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_was_forgotten) {
 }
 
 TEST(TransactionalProducers, get_a_new_id_when_the_epochs_are_used_up) {
-  for (const bool goes_on : {true, false}) {
+  for (const bool continued : {true, false}) {
     TransactionFixture fixture;
     const ProducerIdAndEpoch last{ProducerId(5), kLastGiven};
-    fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
+    fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
     std::optional<ProducerIdAndEpoch> known;
-    if (goes_on) known = last;
+    if (continued) known = last;
     const ProducerIdAndEpoch next = fixture.init("t", known)->producer();
     EXPECT_NE(next.producer, last.producer);
     EXPECT_EQ(next.epoch, ProducerEpoch(0));
     fixture.fail_over();
     const auto again = fixture.init("t", last);
-    if (goes_on) {
+    if (continued) {
       EXPECT_EQ(again->producer(), next);
     } else {
       EXPECT_EQ(again->error(), ErrorCode::producer_fenced);
@@ -107,9 +110,9 @@ TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_t
     fixture.markers.take_waiting();
     fixture.settle();
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
-    EXPECT_EQ(fixture.markers.end_of(raised(old), kA0), false);
-    EXPECT_EQ(fixture.markers.end_of(raised(old), kB1), false);
-    EXPECT_EQ(fixture.init("t")->producer(), raised(old, 2));
+    EXPECT_EQ(fixture.markers.end_of(bumped(old), kA0), false);
+    EXPECT_EQ(fixture.markers.end_of(bumped(old), kB1), false);
+    EXPECT_EQ(fixture.init("t")->producer(), bumped(old, 2));
     EXPECT_EQ(fixture.add("t", old, {kA3})->error(), ErrorCode::producer_fenced);
     EXPECT_EQ(fixture.end("t", old, true)->error(), ErrorCode::producer_fenced);
     fixture.expect_every_prefix_equals_live();
@@ -136,7 +139,7 @@ TEST(TransactionalProducers, are_told_to_retry_while_a_transaction_is_ending) {
   EXPECT_EQ(fixture.coordinator().verify("t", next, kA0), ErrorCode::concurrent_transactions);
   fixture.markers.take_waiting();
   fixture.settle();
-  EXPECT_EQ(fixture.init("t")->producer(), raised(next));
+  EXPECT_EQ(fixture.init("t")->producer(), bumped(next));
 }
 
 TEST(TransactionalProducers, are_forgotten_after_a_while_unless_they_have_an_open_transaction) {

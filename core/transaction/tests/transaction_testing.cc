@@ -8,33 +8,33 @@ namespace ottla::transaction_testing {
 
 class TestReply final : public TransactionReply {
  public:
-  explicit TestReply(QuestionPtr question) : question_(std::move(question)) {}
-  void prepare(const TransactionResult& answer) override { question_->answer_ = answer; }
-  void send() override { ++question_->answers_; }
+  explicit TestReply(TestRequestPtr request) : request_(std::move(request)) {}
+  void prepare(const TransactionResult& result) override { request_->result_ = result; }
+  void send() override { ++request_->response_count_; }
   void refuse(ErrorCode error) override {
-    ++question_->answers_;
-    question_->answer_ = {error};
+    ++request_->response_count_;
+    request_->result_ = {error};
   }
 
  private:
-  QuestionPtr question_;
+  TestRequestPtr request_;
 };
 
-ErrorCode Question::error() const {
-  EXPECT_EQ(answers_, 1);
-  return answer_.error;
+ErrorCode TestRequest::error() const {
+  EXPECT_EQ(response_count_, 1);
+  return result_.error;
 }
 
-ProducerIdAndEpoch Question::producer() const {
+ProducerIdAndEpoch TestRequest::producer() const {
   EXPECT_EQ(error(), ErrorCode::none);
-  return answer_.producer;
+  return result_.producer;
 }
 
 // --- Markers
 
 void TestMarkers::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
   EXPECT_FALSE(markers.partitions.empty());
-  asked_.push_back(markers);
+  requests_.push_back(markers);
   if (hold) {
     waiting_.push_back({markers, std::move(reply)});
   } else {
@@ -45,7 +45,7 @@ void TestMarkers::write_markers(const TransactionMarkers& markers, MarkerReplyPt
 void TestMarkers::take(const TransactionMarkers& markers, MarkerReply& reply) {
   for (const TopicPartition& partition : markers.partitions) {
     if (const auto refusal = refusals.find(partition); refusal != refusals.end()) {
-      reply.told(partition, refusal->second);
+      reply.on_result(partition, refusal->second);
       continue;
     }
     const Key key{{markers.producer.producer.value(), markers.producer.epoch.value()}, partition};
@@ -54,7 +54,7 @@ void TestMarkers::take(const TransactionMarkers& markers, MarkerReply& reply) {
       EXPECT_EQ(at->second, markers.commit) << "two ends of one transaction in " << partition.text();
     }
     at->second = markers.commit;  // before v2 many transactions share an epoch
-    reply.told(partition, ErrorCode::none);
+    reply.on_result(partition, ErrorCode::none);
   }
 }
 
@@ -72,7 +72,8 @@ std::optional<bool> TestMarkers::end_of(const ProducerIdAndEpoch& producer, cons
 
 // --- The fixture
 
-TransactionFixture::TransactionFixture(int16_t level) : CoordinatorFixture(Duration::from_ms(500)), client_version(level) {
+TransactionFixture::TransactionFixture(int16_t level)
+    : CoordinatorFixture(Duration::from_ms(500)), client_version(level) {
   context.image = metadata_testing::cluster_of(2, 4);
   context.markers = &markers;
   context.producer_ids = this;
@@ -163,48 +164,48 @@ void TransactionFixture::expect_every_prefix_equals_live() {
 
 // --- Producers
 
-QuestionPtr TransactionFixture::ask_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
-                                         Duration timeout) {
-  auto question = std::make_shared<Question>();
-  coordinator().init_producer_id(id, timeout, known, std::make_unique<TestReply>(question));
-  return question;
+TestRequestPtr TransactionFixture::send_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
+                                             Duration timeout) {
+  auto request = std::make_shared<TestRequest>();
+  coordinator().init_producer_id(id, timeout, known, std::make_unique<TestReply>(request));
+  return request;
 }
 
-QuestionPtr TransactionFixture::ask_add(const std::string& id, const ProducerIdAndEpoch& producer,
-                                        std::vector<TopicPartition> partitions) {
-  auto question = std::make_shared<Question>();
-  coordinator().add_partitions(id, producer, partitions, client_version, std::make_unique<TestReply>(question));
-  return question;
+TestRequestPtr TransactionFixture::send_add(const std::string& id, const ProducerIdAndEpoch& producer,
+                                            std::vector<TopicPartition> partitions) {
+  auto request = std::make_shared<TestRequest>();
+  coordinator().add_partitions(id, producer, partitions, client_version, std::make_unique<TestReply>(request));
+  return request;
 }
 
-QuestionPtr TransactionFixture::ask_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
-  auto question = std::make_shared<Question>();
-  coordinator().end(id, producer, commits, client_version, std::make_unique<TestReply>(question));
-  return question;
+TestRequestPtr TransactionFixture::send_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
+  auto request = std::make_shared<TestRequest>();
+  coordinator().end(id, producer, commits, client_version, std::make_unique<TestReply>(request));
+  return request;
 }
 
-QuestionPtr TransactionFixture::init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
-                                     Duration timeout) {
-  auto question = ask_init(id, known, timeout);
+TestRequestPtr TransactionFixture::init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
+                                        Duration timeout) {
+  auto request = send_init(id, known, timeout);
   settle();
-  return question;
+  return request;
 }
 
-QuestionPtr TransactionFixture::add(const std::string& id, const ProducerIdAndEpoch& producer,
-                                    std::vector<TopicPartition> partitions) {
-  auto question = ask_add(id, producer, std::move(partitions));
+TestRequestPtr TransactionFixture::add(const std::string& id, const ProducerIdAndEpoch& producer,
+                                       std::vector<TopicPartition> partitions) {
+  auto request = send_add(id, producer, std::move(partitions));
   settle();
-  return question;
+  return request;
 }
 
-QuestionPtr TransactionFixture::end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
-  auto question = ask_end(id, producer, commits);
+TestRequestPtr TransactionFixture::end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
+  auto request = send_end(id, producer, commits);
   settle();
-  return question;
+  return request;
 }
 
 ProducerIdAndEpoch TransactionFixture::begin(const std::string& id, const std::vector<TopicPartition>& partitions,
-                                        Duration timeout) {
+                                             Duration timeout) {
   const ProducerIdAndEpoch producer = init(id, std::nullopt, timeout)->producer();
   EXPECT_EQ(add(id, producer, partitions)->error(), ErrorCode::none);
   return producer;
@@ -212,18 +213,18 @@ ProducerIdAndEpoch TransactionFixture::begin(const std::string& id, const std::v
 
 std::string TransactionFixture::status(const std::string& id) {
   wire::Arena arena;
-  wire::DescribeTransactionsResponse::TransactionState told;
-  coordinator().describe(id, arena, told);
-  if (told.error_code != 0) return std::string(error_name(error_from_wire(told.error_code)));
-  return std::string(told.transaction_state.view());
+  wire::DescribeTransactionsResponse::TransactionState described;
+  coordinator().describe(id, arena, described);
+  if (described.error_code != 0) return std::string(error_name(error_from_wire(described.error_code)));
+  return std::string(described.transaction_state.view());
 }
 
 std::vector<TopicPartition> TransactionFixture::described_partitions(const std::string& id) {
   wire::Arena arena;
-  wire::DescribeTransactionsResponse::TransactionState told;
-  coordinator().describe(id, arena, told);
+  wire::DescribeTransactionsResponse::TransactionState described;
+  coordinator().describe(id, arena, described);
   std::vector<TopicPartition> partitions;
-  for (const auto& topic : told.topics) {
+  for (const auto& topic : described.topics) {
     for (const int32_t index : topic.partitions) {
       partitions.push_back({std::string(topic.topic.view()), PartitionIndex(index)});
     }
@@ -236,7 +237,7 @@ TransactionPtr TransactionFixture::find(const std::string& id) {
   return found == nullptr ? nullptr : *found;
 }
 
-void TransactionFixture::plant(const std::string& id, const Transaction& transaction) {
+void TransactionFixture::inject(const std::string& id, const Transaction& transaction) {
   CoordinatorRecords records;
   add_transaction(records, id, transaction, 1);
   EXPECT_EQ(runtime->journal().write(records), ErrorCode::none);

@@ -25,19 +25,19 @@ inline const TopicPartition kA3{metadata_testing::topic_name(0), PartitionIndex(
 inline const TopicPartition kB1{metadata_testing::topic_name(1), PartitionIndex(1)};
 
 // One request and the answer to it.
-class Question {
+class TestRequest {
  public:
-  [[nodiscard]] bool answered() const { return answers_ > 0; }
+  [[nodiscard]] bool has_response() const { return response_count_ > 0; }
   // Both expect that the request was answered, and only once.
   [[nodiscard]] ErrorCode error() const;
   [[nodiscard]] ProducerIdAndEpoch producer() const;
 
  private:
   friend class TestReply;
-  int answers_ = 0;
-  TransactionResult answer_;
+  int response_count_ = 0;
+  TransactionResult result_;
 };
-using QuestionPtr = std::shared_ptr<Question>;
+using TestRequestPtr = std::shared_ptr<TestRequest>;
 
 // Partitions that take markers, at once or on demand. They keep what they took, and fail the test if one transaction
 // gets two different ends.
@@ -52,7 +52,7 @@ class TestMarkers final : public MarkerChannel {
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.
   [[nodiscard]] std::optional<bool> end_of(const ProducerIdAndEpoch& producer, const TopicPartition& partition) const;
-  [[nodiscard]] const std::vector<TransactionMarkers>& asked() const { return asked_; }
+  [[nodiscard]] const std::vector<TransactionMarkers>& requests() const { return requests_; }
 
  private:
   struct Waiting {
@@ -64,7 +64,7 @@ class TestMarkers final : public MarkerChannel {
 
   std::deque<Waiting> waiting_;
   std::map<Key, bool> written_;
-  std::vector<TransactionMarkers> asked_;
+  std::vector<TransactionMarkers> requests_;
 };
 
 class TransactionFixture final : public coordinator_testing::CoordinatorFixture, private ProducerIdSource {
@@ -72,30 +72,31 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
   // `level` is that of the feature transaction.version.
   explicit TransactionFixture(int16_t level = kTransactionsV2);
 
-  TransactionCoordinator& coordinator() { return static_cast<TransactionCoordinator&>(tenant()); }
+  TransactionCoordinator& coordinator() { return static_cast<TransactionCoordinator&>(shard()); }
   void settle() override;  // commits what was written, and runs what is due now
   // Expects that replaying the log up to any batch gives the state that the live coordinator had there, and that a
   // compacted log gives the same.
   void expect_every_prefix_equals_live();
 
-  QuestionPtr ask_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
-                       Duration timeout = Duration::from_s(60));
-  QuestionPtr ask_add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);
-  QuestionPtr ask_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
+  TestRequestPtr send_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
+                           Duration timeout = Duration::from_s(60));
+  TestRequestPtr send_add(const std::string& id, const ProducerIdAndEpoch& producer,
+                          std::vector<TopicPartition> partitions);
+  TestRequestPtr send_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
   // The same three, followed by settle().
-  QuestionPtr init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
-                   Duration timeout = Duration::from_s(60));
-  QuestionPtr add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);
-  QuestionPtr end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
+  TestRequestPtr init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
+                      Duration timeout = Duration::from_s(60));
+  TestRequestPtr add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);
+  TestRequestPtr end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
   // Returns a new producer whose transaction has these partitions.
   ProducerIdAndEpoch begin(const std::string& id, const std::vector<TopicPartition>& partitions,
-                      Duration timeout = Duration::from_s(60));
+                           Duration timeout = Duration::from_s(60));
   // What DescribeTransactions says: the name of the state, or of the error.
   std::string status(const std::string& id);
   std::vector<TopicPartition> described_partitions(const std::string& id);
   TransactionPtr find(const std::string& id);
   // Writes a record behind the coordinator's back, which is then loaded again.
-  void plant(const std::string& id, const Transaction& transaction);
+  void inject(const std::string& id, const Transaction& transaction);
   void set_level(int16_t level);
 
   TestMarkers markers;

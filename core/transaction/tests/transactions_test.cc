@@ -10,18 +10,18 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-ProducerIdAndEpoch raised(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
+ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
 
 TEST(Transactions, have_a_partition_once_its_record_is_committed) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.init("t")->producer();
-  const auto asked = fixture.ask_add("t", producer, {kB1, kA0, kB1});
+  const auto request = fixture.send_add("t", producer, {kB1, kA0, kB1});
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA0), ErrorCode::transaction_abortable);
   fixture.runtime->flush();
-  EXPECT_FALSE(asked->answered());
+  EXPECT_FALSE(request->has_response());
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA0), ErrorCode::transaction_abortable);
   fixture.log.commit();
-  EXPECT_EQ(asked->error(), ErrorCode::none);
+  EXPECT_EQ(request->error(), ErrorCode::none);
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA0), ErrorCode::none);
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA3), ErrorCode::transaction_abortable);
   EXPECT_EQ(fixture.status("t"), "Ongoing");
@@ -44,7 +44,7 @@ TEST(Transactions, write_no_record_for_a_partition_that_they_have) {
 TEST(Transactions, are_not_open_when_their_first_record_was_lost) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.init("t")->producer();
-  const auto lost = fixture.ask_add("t", producer, {kA0});
+  const auto lost = fixture.send_add("t", producer, {kA0});
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
   EXPECT_EQ(lost->error(), ErrorCode::coordinator_not_available);
@@ -56,17 +56,17 @@ TEST(Transactions, are_not_open_when_their_first_record_was_lost) {
 TEST(Transactions, belong_to_one_producer_in_one_epoch) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
-  const ProducerIdAndEpoch stranger{ProducerId(7), producer.epoch};
-  EXPECT_EQ(fixture.add("t", stranger, {kA3})->error(), ErrorCode::invalid_producer_id_mapping);
+  const ProducerIdAndEpoch unknown_producer{ProducerId(7), producer.epoch};
+  EXPECT_EQ(fixture.add("t", unknown_producer, {kA3})->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.add("u", producer, {kA3})->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.add("", producer, {kA3})->error(), ErrorCode::invalid_request);
-  EXPECT_EQ(fixture.add("t", raised(producer), {kA3})->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.end("t", stranger, true)->error(), ErrorCode::invalid_producer_id_mapping);
+  EXPECT_EQ(fixture.add("t", bumped(producer), {kA3})->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.end("t", unknown_producer, true)->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.end("u", producer, true)->error(), ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(fixture.end("", producer, true)->error(), ErrorCode::invalid_request);
-  EXPECT_EQ(fixture.end("t", raised(producer), true)->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.coordinator().verify("t", stranger, kA0), ErrorCode::invalid_producer_id_mapping);
-  EXPECT_EQ(fixture.coordinator().verify("t", raised(producer), kA0), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.end("t", bumped(producer), true)->error(), ErrorCode::producer_fenced);
+  EXPECT_EQ(fixture.coordinator().verify("t", unknown_producer, kA0), ErrorCode::invalid_producer_id_mapping);
+  EXPECT_EQ(fixture.coordinator().verify("t", bumped(producer), kA0), ErrorCode::producer_fenced);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kA0));
 }
 
@@ -75,11 +75,11 @@ TEST(Transactions, v2_raise_the_epoch_at_every_end) {
   ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   for (const bool commits : {true, false, true}) {
     const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
-    EXPECT_EQ(next, raised(producer));
+    EXPECT_EQ(next, bumped(producer));
     EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
     EXPECT_EQ(fixture.markers.end_of(next, kA0), commits);
     EXPECT_EQ(fixture.markers.end_of(next, kB1), commits);
-    EXPECT_EQ(fixture.markers.asked().back().transaction_version, kTransactionsV2);
+    EXPECT_EQ(fixture.markers.requests().back().transaction_version, kTransactionsV2);
     EXPECT_EQ(fixture.add("t", producer, {kA0})->error(), ErrorCode::producer_fenced);
     EXPECT_EQ(fixture.add("t", next, {kA0, kB1})->error(), ErrorCode::none);
     producer = next;
@@ -93,7 +93,7 @@ TEST(Transactions, v1_keep_the_epoch) {
     const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
     EXPECT_EQ(fixture.end("t", producer, true)->producer(), producer);
     EXPECT_EQ(fixture.markers.end_of(producer, kA0), true);
-    EXPECT_EQ(fixture.markers.asked().back().transaction_version, 0);
+    EXPECT_EQ(fixture.markers.requests().back().transaction_version, 0);
     EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);
     EXPECT_EQ(fixture.end("t", producer, false)->producer(), producer);
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
@@ -114,44 +114,44 @@ TEST(Transactions, keep_the_epoch_until_the_cluster_has_finalized_v2) {
 TEST(Transactions, answer_and_send_markers_only_when_the_decision_is_committed) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
-  const auto asked = fixture.ask_end("t", producer, true);
+  const auto request = fixture.send_end("t", producer, true);
   fixture.runtime->tick(fixture.now, fixture.wall);
   fixture.runtime->flush();
   fixture.runtime->tick(fixture.now, fixture.wall);
-  EXPECT_FALSE(asked->answered());
-  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
+  EXPECT_FALSE(request->has_response());
+  EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   EXPECT_EQ(fixture.status("t"), "Ongoing");
   fixture.settle();
-  EXPECT_EQ(asked->producer(), raised(producer));
-  EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), true);
+  EXPECT_EQ(request->producer(), bumped(producer));
+  EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), true);
 }
 
 TEST(Transactions, may_end_either_way_after_the_first_decision_was_lost) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
-  const auto lost = fixture.ask_end("t", producer, true);
+  const auto lost = fixture.send_end("t", producer, true);
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
   EXPECT_EQ(lost->error(), ErrorCode::coordinator_not_available);
   fixture.settle();
-  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
-  EXPECT_EQ(fixture.end("t", producer, false)->producer(), raised(producer));
-  EXPECT_EQ(fixture.markers.end_of(raised(producer), kA0), false);
+  EXPECT_THAT(fixture.markers.requests(), IsEmpty());
+  EXPECT_EQ(fixture.end("t", producer, false)->producer(), bumped(producer));
+  EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), false);
 }
 
 TEST(Transactions, end_by_a_decision_that_was_committed_after_its_request_had_timed_out) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
-  const auto late = fixture.ask_end("t", producer, true);
+  const auto late = fixture.send_end("t", producer, true);
   fixture.runtime->flush();
   fixture.now = fixture.now + Duration::from_s(6);
   fixture.runtime->tick(fixture.now, fixture.wall);
   EXPECT_EQ(late->error(), ErrorCode::coordinator_not_available);
-  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
+  EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   fixture.commit();
   fixture.pass(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
-  EXPECT_EQ(fixture.end("t", producer, true)->producer(), raised(producer));
+  EXPECT_EQ(fixture.end("t", producer, true)->producer(), bumped(producer));
 }
 
 TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
@@ -169,7 +169,7 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
       fixture.fail_over();
       EXPECT_EQ(fixture.end("t", producer, commits)->producer(), next);
       EXPECT_EQ(fixture.end("t", producer, !commits)->error(), ErrorCode::invalid_txn_state);
-      EXPECT_EQ(fixture.markers.asked().size(), 1U);
+      EXPECT_EQ(fixture.markers.requests().size(), 1U);
     }
   }
 }
@@ -186,7 +186,7 @@ TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
     EXPECT_EQ(fixture.end("t", next, false)->error(), ErrorCode::concurrent_transactions);
     fixture.markers.take_waiting();
     fixture.settle();
-    EXPECT_EQ(fixture.end("t", next, false)->producer(), raised(next));
+    EXPECT_EQ(fixture.end("t", next, false)->producer(), bumped(next));
     fixture.expect_every_prefix_equals_live();
   }
 }
@@ -196,7 +196,7 @@ TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
 TEST(Transactions, v2_tell_a_producer_with_a_new_id_to_retry_while_markers_are_written) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
-  fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
+  fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.markers.hold = true;
   const ProducerIdAndEpoch next = fixture.end("t", last, true)->producer();
@@ -208,7 +208,7 @@ TEST(Transactions, v2_tell_a_producer_with_a_new_id_to_retry_while_markers_are_w
   fixture.markers.take_waiting();
   fixture.settle();
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
-  EXPECT_EQ(fixture.end("t", next, true)->producer(), raised(next));
+  EXPECT_EQ(fixture.end("t", next, true)->producer(), bumped(next));
 }
 
 TEST(Transactions, v1_cannot_end_when_they_are_empty) {
@@ -225,20 +225,20 @@ TEST(Transactions, v2_may_abort_when_they_are_empty) {
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::invalid_txn_state);
   for (int i = 0; i < 3; ++i) {
     const ProducerIdAndEpoch next = fixture.end("t", producer, false)->producer();
-    EXPECT_EQ(next, raised(producer));
+    EXPECT_EQ(next, bumped(producer));
     EXPECT_EQ(fixture.end("t", producer, false)->producer(), next);  // repeated
     producer = next;
   }
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::invalid_txn_state);
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
-  EXPECT_THAT(fixture.markers.asked(), IsEmpty());
+  EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   fixture.expect_every_prefix_equals_live();
 }
 
 TEST(Transactions, v2_get_a_new_producer_id_when_the_epochs_are_used_up) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
-  fixture.plant("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
+  fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.ids_left = 0;
   EXPECT_EQ(fixture.end("t", last, true)->error(), ErrorCode::coordinator_load_in_progress);
@@ -246,12 +246,12 @@ TEST(Transactions, v2_get_a_new_producer_id_when_the_epochs_are_used_up) {
   const ProducerIdAndEpoch next = fixture.end("t", last, true)->producer();
   EXPECT_NE(next.producer, last.producer);
   EXPECT_EQ(next.epoch, ProducerEpoch(0));
-  EXPECT_EQ(fixture.markers.end_of(raised(last), kA0), true);  // the last epoch fences
+  EXPECT_EQ(fixture.markers.end_of(bumped(last), kA0), true);  // the last epoch fences
   fixture.fail_over();
   EXPECT_EQ(fixture.end("t", last, true)->producer(), next);  // repeated
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.end("t", last, true)->error(), ErrorCode::producer_fenced);
-  EXPECT_EQ(fixture.end("t", next, true)->producer(), raised(next));
+  EXPECT_EQ(fixture.end("t", next, true)->producer(), bumped(next));
   fixture.expect_every_prefix_equals_live();
 }
 
@@ -260,10 +260,10 @@ TEST(Transactions, cannot_begin_in_the_last_epoch) {
   for (const int16_t level : {int16_t{1}, kTransactionsV2}) {
     TransactionFixture fixture(level);
     const ProducerIdAndEpoch top{ProducerId(5), ProducerEpoch(INT16_MAX)};
-    fixture.plant("t", {.producer = top.producer,
-                        .epoch = top.epoch,
-                        .timeout = Duration::from_s(60),
-                        .status = TransactionStatus::complete_abort});
+    fixture.inject("t", {.producer = top.producer,
+                         .epoch = top.epoch,
+                         .timeout = Duration::from_s(60),
+                         .status = TransactionStatus::complete_abort});
     EXPECT_EQ(fixture.add("t", top, {kA0})->error(), ErrorCode::producer_fenced);
     EXPECT_EQ(fixture.end("t", top, false)->error(), ErrorCode::producer_fenced);
     EXPECT_EQ(fixture.coordinator().verify("t", top, kA0), ErrorCode::producer_fenced);
@@ -275,11 +275,11 @@ TEST(Transactions, cannot_begin_in_the_last_epoch) {
 TEST(Transactions, end_even_when_they_are_open_in_the_last_epoch) {
   for (const int16_t level : {int16_t{0}, kTransactionsV2}) {
     TransactionFixture fixture(level);
-    fixture.plant("t", {.producer = ProducerId(5),
-                        .epoch = ProducerEpoch(INT16_MAX),
-                        .timeout = Duration::from_ms(-5),
-                        .status = TransactionStatus::ongoing,
-                        .partitions = {kA0, {"nowhere", PartitionIndex(-1)}}});
+    fixture.inject("t", {.producer = ProducerId(5),
+                         .epoch = ProducerEpoch(INT16_MAX),
+                         .timeout = Duration::from_ms(-5),
+                         .status = TransactionStatus::ongoing,
+                         .partitions = {kA0, {"nowhere", PartitionIndex(-1)}}});
     fixture.pass(Duration::from_s(1));
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
     EXPECT_NE(fixture.init("t")->producer().producer, ProducerId(5));
