@@ -2,13 +2,47 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "core/base/crc32c.h"
 #include "core/base/endian.h"
-#include "core/client/producer_lane.h"
+#include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/22_init_producer_id.h"
 
 namespace ottla {
+
+struct Producer::Batch {
+  uint64_t number = 0;
+  BytesBuffer bytes;
+  std::vector<uint64_t> tokens;
+  size_t counted_size = 0;  // its share of the outbox's size
+  Instant created;
+  Sequence sequence = kNoSequence;
+  bool sent = false;           // it is in flight
+  bool maybe_written = false;  // it was sent before, and may be stored
+};
+
+struct Producer::PartitionQueue {
+  TopicPartition partition;
+  BatchBuilder builder;
+  Batch open;  // gathers records; it is in use if it has tokens
+  std::deque<Batch> batches;
+  // What a waiting batch may grow to. The broker's limit is not known until it refuses one.
+  size_t waiting_size_max = std::numeric_limits<size_t>::max();
+  size_t in_flight_count = 0;  // batches in flight: the first ones of the outbox
+  // Who has the batches in flight. A new leader gets none before the old one has answered: a broker remembers only so
+  // many batches of a producer, and would not know the ones that come again.
+  BrokerId sent_to = kNoBroker;
+  ProducerIdentity identity;  // the producer id of the lane's sequences
+  Sequence next_sequence{0};
+  bool first_batch_acked = false;  // the broker has stored a batch of it
+  // After a failure: to keep the order, nothing is sent before everything in flight was answered.
+  bool muted = false;
+  // The sequences have a gap. The lane gets a new producer id once nothing is in flight.
+  bool needs_sequence_reset = false;
+  bool flushing = false;
+  Instant not_before;
+};
 
 namespace {
 
@@ -331,6 +365,150 @@ void Producer::expire(PartitionQueue& queue) {
     complete_batch(queue, 0, error, Offset(-1));
     if (transactions_ != nullptr) fail_transaction(error);
   }
+}
+
+// --- Produce requests. Each has at most one batch of a partition.
+
+bool Producer::send_produce_request(BrokerId broker) {
+  const auto version = network_.version_for<wire::ProduceRequest>(
+      broker, transactions_ == nullptr ? wire::kVersionLast : transactions_->produce_version());
+  if (!version) return false;
+  struct Part {
+    PartitionQueue* queue;
+    Batch* batch;
+    TopicId topic_id;
+  };
+  std::vector<Part> parts;  // in the order of lanes, so the partitions of a topic are together
+  size_t size = 0;
+  for (auto& [partition, queue] : queues_) {
+    const ClientPartition* known = metadata_.find(partition);
+    if (known == nullptr || known->leader != broker) continue;
+    if (queue.in_flight_count > 0 && queue.sent_to != broker) continue;
+    const TopicId id = metadata_.find(partition.topic)->id;
+    if (*version >= 13 && id.is_zero()) continue;
+    Batch* batch = next_to_send(queue);
+    if (batch == nullptr) continue;
+    if (!parts.empty() && size + batch->bytes.size() > options_.request_size_max) break;
+    size += batch->bytes.size();
+    parts.push_back({&queue, batch, id});
+  }
+  if (parts.empty()) return false;
+
+  std::vector<wire::ProduceRequest::Partition> partitions(parts.size());
+  std::vector<wire::ProduceRequest::Topic> topics;
+  Sent sent;
+  for (size_t first = 0; first < parts.size();) {
+    size_t end = first;
+    const std::string& name = parts[first].queue->partition.topic;
+    for (; end < parts.size() && parts[end].queue->partition.topic == name; ++end) {
+      partitions[end].index = parts[end].queue->partition.partition.value();
+      partitions[end].records = wire::Records(parts[end].batch->bytes.view());
+      sent.push_back({parts[end].queue, parts[end].batch->number, parts[end].topic_id});
+    }
+    topics.emplace_back();
+    topics.back().name = std::string_view(name);
+    topics.back().topic_id = parts[first].topic_id;
+    topics.back().partition_data = std::span(partitions).subspan(first, end - first);
+    first = end;
+  }
+  wire::ProduceRequest request;
+  if (transactions_ != nullptr) request.transactional_id = std::string_view(transactions_->id());
+  request.acks = options_.acks;
+  request.timeout_ms = static_cast<int32_t>(options_.request_timeout.ms());
+  request.topic_data = topics;
+  const bool expects_response = options_.acks != 0;  // the broker does
+  ClientNetwork::Handler handler;
+  if (expects_response) handler = [this, sent](const ClientResponse& raw_response) { on_response(raw_response, sent); };
+  if (!network_.send(broker, request, *version, std::move(handler))) return false;
+  if (expects_response) ++pending_responses_;
+  for (const Part& part : parts) {
+    part.batch->sent = true;
+    ++part.queue->in_flight_count;
+    part.queue->sent_to = broker;
+  }
+  if (!expects_response) {
+    for (const SentBatch& one : sent) on_response(*one.queue, one.number, ErrorCode::none, Offset(-1));
+  }
+  return true;
+}
+
+// Every batch of the request gets a result. If the answer lacks one, that is `malformed`.
+void Producer::on_response(const ClientResponse& raw_response, const Sent& sent) {
+  --pending_responses_;
+  wire::Arena arena;
+  wire::ProduceResponse response;
+  const bool read = raw_response.read(arena, response);
+  for (const auto& [queue, number, topic_id] : sent) {
+    ErrorCode error = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
+    Offset offset(-1);
+    for (const auto& topic : response.responses) {
+      if (!read) break;
+      if (raw_response.version >= 13 ? topic.topic_id != topic_id : topic.name.view() != queue->partition.topic)
+        continue;
+      for (const auto& partition : topic.partition_responses) {
+        if (partition.index != queue->partition.partition.value()) continue;
+        error = error_from_wire(partition.error_code);
+        offset = Offset(partition.base_offset);
+      }
+    }
+    on_response(*queue, number, error, offset);
+  }
+}
+
+// --- Transactions
+
+ErrorCode Producer::begin_transaction() {
+  if (in_transaction_) return ErrorCode::invalid_state;
+  if (refusal() != ErrorCode::none) return refusal();
+  in_transaction_ = true;
+  return ErrorCode::none;
+}
+
+void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant deadline,
+                               TransactionManager::Done done) {
+  if (!in_transaction_ || ending_) return done(ErrorCode::invalid_state);
+  if (commit) {
+    flush();
+  } else {
+    abandon(ErrorCode::transaction_abortable);
+  }
+  ending_ = Ending{commit, std::move(offsets), deadline, std::move(done)};
+  wants_tick_ = true;
+}
+
+// The records that are left could not be committed any more.
+void Producer::fail_transaction(ErrorCode error) {
+  transactions_->fail(error);
+  abandon(ErrorCode::transaction_abortable);
+}
+
+void Producer::forget_ending(ErrorCode error) {
+  if (!ending_) return;
+  const auto done = std::move(ending_->done);
+  ending_.reset();
+  done(error);
+}
+
+void Producer::end_if_possible() {
+  if (!ending_ || !in_transaction_) return;
+  const auto ended = [this](ErrorCode error) {
+    if (!ending_) return;  // nobody waits any longer
+    const bool is_over = error == ErrorCode::none || !ending_->commit;
+    const auto done = std::move(ending_->done);
+    ending_.reset();
+    if (is_over) {
+      in_transaction_ = false;
+      // Where the epoch has changed, sequences begin at 0 again. Otherwise they go on.
+      for (auto& [partition, queue] : queues_)
+        queue.needs_sequence_reset |= queue.identity != transactions_->identity();
+    }
+    done(error);
+  };
+  if (ending_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
+  if (!idle() || transactions_->is_adding()) return;
+  if (!ending_->commit && transactions_->aborts_wait() && pending_responses_ > 0) return;
+  if (std::exchange(ending_->is_in_flight, true)) return;
+  transactions_->end(ending_->commit, ending_->offsets, ending_->deadline, ended);
 }
 
 }  // namespace ottla

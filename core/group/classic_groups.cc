@@ -1,5 +1,8 @@
 #include "core/group/classic_groups.h"
 
+#include <algorithm>
+
+#include "core/group/embedded_protocol.h"
 #include "core/group/group_records.h"
 
 namespace ottla {
@@ -121,6 +124,478 @@ void ClassicGroups::schedule(ClassicGroup& group) {
   if (group.wake != Instant::never()) soft_.due.erase({group.wake, group.id()});
   group.wake = at;
   soft_.due.emplace(at, group.id());
+}
+
+// --- JoinGroup
+
+namespace {
+
+constexpr wire::Version kSkipAssignmentSince = 9;
+// A new member cannot send heartbeats while its first JoinGroup waits. After this time it has gone, or will ask again.
+constexpr Duration kNewMemberJoinTimeout = Duration::from_s(300);
+
+std::vector<ClassicMember::Protocol> protocols_of(const wire::JoinGroupRequest& request) {
+  std::vector<ClassicMember::Protocol> protocols;
+  protocols.reserve(request.protocols.size());
+  for (const auto& protocol : request.protocols) {
+    protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
+  }
+  return protocols;
+}
+
+}  // namespace
+
+void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply) {
+  const std::string id(request.group_id.view());  // an answer may go out at once, and the request with it
+  const std::string_view member = request.member_id.view();
+  if (find(id) == nullptr && !member.empty()) {
+    return refuse_join(journal_, std::move(reply), member, ErrorCode::unknown_member_id);
+  }
+  ClassicGroup& group = soft_.groups.try_emplace(id, id).first->second;
+  if (!can_accept_member(group, member)) {
+    group.remove(member);
+    refuse_join(journal_, std::move(reply), {}, ErrorCode::group_max_size_reached);
+  } else if (!group.supports_protocols(request.protocol_type.view(), request.protocols)) {
+    refuse_join(journal_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
+  } else if (member.empty()) {
+    join_new(group, request, client, std::move(reply));
+  } else {
+    rejoin(group, request, client, std::move(reply));
+  }
+  schedule(group);
+  drop_if_unused(id);
+}
+
+// While a group prepares, only members whose JoinGroup waits count: so a limit that was lowered turns away the last to
+// join.
+bool ClassicGroups::can_accept_member(const ClassicGroup& group, std::string_view member) const {
+  const auto found = group.members.find(member);
+  switch (group.state) {
+    case ClassicGroupState::empty: return true;
+    case ClassicGroupState::preparing:
+      return (found != group.members.end() && found->second.joining != nullptr) ||
+             group.joined_count() < context_.settings.size_max;
+    case ClassicGroupState::completing:
+    case ClassicGroupState::stable:
+      return found != group.members.end() || group.members.size() < context_.settings.size_max;
+  }
+  OTTLA_UNREACHABLE("a state without a limit");
+}
+
+void ClassicGroups::join_new(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+                             GroupReplyPtr reply) {
+  const std::string id = new_member_id(request, client, *context_.entropy);
+  if (request.group_instance_id) {
+    const auto known = group.static_members.find(request.group_instance_id->view());
+    if (known == group.static_members.end()) return add_member(group, request, client, id, std::move(reply));
+    return replace_static_member(group, request, std::string(known->second), id, std::move(reply));
+  }
+  if (!requires_known_member_id(request, reply->version()))
+    return add_member(group, request, client, id, std::move(reply));
+  group.pending[id] = now_ + Duration::from_ms(request.session_timeout_ms);
+  refuse_join(journal_, std::move(reply), id, ErrorCode::member_id_required);
+}
+
+void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+                           GroupReplyPtr reply) {
+  const std::string_view id = request.member_id.view();
+  if (group.pending.contains(id) && !request.group_instance_id) {
+    return add_member(group, request, client, id, std::move(reply));
+  }
+  if (const ErrorCode error = group.check_member(id, request.group_instance_id); error != ErrorCode::none) {
+    return refuse_join(journal_, std::move(reply), id, error);
+  }
+  ClassicMember& member = *group.find(id);
+  renew_session(group, member);
+  const bool changed = member.protocols != protocols_of(request);
+  // The member missed the answer to its last JoinGroup, or only asks what holds: it hears the present generation. But
+  // the leader of a stable group joins again to have everything assigned anew, for example because topics have changed.
+  if ((group.state == ClassicGroupState::completing && !changed) ||
+      (group.state == ClassicGroupState::stable && !changed && !group.is_leader(id))) {
+    return send_join_response(group, member, std::move(reply), *group.leader, false);
+  }
+  update_member(member, request, std::move(reply));
+  rebalance_or_complete(group, "a member joins again");
+}
+
+// Whether a cooperative member had to give up partitions and has not joined again since, so that others get them. If
+// its process has ended before, nobody else does that, and these partitions have no reader.
+bool ClassicGroups::has_unrevoked_partitions(const ClassicGroup& group, const ClassicMember& member) const {
+  if (!group.uses_consumer_protocol()) return false;
+  const auto received = read_subscription(member.metadata(*group.protocol), *context_.image);
+  const auto assigned = read_assignment(member.assignment, *context_.image);
+  return received && assigned && !difference(received->owned, *assigned).empty();
+}
+
+// A static member has come back, and takes the place of its former self under a new member id.
+void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinGroupRequest& request,
+                                          const std::string& old_id, const std::string& new_id, GroupReplyPtr reply) {
+  const std::string old_leader = group.leader.value_or("");
+  refuse_member(*group.find(old_id), old_id, ErrorCode::fenced_instance_id);
+  ClassicMember& member = group.rename(old_id, new_id);
+  renew_session(group, member);
+  const auto old_protocols = member.protocols;
+  const Duration old_rebalance = member.rebalance_timeout;
+  const Duration old_session = member.session_timeout;
+  const bool has_unrevoked = group.state == ClassicGroupState::stable && has_unrevoked_partitions(group, member);
+  update_member(member, request, std::move(reply));
+  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
+  // The assignment that the leader is making may name the member by its old id.
+  if (group.state == ClassicGroupState::completing) return prepare_rebalance(group, "a static member came back");
+  if (group.choose_protocol() != group.protocol) {
+    return prepare_rebalance(group, "a static member changed its protocol");
+  }
+
+  if (has_unrevoked) return prepare_rebalance(group, "a static member came back that had partitions to give up");
+
+  // Only the member's id changes, so no rebalance is needed.
+  reply = std::move(member.joining);
+  CoordinatorRecords records;
+  add_classic_group(records, group.id(), group.record());
+  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+    member.protocols = old_protocols;
+    member.rebalance_timeout = old_rebalance;
+    member.session_timeout = old_session;
+    group.rename(new_id, old_id);
+    return refuse_join(journal_, std::move(reply), {}, client_error_of_write(error));
+  }
+  // If the member leads, it must not assign anything now. Older clients cannot be told to skip the assignment, so we
+  // name the previous leader's id, which no member has any more.
+  const bool can_skip = reply->version() >= kSkipAssignmentSince;
+  send_join_response(group, member, std::move(reply), can_skip ? *group.leader : old_leader,
+                     can_skip && group.is_leader(new_id));
+}
+
+void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
+                               std::string_view id, GroupReplyPtr reply) {
+  ClassicMember member;
+  member.id = id;
+  if (request.group_instance_id) member.instance = std::string(request.group_instance_id->view());
+  member.client_id = client.id;
+  member.client_host = client.host;
+  member.is_new = true;
+  member.expires = now_ + kNewMemberJoinTimeout;
+  update_member(member, request, std::move(reply));
+  if (group.state == ClassicGroupState::preparing && group.initial) group.new_member_added = true;
+  group.add(std::move(member), request.protocol_type.view());
+  rebalance_or_complete(group, "a member joins");
+}
+
+// A JoinGroup of the member may be waiting already. The client has given up on it, probably with its connection, so it
+// is refused and the new one waits in its place.
+void ClassicGroups::update_member(ClassicMember& member, const wire::JoinGroupRequest& request, GroupReplyPtr reply) {
+  member.rebalance_timeout = rebalance_timeout_of(request);
+  member.session_timeout = Duration::from_ms(request.session_timeout_ms);
+  member.protocols = protocols_of(request);
+  if (member.joining != nullptr) {
+    refuse_join(journal_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
+  }
+  member.joining = std::move(reply);
+}
+
+void ClassicGroups::send_join_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply,
+                                       std::string_view leader, bool skip_assignment) {
+  wire::JoinGroupResponse response;
+  response.generation_id = group.generation;
+  response.protocol_type = wire::String(std::string_view(*group.protocol_type));
+  response.protocol_name = wire::String(std::string_view(*group.protocol));
+  response.leader = leader;
+  response.skip_assignment = skip_assignment;
+  response.member_id = std::string_view(member.id);
+  if (leader == member.id) {
+    const auto members = reply->arena().array<wire::JoinGroupResponse::Member>(group.members.size());
+    size_t at = 0;
+    for (const auto& [id, other] : group.members) {
+      members[at].member_id = std::string_view(id);
+      if (other.instance) members[at].group_instance_id = wire::String(std::string_view(*other.instance));
+      members[at].metadata = BytesView::of(other.metadata(*group.protocol));
+      ++at;
+    }
+    response.members = members;
+  }
+  respond_with(response, journal_, std::move(reply));
+}
+
+// --- Rebalance: the group waits for its members, then a new generation begins
+
+void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view why) {
+  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
+  prepare_rebalance(group, why);
+}
+
+void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view why) {
+  if (group.state == ClassicGroupState::completing) refuse_syncing(group, ErrorCode::rebalance_in_progress);
+  group.unsynced.clear();
+  group.sync_deadline = Instant::never();
+  group.initial = group.state == ClassicGroupState::empty;
+  group.state = ClassicGroupState::preparing;
+  group.since = wall_;
+  context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", why}});
+  if (!group.initial) {
+    group.join_deadline = now_ + group.rebalance_timeout();
+    return complete_if_all_joined(group);
+  }
+  // The other members of a new group are likely to come in the next moment.
+  const Duration delay = context_.settings.initial_delay;
+  group.new_member_added = false;
+  group.join_deadline = now_ + delay;
+  group.initial_left = std::max(group.rebalance_timeout() - delay, Duration());
+}
+
+// The wait goes on while new members keep coming, up to the rebalance timeout.
+void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
+  if (!group.new_member_added || group.initial_left == Duration()) return complete_join(group);
+  const Duration delay = std::min(context_.settings.initial_delay, group.initial_left);
+  group.new_member_added = false;
+  group.join_deadline = now_ + delay;
+  group.initial_left = std::max(group.initial_left - delay, Duration());
+}
+
+void ClassicGroups::complete_if_all_joined(ClassicGroup& group) {
+  if (group.state == ClassicGroupState::preparing && !group.initial && group.all_joined()) complete_join(group);
+}
+
+void ClassicGroups::complete_join(ClassicGroup& group) {
+  group.join_deadline = Instant::never();
+  std::vector<std::string> missing;
+  for (const auto& [id, member] : group.members) {
+    if (member.joining == nullptr && !member.instance) missing.push_back(id);
+  }
+  for (const std::string& id : missing) group.remove(id);
+  if (!group.members.empty() && !group.elect_joined_leader()) {
+    // Only static members are left and none of them has joined. They may still do so until their sessions end.
+    group.join_deadline = now_ + std::max(group.rebalance_timeout(), Duration::from_s(1));
+    return;
+  }
+  group.begin_generation(wall_);
+  if (group.state == ClassicGroupState::empty) {
+    CoordinatorRecords records;
+    add_classic_group(records, group.id(), group.record());
+    if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+      // After a load the previous generation holds again. Its members are silent then, and are removed for that.
+      context_.sink->warn("could not write that a group is empty", {{"group", group.id()}, {"why", error_name(error)}});
+    }
+    return;
+  }
+  for (auto& [id, member] : group.members) {
+    member.is_new = false;
+    member.assignment.clear();
+    group.unsynced.insert(id);
+    if (member.joining == nullptr) continue;
+    renew_session(group, member);
+    send_join_response(group, member, std::move(member.joining), *group.leader, false);
+  }
+  group.sync_deadline = now_ + group.rebalance_timeout();
+}
+
+void ClassicGroups::on_sync_timeout(ClassicGroup& group) {
+  group.sync_deadline = Instant::never();
+  if (group.unsynced.empty()) return;
+  for (const std::string& id : std::vector<std::string>(group.unsynced.begin(), group.unsynced.end())) group.remove(id);
+  prepare_rebalance(group, "members did not sync");
+}
+
+// --- SyncGroup: the leader's assignment is written, and each member gets its part once that is committed
+
+namespace {
+
+bool contradicts(const wire::Nullable<wire::String>& received, const std::optional<std::string>& is) {
+  return received && is && received->view() != *is;
+}
+
+}  // namespace
+
+void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
+  const std::string_view id = request.member_id.view();
+  if (request.group_id.empty()) return refuse_sync(journal_, std::move(reply), ErrorCode::invalid_group_id);
+  if (is_empty(request.group_id.view())) {
+    return refuse_sync(journal_, std::move(reply), ErrorCode::unknown_member_id);
+  }
+  ClassicGroup& group = *find_mutable(request.group_id.view());
+  ErrorCode error = group.check_member(id, request.group_instance_id);
+  if (error == ErrorCode::none && request.generation_id != group.generation) error = ErrorCode::illegal_generation;
+  if (error == ErrorCode::none &&
+      (contradicts(request.protocol_type, group.protocol_type) || contradicts(request.protocol_name, group.protocol))) {
+    error = ErrorCode::inconsistent_group_protocol;
+  }
+  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
+  if (error != ErrorCode::none) return refuse_sync(journal_, std::move(reply), error);
+
+  group.unsynced.erase(std::string(id));
+  ClassicMember& member = *group.find(id);
+  renew_session(group, member);
+  if (group.state == ClassicGroupState::stable) {
+    send_sync_response(group, member, std::move(reply));
+  } else {
+    if (member.syncing != nullptr) {
+      refuse_sync(journal_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
+    }
+    member.syncing = std::move(reply);
+    if (group.is_leader(id)) store_assignment(group, request);
+  }
+  schedule(group);
+}
+
+void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request) {
+  for (const auto& assigned : request.assignments) {
+    ClassicMember* member = group.find(assigned.member_id.view());
+    if (member != nullptr) member->assignment = assigned.assignment.view().text();
+  }
+  group.state = ClassicGroupState::stable;
+  group.since = wall_;
+  CoordinatorRecords records;
+  add_classic_group(records, group.id(), group.record());
+  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+    context_.sink->warn("could not write an assignment", {{"group", group.id()}, {"why", error_name(error)}});
+    refuse_syncing(group, client_error_of_write(error));
+    return prepare_rebalance(group, "the assignment could not be written");
+  }
+  for (auto& [id, member] : group.members) {
+    if (member.syncing == nullptr) continue;
+    renew_session(group, member);
+    send_sync_response(group, member, std::move(member.syncing));
+  }
+}
+
+void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply) {
+  wire::SyncGroupResponse response;
+  response.protocol_type = wire::String(std::string_view(*group.protocol_type));
+  response.protocol_name = wire::String(std::string_view(*group.protocol));
+  response.assignment = BytesView::of(member.assignment);
+  respond_with(response, journal_, std::move(reply));
+}
+
+void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
+  for (auto& [id, member] : group.members) {
+    member.assignment.clear();
+    if (member.syncing == nullptr) continue;
+    renew_session(group, member);
+    refuse_sync(journal_, std::move(member.syncing), error);
+  }
+}
+
+// --- Heartbeat
+
+void ClassicGroups::renew_session(ClassicGroup& group, ClassicMember& member) {
+  member.expires = now_ + member.session_timeout;
+  if (member.expires < group.wake) schedule(group);
+}
+
+void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
+  const std::string_view member = request.member_id.view();
+  if (request.group_id.empty()) return send_heartbeat_response(journal_, std::move(reply), ErrorCode::invalid_group_id);
+  if (is_empty(request.group_id.view())) {
+    return send_heartbeat_response(journal_, std::move(reply), ErrorCode::unknown_member_id);
+  }
+  ClassicGroup& group = *find_mutable(request.group_id.view());
+  ErrorCode error = group.check_member(member, request.group_instance_id);
+  if (error == ErrorCode::none && request.generation_id != group.generation) error = ErrorCode::illegal_generation;
+  if (error == ErrorCode::none) {
+    renew_session(group, *group.find(member));
+    if (group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
+  }
+  send_heartbeat_response(journal_, std::move(reply), error);
+}
+
+// --- Commits of offsets
+
+ErrorCode ClassicGroups::check_commit(const Committer& by) const {
+  const ClassicGroup& group = *find(by.group);
+  if (by.is_standalone()) {
+    if (!by.in_transaction) return ErrorCode::unknown_member_id;
+  } else {
+    if (const ErrorCode error = group.check_member(by.member, by.instance); error != ErrorCode::none) return error;
+    if (by.generation != group.generation) return ErrorCode::illegal_generation;
+  }
+  // The member knows the new generation, but not yet what it reads in it.
+  if (!by.in_transaction && group.state == ClassicGroupState::completing) return ErrorCode::rebalance_in_progress;
+  return ErrorCode::none;
+}
+
+void ClassicGroups::on_offset_commit(std::string_view of, std::string_view id) {
+  ClassicGroup* group = find_mutable(of);
+  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing))
+    return;
+  if (ClassicMember* member = group->find(id)) renew_session(*group, *member);
+}
+
+// --- Leaving
+
+void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
+  const std::string id(request.group_id.view());  // an answer may go out at once, and the request with it
+  ClassicGroup* group = find_mutable(id);
+  if (group == nullptr) {
+    wire::LeaveGroupResponse response;
+    if (id.empty()) {
+      response.error_code = static_cast<int16_t>(ErrorCode::invalid_group_id);
+    } else {
+      response = leave_each(request, *reply, [](const auto&) { return ErrorCode::unknown_member_id; });
+    }
+    return respond_with(response, journal_, std::move(reply));
+  }
+  bool any_left = false;
+  const auto response = leave_each(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+    const ErrorCode error = leave_one(*group, leaving);
+    any_left |= error == ErrorCode::none;
+    return error;
+  });
+  if (any_left && group->state != ClassicGroupState::empty) rebalance_or_complete(*group, "members left");
+  schedule(*group);
+  respond_with(response, journal_, std::move(reply));
+  drop_if_unused(id);
+}
+
+ErrorCode ClassicGroups::leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving) {
+  std::string id(leaving.member_id.view());
+  if (id.empty()) {  // an administrator removes a static member by its instance id
+    const auto known = group.static_members.find(leaving.group_instance_id.or_empty().view());
+    if (!leaving.group_instance_id || known == group.static_members.end()) return ErrorCode::unknown_member_id;
+    id = known->second;
+  } else if (group.pending.contains(id)) {
+    group.remove(id);
+    return ErrorCode::none;
+  } else if (const ErrorCode error = group.check_member(id, leaving.group_instance_id); error != ErrorCode::none) {
+    return error;
+  }
+  refuse_member(*group.find(id), {}, ErrorCode::unknown_member_id);
+  group.remove(id);
+  return ErrorCode::none;
+}
+
+void ClassicGroups::refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error) {
+  if (member.joining != nullptr) refuse_join(journal_, std::move(member.joining), member_id, error);
+  if (member.syncing != nullptr) refuse_sync(journal_, std::move(member.syncing), error);
+}
+
+// --- Silence
+
+void ClassicGroups::check_timeouts(ClassicGroup& group) {
+  if (group.join_deadline <= now_) group.initial ? on_initial_delay_elapsed(group) : complete_join(group);
+  if (group.sync_deadline <= now_) on_sync_timeout(group);
+
+  std::vector<std::string> expired;
+  for (const auto& [id, until] : group.pending) {
+    if (until <= now_) expired.push_back(id);
+  }
+  const bool pending_gone = !expired.empty();
+  bool member_gone = false;
+  for (auto& [id, member] : group.members) {
+    if (member.expires > now_) continue;
+    if (!member.is_new && (member.joining != nullptr || member.syncing != nullptr)) {
+      member.expires = now_ + member.session_timeout;  // it is silent because it waits for our answer
+      continue;
+    }
+    expired.push_back(id);
+    member_gone = true;
+    context_.sink->debug("removes a silent member", {{"group", group.id()}, {"member", id}});
+    refuse_member(member, {}, ErrorCode::unknown_member_id);  // if it is there after all, it joins anew
+  }
+  for (const std::string& id : expired) group.remove(id);
+  if (member_gone) {
+    rebalance_or_complete(group, "a member is silent");
+  } else if (pending_gone) {
+    complete_if_all_joined(group);
+  }
 }
 
 }  // namespace ottla

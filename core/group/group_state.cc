@@ -1,13 +1,38 @@
 #include "core/group/group_state.h"
 
+#include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
-#include "core/group/record_reading.h"
+#include "core/wire/codec.h"
+#include "core/wire/internal_records.h"
 #include "core/wire/records/classic_group.h"
+#include "core/wire/records/consumer_group.h"
 #include "core/wire/records/group_offsets.h"
 
 namespace ottla {
 namespace {
+
+std::optional<std::string> owned(const wire::Nullable<wire::String>& text) {
+  if (text.is_null()) return std::nullopt;
+  return std::string(text->view());
+}
+
+// Nothing: the record is of another kind, or cannot be read.
+template <wire::WireMessage M>
+std::optional<M> decode_as(const wire::OpenRecord& record, wire::Arena& arena) {
+  if (record.message != &wire::message_of<M>()) return std::nullopt;
+  M decoded;
+  if (!wire::decode(record.body, record.version, arena, decoded).ok()) return std::nullopt;
+  return decoded;
+}
+
+template <wire::WireMessage M>
+std::optional<M> decode_value(BytesView bytes, wire::Arena& arena) {
+  const auto record = wire::open_record(wire::message_of<M>(), bytes);
+  return record.ok() ? decode_as<M>(*record, arena) : std::nullopt;
+}
 
 CommittedOffset offset_of(const wire::OffsetCommitValue& value, Offset written_at) {
   CommittedOffset offset{.offset = Offset(value.offset),
@@ -151,6 +176,251 @@ std::vector<OffsetKey> GroupState::offset_keys(std::optional<std::string_view> g
     return true;
   });
   return keys;
+}
+
+// --- The six record types of a consumer group
+
+namespace {
+
+template <class Topics>
+Partitions partitions_in(const Topics& topics) {
+  Partitions partitions;
+  for (const auto& topic : topics) {
+    for (const int32_t index : topic.partitions) partitions.push_back({topic.topic_id, PartitionIndex(index)});
+  }
+  std::sort(partitions.begin(), partitions.end());
+  return partitions;
+}
+
+ConsumerMember member_in(const wire::ConsumerGroupMemberMetadataValue& value) {
+  ConsumerMember member{.instance = owned(value.instance_id),
+                        .rack = owned(value.rack_id),
+                        .client_id = std::string(value.client_id.view()),
+                        .client_host = std::string(value.client_host.view()),
+                        .topics = {},
+                        .pattern = owned(value.subscribed_topic_regex),
+                        .rebalance_timeout = Duration::from_ms(value.rebalance_timeout_ms),
+                        .assignor = owned(value.server_assignor),
+                        .classic = std::nullopt};
+  for (const wire::String& topic : value.subscribed_topic_names) member.topics.emplace_back(topic.view());
+  std::sort(member.topics.begin(), member.topics.end());
+  if (member.pattern == "") member.pattern.reset();
+  if (value.classic_member_metadata) {
+    ClassicMemberMetadata& classic = member.classic.emplace();
+    classic.session_timeout = Duration::from_ms(value.classic_member_metadata->session_timeout_ms);
+    for (const auto& protocol : value.classic_member_metadata->supported_protocols) {
+      classic.protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
+    }
+  }
+  return member;
+}
+
+ConsumerPattern pattern_in(const wire::ConsumerGroupRegularExpressionValue& value) {
+  ConsumerPattern pattern{.topics = {}, .image_end = Offset(value.version), .at = Timestamp::from_ms(value.timestamp)};
+  for (const wire::String& topic : value.topics) pattern.topics.emplace_back(topic.view());
+  std::sort(pattern.topics.begin(), pattern.topics.end());
+  return pattern;
+}
+
+CurrentAssignment current_in(const wire::ConsumerGroupCurrentMemberAssignmentValue& value) {
+  return {.epoch = value.member_epoch,
+          .previous_epoch = value.previous_member_epoch,
+          .state = static_cast<CurrentAssignment::State>(value.state),
+          .assigned = partitions_in(value.assigned_partitions),
+          .revoking = partitions_in(value.partitions_pending_revocation)};
+}
+
+// Replays a record if it is of this kind: a value goes into the map under the key that `key_of` makes, a tombstone
+// removes it. Nothing: the record is of another kind. False: its value cannot be read.
+template <wire::WireMessage K, wire::WireMessage V, class Map, class KeyOf, class ValueOf>
+std::optional<bool> replay_kind(const wire::OpenRecord& opened, const ReplayedRecord& record, wire::Arena& arena,
+                                Map& map, KeyOf&& key_of, ValueOf&& value_of) {
+  const auto key = decode_as<K>(opened, arena);
+  if (!key) return std::nullopt;
+  if (!record.value) {
+    map.erase(key_of(*key));
+    return true;
+  }
+  const auto value = decode_value<V>(*record.value, arena);
+  if (value) map.set(key_of(*key), value_of(*value));
+  return value.has_value();
+}
+
+}  // namespace
+
+bool GroupState::replay_consumer(const wire::OpenRecord& key, const ReplayedRecord& record, wire::Arena& arena) {
+  const auto by_group = [](const auto& of) { return of.group_id.view(); };
+  const auto by_member = [](const auto& of) { return MemberKeyView(of.group_id.view(), of.member_id.view()); };
+  using namespace wire;
+  if (const auto done = replay_kind<ConsumerGroupMetadataKey, ConsumerGroupMetadataValue>(
+          key, record, arena, consumer_groups, by_group, [](const auto& value) {
+            return ConsumerGroup{.epoch = value.epoch, .metadata_hash = value.metadata_hash};
+          })) {
+    return *done;
+  }
+  if (const auto done =
+          replay_kind<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(
+              key, record, arena, consumer_targets, by_group, [](const auto& value) {
+                return TargetAssignmentMetadata{.epoch = value.assignment_epoch,
+                                                .made_at = Timestamp::from_ms(value.assignment_timestamp)};
+              })) {
+    return *done;
+  }
+  if (const auto done = replay_kind<ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>(
+          key, record, arena, consumer_members, by_member, [](const auto& value) { return member_in(value); })) {
+    return *done;
+  }
+  if (const auto done = replay_kind<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(
+          key, record, arena, member_targets, by_member,
+          [](const auto& value) { return partitions_in(value.topic_partitions); })) {
+    return *done;
+  }
+  if (const auto done = replay_kind<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(
+          key, record, arena, current_assignments, by_member, [](const auto& value) { return current_in(value); })) {
+    return *done;
+  }
+  if (const auto done = replay_kind<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(
+          key, record, arena, consumer_patterns,
+          [](const auto& of) { return PatternKeyView(of.group_id.view(), of.regular_expression.view()); },
+          [](const auto& value) { return pattern_in(value); })) {
+    return *done;
+  }
+  return false;
+}
+
+// --- The state as text. Every struct is taken apart by a structured binding, so this does not compile when a struct
+// gets a field that is not printed here.
+
+namespace {
+
+class Dump {
+ public:
+  template <class... Parts>
+  void line(const Parts&... parts) {
+    (add(parts), ...);
+    text_ += '\n';
+  }
+  std::string take() { return std::move(text_); }
+
+ private:
+  void add(const char* text) { text_ += text; }
+  void add(const std::string& text) { text_ += '"' + text + '"'; }  // quoted, so that parts cannot run together
+  void add(const std::optional<std::string>& text) { text ? add(*text) : add("-"); }
+  void add(int64_t number) { text_ += std::to_string(number); }
+  void add(const std::vector<std::string>& texts) {
+    for (const std::string& text : texts) add(text);
+  }
+  void add(CurrentAssignment::State state) { text_ += std::to_string(static_cast<int>(state)); }
+  void add(const Partitions& partitions) {
+    for (const AssignedPartition& one : partitions) {
+      const auto& [topic, partition] = one;
+      text_ += topic.text() + '-' + std::to_string(partition.value()) + ' ';
+    }
+  }
+  void add(int32_t number) { text_ += std::to_string(number); }
+  void add(Duration span) { text_ += std::to_string(span.ns()); }
+  void add(Timestamp at) { text_ += std::to_string(at.ms()); }
+  void add(const std::optional<Timestamp>& at) { at ? add(*at) : add("-"); }
+  void add(Offset offset) { text_ += std::to_string(offset.value()); }
+  void add(LeaderEpoch epoch) { text_ += std::to_string(epoch.value()); }
+  void add(PartitionIndex index) { text_ += std::to_string(index.value()); }
+  void add(ProducerId producer) { text_ += std::to_string(producer.value()); }
+  void add(const std::vector<ProducerId>& producers) {
+    for (const ProducerId producer : producers) text_ += std::to_string(producer.value()) + ' ';
+  }
+
+  std::string text_;
+};
+
+void dump(Dump& out, const char* kind, const OffsetKey& key, const CommittedOffset& committed) {
+  const auto& [group, topic, partition] = key;
+  const auto& [offset, leader_epoch, metadata, committed_at, expires_at, written_at] = committed;
+  out.line(kind, group, topic, partition, " offset ", offset, " epoch ", leader_epoch, " metadata ", metadata, " at ",
+           committed_at, " expires ", expires_at, " record ", written_at);
+}
+
+void dump(Dump& out, const ClassicMemberRecord& member) {
+  const auto& [id, instance, client_id, client_host, rebalance, session, subscription, assignment] = member;
+  out.line("  member ", id, " instance ", instance, " client ", client_id, client_host, " rebalance ", rebalance,
+           " session ", session, " subscription ", subscription, " assignment ", assignment);
+}
+
+void dump(Dump& out, const std::string& id, const ClassicGroupRecord& group) {
+  const auto& [type, generation, protocol, leader, since, members] = group;
+  out.line("classic ", id, " type ", type, " generation ", generation, " protocol ", protocol, " leader ", leader,
+           " since ", since);
+  for (const ClassicMemberRecord& member : members) dump(out, member);
+}
+
+}  // namespace
+
+std::string GroupState::dump() const {
+  Dump out;
+  const auto& [all_offsets, all_pending, all_unstable, all_classic, groups, targets, members, all_member_targets,
+               currents, patterns] = *this;
+  all_offsets.for_each([&](const OffsetKey& key, const CommittedOffset& committed) {
+    ottla::dump(out, "offset ", key, committed);
+    return true;
+  });
+  all_pending.for_each([&](const PendingKey& key, const CommittedOffset& committed) {
+    const auto& [producer, at] = key;
+    out.line("pending of ", producer);
+    ottla::dump(out, "  ", at, committed);
+    return true;
+  });
+  all_unstable.for_each([&](const OffsetKey& key, const std::vector<ProducerId>& producers) {
+    const auto& [group, topic, partition] = key;
+    out.line("unstable ", group, topic, partition, " by ", producers);
+    return true;
+  });
+  all_classic.for_each([&](const std::string& id, const ClassicGroupRecordPtr& group) {
+    ottla::dump(out, id, *group);
+    return true;
+  });
+  groups.for_each([&](const std::string& id, const ConsumerGroup& group) {
+    const auto& [epoch, metadata_hash] = group;
+    out.line("consumer ", id, " epoch ", epoch, " metadata ", metadata_hash);
+    return true;
+  });
+  targets.for_each([&](const std::string& id, const TargetAssignmentMetadata& target) {
+    const auto& [epoch, made_at] = target;
+    out.line("target of ", id, " epoch ", epoch, " at ", made_at);
+    return true;
+  });
+  members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
+    const auto& [group, id] = key;
+    const auto& [instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic_metadata] =
+        member;
+    out.line("member ", group, id, " instance ", instance, " rack ", rack, " client ", client_id, client_host,
+             " topics ", topics, " pattern ", pattern, " rebalance ", rebalance, " assignor ", assignor);
+    if (!classic_metadata) return true;
+    const auto& [session_timeout, protocols] = *classic_metadata;
+    out.line("  speaks classic, session ", session_timeout);
+    for (const ClassicMemberMetadata::Protocol& protocol : protocols) {
+      const auto& [name, metadata] = protocol;
+      out.line("  protocol ", name, metadata);
+    }
+    return true;
+  });
+  all_member_targets.for_each([&](const MemberKey& key, const Partitions& partitions) {
+    const auto& [group, id] = key;
+    out.line("target ", group, id, " ", partitions);
+    return true;
+  });
+  currents.for_each([&](const MemberKey& key, const CurrentAssignment& current) {
+    const auto& [group, id] = key;
+    const auto& [epoch, previous_epoch, state, assigned, revoking] = current;
+    out.line("current ", group, id, " epoch ", epoch, " before ", previous_epoch, " state ", state, " has ", assigned,
+             " gives up ", revoking);
+    return true;
+  });
+  patterns.for_each([&](const PatternKey& key, const ConsumerPattern& found) {
+    const auto& [group, pattern] = key;
+    const auto& [topics, image_end, at] = found;
+    out.line("pattern ", group, pattern, " topics ", topics, " of ", image_end, " at ", at);
+    return true;
+  });
+  return out.take();
 }
 
 }  // namespace ottla

@@ -1,15 +1,20 @@
 #include "core/transaction/transaction_coordinator.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/transaction/transaction_records.h"
-#include "core/transaction/transaction_times.h"
 
 namespace ottla {
 namespace {
+
+// The backoff before missing markers are requested again. It doubles up to the maximum.
+constexpr Duration kMarkerBackoffMin = Duration::from_ms(20);
+constexpr Duration kMarkerBackoffMax = Duration::from_s(1);
 
 constexpr Duration kRollbackBackoff = Duration::from_ms(500);
 constexpr int16_t kTaggedRecordsSince = 1;  // a level of the feature transaction.version
@@ -126,6 +131,399 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
 Instant TransactionCoordinator::next_deadline() const {
   const Instant next = soft_.due.empty() ? Instant::never() : soft_.due.begin()->first;
   return std::max(soft_.backoff_until, hard_.transactions.empty() ? next : std::min(next, soft_.expire_at));
+}
+
+// --- InitProducerId
+
+namespace {
+
+enum class EpochMatch : uint8_t { current, retried, fenced };
+
+// Whether `known` is the id's last producer. If the answer to its first request was lost, the epoch was raised for it
+// already. It may have that epoch, because previous_producer says that no other producer took over.
+EpochMatch compare(const Transaction& now, const ProducerIdAndEpoch& known) {
+  const bool same_id = known.producer == now.producer;
+  if (same_id && known.epoch == now.epoch) return EpochMatch::current;
+  if (known.producer != now.previous_producer) return EpochMatch::fenced;
+  const bool after =
+      same_id ? known.epoch + 1 == now.epoch : known.epoch.value() >= INT16_MAX - 1 && now.epoch.value() == 0;
+  return after ? EpochMatch::retried : EpochMatch::fenced;
+}
+
+}  // namespace
+
+bool TransactionCoordinator::needs_producer_id(std::string_view id) const {
+  const TransactionPtr now = find(id);
+  return now == nullptr || now->is_epoch_exhausted();
+}
+
+void TransactionCoordinator::init_producer_id(std::string_view id, Duration timeout,
+                                              const std::optional<ProducerIdAndEpoch>& known,
+                                              TransactionReplyPtr reply) {
+  if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
+  if (timeout <= Duration() || timeout > context_.settings.timeout_max) {
+    return respond(std::move(reply), ErrorCode::invalid_transaction_timeout);
+  }
+  const TransactionPtr now = find(id);
+  Transaction next;
+  bool new_id = now == nullptr;
+  if (now == nullptr) {
+    if (hard_.transactions.size() >= limits::kTransactionalIdsMax) {
+      return respond(std::move(reply), ErrorCode::policy_violation);
+    }
+  } else {
+    // Before the end is complete `known` may be an id that is to become current with it, so it is not compared yet.
+    if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+    const EpochMatch what = known ? compare(*now, *known) : EpochMatch::current;
+    if (what == EpochMatch::fenced) return respond(std::move(reply), ErrorCode::producer_fenced);
+    if (now->status == TransactionStatus::ongoing) {
+      // The producer has had its answer and begun a transaction since. Its old request must not end that.
+      if (what == EpochMatch::retried) return respond(std::move(reply), ErrorCode::producer_fenced);
+      const ErrorCode error = fence(id, *now);
+      return respond(std::move(reply), error == ErrorCode::none ? ErrorCode::concurrent_transactions : error);
+    }
+    next = *now;
+    if (what == EpochMatch::current) {
+      new_id = now->is_epoch_exhausted();
+      next.epoch = now->next_epoch();
+      next.previous_producer = known ? now->producer : kNoProducer;
+    }
+  }
+  if (new_id) {
+    const auto fresh = context_.producer_ids->take();
+    if (!fresh) return respond(std::move(reply), ErrorCode::coordinator_load_in_progress);
+    next.producer = *fresh;
+    next.epoch = ProducerEpoch(0);
+  }
+  next.timeout = timeout;
+  next.status = TransactionStatus::empty;
+  next.partitions.clear();
+  next.started_at = Timestamp::none();
+  const ErrorCode error = write(id, next);
+  if (error != ErrorCode::none) return respond(std::move(reply), error);
+  respond(std::move(reply), TransactionResult{error, {next.producer, next.epoch}});
+}
+
+// --- AddPartitionsToTxn, AddOffsetsToTxn and verification for partition leaders
+
+namespace {
+
+// Whether the producer may go on with a transaction now. While the last one is ending its answer does not depend on id
+// and epoch: a v2 producer whose epochs are used up has its new id already, and that becomes current only at the end.
+ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& producer) {
+  if (now == nullptr) return ErrorCode::invalid_producer_id_mapping;
+  if (now->ending()) return ErrorCode::concurrent_transactions;
+  if (now->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
+  return now->is_of(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
+}
+
+}  // namespace
+
+void TransactionCoordinator::add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
+                                            std::span<const TopicPartition> partitions, int16_t client_version,
+                                            TransactionReplyPtr reply) {
+  if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
+  const TransactionPtr now = find(id);
+  const ErrorCode refused = check_producer(now.get(), producer);
+  if (refused != ErrorCode::none) return respond(std::move(reply), refused);
+  std::vector<TopicPartition> added(partitions.begin(), partitions.end());
+  std::sort(added.begin(), added.end());
+  added.erase(std::unique(added.begin(), added.end()), added.end());
+
+  Transaction next = *now;
+  next.partitions.clear();
+  if (now->status == TransactionStatus::ongoing) {
+    std::set_union(now->partitions.begin(), now->partitions.end(), added.begin(), added.end(),
+                   std::back_inserter(next.partitions));
+    // All of them are in it already. The answer still waits until the record that says so is committed.
+    if (next.partitions.size() == now->partitions.size()) return respond(std::move(reply), ErrorCode::none);
+  } else {
+    next.partitions = std::move(added);
+    next.started_at = wall_;
+  }
+  next.status = TransactionStatus::ongoing;
+  next.client_version = client_version;
+  respond(std::move(reply), write(id, std::move(next)));
+}
+
+// Answers from the committed state, because a leader lets records in when it hears yes. The transaction may end before
+// the leader hears it; the partition notices that by the marker.
+ErrorCode TransactionCoordinator::verify(std::string_view id, const ProducerIdAndEpoch& producer,
+                                         const TopicPartition& partition) const {
+  if (id.empty()) return ErrorCode::invalid_request;
+  const TransactionPtr* found = hard_.transactions.find_committed(id);
+  const Transaction* now = found == nullptr ? nullptr : found->get();
+  const ErrorCode refused = check_producer(now, producer);
+  if (refused != ErrorCode::none) return refused;
+  OTTLA_ASSERT(now != nullptr);  // or check_producer() would have refused
+  return now->contains(partition) ? ErrorCode::none : ErrorCode::transaction_abortable;
+}
+
+// --- EndTxn, and aborts by the coordinator after a timeout or when a new producer takes over the id
+
+namespace {
+
+TransactionStatus decided(bool commit) {
+  return commit ? TransactionStatus::prepare_commit : TransactionStatus::prepare_abort;
+}
+TransactionStatus done(bool commit) {
+  return commit ? TransactionStatus::complete_commit : TransactionStatus::complete_abort;
+}
+
+}  // namespace
+
+// Before v2 the epoch stays the same from one transaction to the next. So a request to end a transaction that has
+// ended may be the last request, sent again.
+TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now,
+                                                                const ProducerIdAndEpoch& producer, bool commit) {
+  if (now.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
+  if (!now.is_of(producer)) return {ErrorCode::producer_fenced};
+  if (now.status == TransactionStatus::ongoing) return {};
+  if (now.status == done(commit)) return {ErrorCode::none, true};
+  return {ErrorCode::invalid_txn_state};
+}
+
+// With v2 every end raises the epoch, so the epoch tells the two cases apart: the last request, sent again, has the
+// epoch below the current one; a request for the next transaction has the current one. That transaction may be empty,
+// since its producer does not announce partitions. An empty one may be aborted but not committed: records that its
+// producer believes to be in it may never have come.
+TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transaction& now,
+                                                                   const ProducerIdAndEpoch& producer, bool commit) {
+  const bool current = now.is_of(producer);
+  const bool bumped_since = now.producer == producer.producer && now.epoch == producer.epoch + 1;
+  const bool replaced_since = now.producer != producer.producer && now.previous_producer == producer.producer &&
+                              producer.epoch.value() == INT16_MAX - 1 && now.epoch.value() == 0;
+  if (now.producer != producer.producer && !replaced_since) return {ErrorCode::invalid_producer_id_mapping};
+  if (now.status == TransactionStatus::ongoing) return {current ? ErrorCode::none : ErrorCode::producer_fenced};
+  if (now.status != TransactionStatus::empty && (bumped_since || replaced_since)) {
+    if (now.status != done(commit)) return {ErrorCode::invalid_txn_state};
+    return {ErrorCode::none, true};
+  }
+  if (!current) return {ErrorCode::producer_fenced};
+  return {commit ? ErrorCode::invalid_txn_state : ErrorCode::none};
+}
+
+void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit,
+                                 int16_t client_version, TransactionReplyPtr reply) {
+  if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
+  const TransactionPtr now = find(id);
+  if (now == nullptr) return respond(std::move(reply), ErrorCode::invalid_producer_id_mapping);
+  const bool v2 = client_version >= kTransactionsV2 && bumps_epoch_at_end();
+  // Looked at before the producer's id and epoch are. A v2 producer goes on as soon as its end is decided, perhaps with
+  // a new id, and its next end may come while markers of the last one are written.
+  if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+  const Decision decision = v2 ? decide_v2(*now, producer, commit) : decide(*now, producer, commit);
+  ErrorCode error = decision.error;
+  if (error == ErrorCode::none && !decision.repeated) error = prepare(id, *now, commit, v2);
+  if (error != ErrorCode::none) return respond(std::move(reply), error);
+  const TransactionPtr next = find(id);
+  ProducerIdAndEpoch continued{next->producer, next->epoch};
+  if (next->next_producer != kNoProducer) continued = {next->next_producer, ProducerEpoch(0)};
+  respond(std::move(reply), TransactionResult{error, continued});
+}
+
+// Waits for the decision to be committed, and then has the markers sent.
+class TransactionCoordinator::DecisionWaiter final : public Reply {
+ public:
+  DecisionWaiter(TransactionCoordinator& coordinator, std::string_view id) : coordinator_(coordinator), id_(id) {}
+  void send() override { coordinator_.prepared(id_); }
+  // The decision is lost, or its commit is late. A late one is found by send_markers().
+  void refuse(ErrorCode) override {}
+
+ private:
+  TransactionCoordinator& coordinator_;  // outlives all replies that wait at its journal
+  std::string id_;
+};
+
+ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction& now, bool commit, bool v2) {
+  Transaction next = now;
+  if (v2) {
+    if (now.is_epoch_exhausted()) {
+      const auto fresh = context_.producer_ids->take();
+      if (!fresh) return ErrorCode::coordinator_load_in_progress;
+      next.next_producer = *fresh;
+    }
+    next.previous_producer = now.producer;
+    next.epoch = now.next_epoch();
+  }
+  if (now.status != TransactionStatus::ongoing) next.started_at = wall_;
+  next.status = decided(commit);
+  next.client_version = v2 ? kTransactionsV2 : 0;
+  return write_decision(id, std::move(next));
+}
+
+// Aborts with a higher epoch, so that the producer cannot go on as if nothing had happened.
+ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& now) {
+  if (bumps_epoch_at_end()) return prepare(id, now, false, true);
+  Transaction next = now;
+  next.previous_producer = kNoProducer;
+  next.epoch = now.next_epoch();
+  next.status = TransactionStatus::prepare_abort;
+  next.client_version = 0;
+  return write_decision(id, std::move(next));
+}
+
+ErrorCode TransactionCoordinator::write_decision(std::string_view id, Transaction next) {
+  const ErrorCode error = write(id, std::move(next));
+  if (error == ErrorCode::none) journal_.respond(std::make_unique<DecisionWaiter>(*this, id));
+  return error;
+}
+
+void TransactionCoordinator::timed_out(const std::string& id, const Transaction& now) {
+  const ErrorCode error = fence(id, now);
+  if (error != ErrorCode::none) return wake_at(id, now_ + kMarkerBackoffMax);
+  context_.sink->info("aborted a transaction that timed out",
+                      {{"id", id}, {"producer", now.producer.value()}, {"epoch", now.epoch.value()}});
+}
+
+// --- Transaction markers: sent to every partition, and retried until all have them
+
+class TransactionCoordinator::MarkerHandler final : public MarkerReply {
+ public:
+  MarkerHandler(std::shared_ptr<TransactionCoordinator*> coordinator, std::string id, uint64_t request_id)
+      : coordinator_(std::move(coordinator)), id_(std::move(id)), request_id_(request_id) {}
+  ~MarkerHandler() override {
+    if (*coordinator_ != nullptr) (*coordinator_)->on_marker_request_ended(id_, request_id_);
+  }
+  void on_result(const TopicPartition& partition, ErrorCode error) override {
+    if (*coordinator_ != nullptr) (*coordinator_)->on_marker_result(id_, request_id_, partition, error);
+  }
+
+ private:
+  std::shared_ptr<TransactionCoordinator*> coordinator_;
+  std::string id_;
+  uint64_t request_id_;
+};
+
+void TransactionCoordinator::prepared(const std::string& id) {
+  const auto found = soft_.endings.find(id);
+  if (found != soft_.endings.end() && found->second.request_id == 0) wake_at(id, now_);
+}
+
+void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
+  if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerBackoffMax);
+  Ending& ending = soft_.endings.find(id)->second;
+  std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_gone(partition); });
+  if (ending.unwritten.empty()) return complete(id);
+  TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
+                             .commit = transaction->status == TransactionStatus::prepare_commit,
+                             .coordinator_epoch = journal_.epoch(),
+                             .transaction_version = transaction->client_version,
+                             .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
+  ending.request_id = ++marker_request_count_;
+  wake_at(id, Instant::never());
+  // The answer may come from inside, and the ending go.
+  context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, ending.request_id));
+}
+
+bool TransactionCoordinator::is_gone(const TopicPartition& partition) const {
+  const TopicImage* topic = context_.image->find_topic(partition.topic);
+  return topic == nullptr || topic->find(partition.partition) == nullptr;
+}
+
+void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t request_id,
+                                              const TopicPartition& partition, ErrorCode error) {
+  const auto found = soft_.endings.find(id);
+  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
+  if (error != ErrorCode::none) {
+    context_.sink->debug("a partition refused a marker",
+                         {{"id", id}, {"partition", partition.text()}, {"why", error_name(error)}});
+  }
+  if (error != ErrorCode::none && error != ErrorCode::invalid_producer_epoch) return;
+  found->second.unwritten.erase(partition);
+  if (found->second.unwritten.empty()) complete(id);
+}
+
+void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint64_t request_id) {
+  const auto found = soft_.endings.find(id);
+  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
+  Ending& ending = found->second;
+  ending.request_id = 0;
+  wake_at(id, now_ + ending.backoff);
+  ending.backoff = std::min(ending.backoff * 2, kMarkerBackoffMax);
+}
+
+// When this record cannot be written, send_markers() comes back here: it finds no partition without a marker.
+void TransactionCoordinator::complete(const std::string& id) {
+  const TransactionPtr now = find(id);
+  Transaction next = *now;
+  const bool commit = now->status == TransactionStatus::prepare_commit;
+  next.status = commit ? TransactionStatus::complete_commit : TransactionStatus::complete_abort;
+  next.partitions.clear();
+  if (now->next_producer != kNoProducer) {
+    next.producer = now->next_producer;
+    next.epoch = ProducerEpoch(0);
+    next.next_producer = kNoProducer;
+  }
+  if (write(id, std::move(next)) != ErrorCode::none) wake_at(id, now_ + kMarkerBackoffMax);
+}
+
+// --- Expiration of transactional ids (transactional.id.expiration.ms)
+
+namespace {
+
+constexpr size_t kTombstonesPerBatch = 500;
+
+}  // namespace
+
+// A tombstone that cannot be written now is written at the next check.
+void TransactionCoordinator::expire_ids() {
+  std::vector<std::string> gone;
+  hard_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
+    const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
+    if (!transaction->open() && unused) gone.push_back(id);
+    return true;
+  });
+  if (gone.empty()) return;
+  context_.sink->debug("forgets transactional ids that expired", {{"count", gone.size()}});
+  CoordinatorRecords records;
+  for (size_t i = 0; i < gone.size(); ++i) {
+    add_transaction_tombstone(records, gone[i]);
+    if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;
+    if (journal_.write(records) != ErrorCode::none) return;
+    records.clear();
+  }
+}
+
+// --- DescribeTransactions
+
+// If the transaction is ending, only the partitions that still lack their marker are listed.
+void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
+                                      wire::DescribeTransactionsResponse::TransactionState& described) const {
+  described.transactional_id = arena.copy(id);
+  const TransactionPtr* found = hard_.transactions.find_committed(id);
+  if (id.empty() || found == nullptr) {
+    described.error_code =
+        static_cast<int16_t>(id.empty() ? ErrorCode::invalid_request : ErrorCode::transactional_id_not_found);
+    return;
+  }
+  const Transaction& transaction = **found;
+  described.transaction_state = name_of(transaction.status);
+  described.transaction_timeout_ms = static_cast<int32_t>(transaction.timeout.ms());
+  described.transaction_start_time_ms = transaction.started_at.ms();
+  described.producer_id = transaction.producer.value();
+  described.producer_epoch = transaction.epoch.value();
+  const auto ending = soft_.endings.find(id);
+  const bool ends = transaction.ending() && ending != soft_.endings.end();
+  const auto waits = [&](const TopicPartition& partition) {
+    return !ends || ending->second.unwritten.contains(partition);
+  };
+  using Topic = wire::DescribeTransactionsResponse::Topic;
+  const auto topics = arena.array<Topic>(transaction.partitions.size());
+  const auto indexes = arena.array<int32_t>(transaction.partitions.size());
+  size_t topic_count = 0;
+  size_t index_count = 0;
+  size_t first = 0;  // where the current topic's indexes begin
+  for (const TopicPartition& partition : transaction.partitions) {
+    if (!waits(partition)) continue;
+    if (topic_count == 0 || topics[topic_count - 1].topic.view() != partition.topic) {
+      topics[topic_count++].topic = arena.copy(partition.topic);
+      first = index_count;
+    }
+    indexes[index_count++] = partition.partition.value();
+    topics[topic_count - 1].partitions = indexes.subspan(first, index_count - first);
+  }
+  described.topics = topics.first(topic_count);
 }
 
 }  // namespace ottla

@@ -1,0 +1,241 @@
+#include "core/group/committed_offsets.h"
+
+#include <algorithm>
+
+#include "core/group/group_records.h"
+#include "core/group/offsets_answer.h"
+
+namespace ottla {
+namespace {
+
+template <class Topic>
+const TopicImage* find_topic(const MetadataImage& image, const Topic& request) {
+  return request.topic_id.is_zero() ? image.find_topic(request.name.view()) : image.find_topic(request.topic_id);
+}
+
+}  // namespace
+
+void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
+                              GroupReplyPtr reply) {
+  std::optional<Timestamp> expires_at;
+  if (request.retention_time_ms != -1) expires_at = wall + Duration::from_ms(request.retention_time_ms);
+  commit<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(request, refused, {}, expires_at, wall,
+                                                                std::move(reply));
+}
+
+void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
+                              GroupReplyPtr reply) {
+  const ProducerIdAndEpoch transaction{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
+  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, refused, transaction, std::nullopt, wall,
+                                                                      std::move(reply));
+}
+
+template <class Request, class Response>
+void CommittedOffsets::commit(const Request& request, ErrorCode refused, const ProducerIdAndEpoch& transaction,
+                              std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply) {
+  constexpr int64_t kNow = -1;
+  CoordinatorRecords records;
+  std::vector<ErrorCode> errors;  // one for each partition, in the order of the request
+  for (const auto& topic : request.topics) {
+    const TopicImage* image = find_topic(*context_.image, topic);
+    const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
+    const bool may_read = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
+    for (const auto& partition : topic.partitions) {
+      const PartitionIndex index(partition.partition_index);
+      const std::string_view metadata = partition.committed_metadata.or_empty().view();
+      ErrorCode& error = errors.emplace_back(refused);
+      if (error != ErrorCode::none) continue;
+      if (!may_read) {
+        error = ErrorCode::topic_authorization_failed;
+        continue;
+      }
+      if (image == nullptr || image->find(index) == nullptr) {
+        const bool by_id = image == nullptr && !topic.topic_id.is_zero();
+        error = by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
+        continue;
+      }
+      if (metadata.size() > context_.settings.offset_metadata_size_max) {
+        error = ErrorCode::offset_metadata_too_large;
+        continue;
+      }
+      CommittedOffset offset{.offset = Offset(partition.committed_offset),
+                             .leader_epoch = LeaderEpoch(partition.committed_leader_epoch),
+                             .metadata = std::string(metadata),
+                             .committed_at = wall,
+                             .expires_at = expires_at,
+                             .written_at = Offset()};
+      if constexpr (requires { partition.commit_timestamp; }) {
+        if (partition.commit_timestamp != kNow) offset.committed_at = Timestamp::from_ms(partition.commit_timestamp);
+      }
+      add_offset(records, {request.group_id.view(), image->name, index}, offset);
+    }
+  }
+  const ErrorCode written =
+      client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
+  const auto response = make_offset_commit_response<Response>(
+      reply->arena(), request, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
+  respond_with(response, journal_, std::move(reply));
+}
+
+// --- OffsetFetch
+
+namespace {
+
+void fill_no_offset(int32_t partition, wire::OffsetFetchResponse::Partition& out, ErrorCode error = ErrorCode::none) {
+  out.partition_index = partition;
+  out.committed_offset = -1;
+  out.error_code = static_cast<int16_t>(error);
+}
+
+}  // namespace
+
+void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
+                             wire::OffsetFetchResponse::Group& out) const {
+  const std::string_view group = request.group_id.view();
+  if (!request.topics) return fetch_all(group, require_stable, arena, out);
+  const auto topics = arena.array<wire::OffsetFetchResponse::Topic>(request.topics->size());
+  for (size_t t = 0; t < topics.size(); ++t) {
+    const auto& topic = (*request.topics)[t];
+    const TopicImage* image = topic.topic_id.is_zero() ? nullptr : context_.image->find_topic(topic.topic_id);
+    const auto partitions = arena.array<wire::OffsetFetchResponse::Partition>(topic.partition_indexes.size());
+    for (size_t p = 0; p < partitions.size(); ++p) {
+      const int32_t index = topic.partition_indexes[p];
+      if (!topic.topic_id.is_zero() && image == nullptr) {
+        fill_no_offset(index, partitions[p], ErrorCode::unknown_topic_id);
+      } else {
+        const std::string_view name = image == nullptr ? topic.name.view() : image->name;
+        fetch_partition({group, name, PartitionIndex(index)}, require_stable, partitions[p]);
+      }
+    }
+    topics[t].name = topic.name;
+    topics[t].topic_id = topic.topic_id;
+    topics[t].partitions = partitions;
+  }
+  out.topics = topics;
+}
+
+void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_stable,
+                                       wire::OffsetFetchResponse::Partition& out) const {
+  // An open transaction may be about to replace the offset. Its end may also be written here and not be committed yet.
+  if (require_stable && (hard_.unstable.find(key) != nullptr || hard_.unstable.find_committed(key) != nullptr)) {
+    return fill_no_offset(key.partition.value(), out, ErrorCode::unstable_offset_commit);
+  }
+  const CommittedOffset* committed = hard_.offsets.find_committed(key);
+  if (committed == nullptr) return fill_no_offset(key.partition.value(), out);
+  out.partition_index = key.partition.value();
+  out.committed_offset = committed->offset.value();
+  out.committed_leader_epoch = committed->leader_epoch.value();
+  out.metadata = std::string_view(committed->metadata);
+}
+
+void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
+                                 wire::OffsetFetchResponse::Group& out) const {
+  std::vector<wire::OffsetFetchResponse::Topic> topics;
+  std::vector<wire::OffsetFetchResponse::Partition> partitions;
+  const auto end_topic = [&] {
+    if (partitions.empty()) return;
+    const auto kept = arena.array<wire::OffsetFetchResponse::Partition>(partitions.size());
+    std::copy(partitions.begin(), partitions.end(), kept.begin());
+    topics.back().partitions = kept;
+    partitions.clear();
+  };
+  const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
+  hard_.offsets.for_each_committed_from(first, [&](const OffsetKey& key, const CommittedOffset&) {
+    if (key.group != group) return false;
+    if (topics.empty() || topics.back().name.view() != key.topic) {
+      end_topic();
+      topics.emplace_back().name = std::string_view(key.topic);
+      const TopicImage* image = context_.image->find_topic(key.topic);
+      if (image != nullptr) topics.back().topic_id = image->id;
+    }
+    fetch_partition(key, require_stable, partitions.emplace_back());
+    return true;
+  });
+  end_topic();
+  const auto kept = arena.array<wire::OffsetFetchResponse::Topic>(topics.size());
+  std::copy(topics.begin(), topics.end(), kept.begin());
+  out.topics = kept;
+}
+
+// --- Deletion: by OffsetDelete, by expiration, with the topic or with the group
+
+void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use,
+                              GroupReplyPtr reply) {
+  using Response = wire::OffsetDeleteResponse;
+  Response response;
+  response.error_code = static_cast<int16_t>(refused);
+  if (refused != ErrorCode::none) return respond_with(response, journal_, std::move(reply));
+  wire::Arena& arena = reply->arena();
+  CoordinatorRecords records;
+  const auto topics = arena.array<Response::Topic>(request.topics.size());
+  for (size_t t = 0; t < topics.size(); ++t) {
+    const auto& topic = request.topics[t];
+    const TopicImage* image = context_.image->find_topic(topic.name.view());
+    const bool is_read = use.reads(topic.name.view());
+    const bool may_read = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
+    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
+    for (size_t p = 0; p < partitions.size(); ++p) {
+      const PartitionIndex index(topic.partitions[p].partition_index);
+      ErrorCode error = ErrorCode::none;
+      if (!may_read) {
+        error = ErrorCode::topic_authorization_failed;
+      } else if (image == nullptr || image->find(index) == nullptr) {
+        error = ErrorCode::unknown_topic_or_partition;
+      } else if (is_read) {
+        error = ErrorCode::group_subscribed_to_topic;
+      } else if (const OffsetKeyView key(request.group_id.view(), topic.name.view(), index);
+                 hard_.offsets.find(key) != nullptr || hard_.unstable.find(key) != nullptr) {
+        add_offset_tombstone(records, key);
+      }
+      partitions[p].partition_index = index.value();
+      partitions[p].error_code = static_cast<int16_t>(error);
+    }
+    topics[t].name = topic.name;
+    topics[t].partitions = partitions;
+  }
+  response.topics = topics;
+  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+    response = Response();
+    response.error_code = static_cast<int16_t>(client_error_of_write(error));
+  }
+  respond_with(response, journal_, std::move(reply));
+}
+
+bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
+  std::vector<OffsetKey> gone = hard_.offset_keys(std::nullopt);
+  std::erase_if(gone, [&](const OffsetKey& key) { return !topics.contains(key.topic); });
+  return remove_all(gone);
+}
+
+// Kafka's rule. An offset in a topic that a member reads does not expire. The age of any other counts from the moment
+// when the group lost its last member, or from the commit where the group never had members or still has some.
+bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Timestamp wall) {
+  if (!use.may_expire) return true;
+  std::vector<OffsetKey> gone;
+  const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
+  hard_.offsets.for_each_from(first, [&](const OffsetKey& key, const CommittedOffset& committed) {
+    if (key.group != group) return false;
+    const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
+    const bool is_old =
+        committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
+    if (is_old && !use.reads(key.topic) && hard_.unstable.find(key) == nullptr) gone.push_back(key);
+    return true;
+  });
+  if (gone.empty()) return true;
+  context_.sink->debug("removes expired offsets", {{"group", group}, {"count", gone.size()}});
+  return remove_all(gone);
+}
+
+bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& gone) {
+  constexpr size_t kPartSize = 500;  // tombstones that are written together
+  CoordinatorRecords records;
+  for (size_t i = 0; i < gone.size(); ++i) {
+    add_offset_tombstone(records, gone[i]);
+    if (records.size() < kPartSize && i + 1 < gone.size()) continue;
+    if (journal_.write(records) != ErrorCode::none) return false;
+    records.clear();
+  }
+  return true;
+}
+
+}  // namespace ottla
