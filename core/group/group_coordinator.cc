@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/group/group_records.h"
+#include "core/group/state/group_records.h"
 #include "core/model/limits.h"
 
 namespace ottla {

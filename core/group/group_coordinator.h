@@ -19,12 +19,12 @@
 #include <string_view>
 #include <vector>
 
-#include "core/group/classic_groups.h"
-#include "core/group/committed_offsets.h"
-#include "core/group/consumer_groups.h"
+#include "core/group/classic/classic_groups.h"
+#include "core/group/offsets/committed_offsets.h"
+#include "core/group/consumer/consumer_groups.h"
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 #include "core/wire/messages/16_list_groups.h"
 
 namespace ottla {

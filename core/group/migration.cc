@@ -6,9 +6,9 @@
 //
 // Back to the classic protocol: the last member of the consumer protocol leaves. The others are a classic group again.
 // It begins with a rebalance, because some of them may still be on their way to their target.
-#include "core/group/embedded_protocol.h"
+#include "core/group/classic/embedded_protocol.h"
 #include "core/group/group_coordinator.h"
-#include "core/group/group_records.h"
+#include "core/group/state/group_records.h"
 
 namespace ottla {
 

@@ -2,7 +2,7 @@
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/group/offsets_answer.h"
+#include "core/group/offsets/offset_commit_response.h"
 
 namespace ottla::api::offset_commit {
 namespace {

@@ -1,7 +1,7 @@
 // The classic protocol, from the point of view of its members.
 #include <gtest/gtest.h>
 
-#include "core/group/embedded_protocol.h"
+#include "core/group/classic/embedded_protocol.h"
 #include "core/group/tests/group_testing.h"
 
 namespace ottla {

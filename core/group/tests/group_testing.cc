@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <algorithm>
 
-#include "core/group/tests/asked_testing.h"
+#include "core/group/tests/request_testing.h"
 #include "core/record/control_records.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/consumer_protocol.h"

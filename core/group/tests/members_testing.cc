@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/group/embedded_protocol.h"
+#include "core/group/classic/embedded_protocol.h"
 
 namespace ottla::group_testing {
 

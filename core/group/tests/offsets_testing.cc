@@ -1,5 +1,5 @@
 // What the fixture of groups asks about offsets.
-#include "core/group/tests/asked_testing.h"
+#include "core/group/tests/request_testing.h"
 
 namespace ottla::group_testing {
 

@@ -1,4 +1,4 @@
-#include "core/group/classic_protocol.h"
+#include "core/group/classic/classic_protocol.h"
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/group/consumer_state.h"
+#include "core/group/state/consumer_state.h"
 #include "core/metadata/image.h"
 
 namespace ottla {

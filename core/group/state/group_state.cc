@@ -1,4 +1,4 @@
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 
 #include <algorithm>
 #include <optional>

@@ -17,7 +17,7 @@
 
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/wire/messages/09_offset_fetch.h"
 #include "core/wire/messages/28_txn_offset_commit.h"

@@ -1,8 +1,8 @@
 // Members of the classic protocol in a group that is changing from one protocol to the other.
 #include <algorithm>
 
-#include "core/group/consumer_groups.h"
-#include "core/group/embedded_protocol.h"
+#include "core/group/consumer/consumer_groups.h"
+#include "core/group/classic/embedded_protocol.h"
 
 namespace ottla {
 namespace {

@@ -14,9 +14,9 @@
 //
 //   consumer_heartbeat.cc   a heartbeat, from the request to the answer
 //   consumer_patterns.cc    the topics that a group subscribes to, by name and by expression
-//   consumer_assignment.cc  the target, and a member's next step towards it
+//   target_assignment.cc  the target, and a member's next step towards it
 //   consumer_members.cc     members that leave; sessions
-//   consumer_classic.cc     requests of the classic protocol
+//   classic_members.cc     requests of the classic protocol
 //   consumer_describe.cc    descriptions for people
 #pragma once
 
@@ -28,10 +28,10 @@
 #include <vector>
 
 #include "core/base/pattern.h"
-#include "core/group/classic_protocol.h"
+#include "core/group/classic/classic_protocol.h"
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 #include "core/model/limits.h"
 #include "core/wire/messages/68_consumer_group_heartbeat.h"
 #include "core/wire/messages/69_consumer_group_describe.h"
@@ -159,7 +159,7 @@ class ConsumerGroups {
   [[nodiscard]] std::set<std::string_view> subscribed(const MemberUpdate& update) const;
   [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 
-  // consumer_assignment.cc
+  // target_assignment.cc
   Partitions compute_target_assignment(MemberUpdate& update);
   void reconcile(MemberUpdate& update, const Partitions& target, int32_t target_epoch,
                  const std::optional<Partitions>& owned) const;
@@ -179,7 +179,7 @@ class ConsumerGroups {
   [[nodiscard]] Duration session_timeout(std::string_view group, const ConsumerMember& member) const;
   void schedule(const Session& session) { next_ = std::min({next_, session.expires, session.rebalance_deadline}); }
 
-  // consumer_classic.cc
+  // classic_members.cc
   ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                std::string_view new_id, MemberUpdate& update);
   ErrorCode find_classic(const wire::JoinGroupRequest& request, std::string_view new_id, MemberUpdate& update) const;

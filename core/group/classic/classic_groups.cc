@@ -1,9 +1,9 @@
-#include "core/group/classic_groups.h"
+#include "core/group/classic/classic_groups.h"
 
 #include <algorithm>
 
-#include "core/group/embedded_protocol.h"
-#include "core/group/group_records.h"
+#include "core/group/classic/embedded_protocol.h"
+#include "core/group/state/group_records.h"
 
 namespace ottla {
 

@@ -22,7 +22,7 @@
 #include <tuple>
 #include <vector>
 
-#include "core/group/consumer_state.h"
+#include "core/group/state/consumer_state.h"
 #include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 #include "core/wire/internal_records.h"

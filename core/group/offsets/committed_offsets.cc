@@ -1,9 +1,9 @@
-#include "core/group/committed_offsets.h"
+#include "core/group/offsets/committed_offsets.h"
 
 #include <algorithm>
 
-#include "core/group/group_records.h"
-#include "core/group/offsets_answer.h"
+#include "core/group/state/group_records.h"
+#include "core/group/offsets/offset_commit_response.h"
 
 namespace ottla {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/group/live_group.h"
+#include "core/group/classic/classic_group.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/group/embedded_protocol.h"
+#include "core/group/classic/embedded_protocol.h"
 
 #include <algorithm>
 

@@ -22,11 +22,11 @@
 #include <string_view>
 #include <utility>
 
-#include "core/group/classic_protocol.h"
+#include "core/group/classic/classic_protocol.h"
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
-#include "core/group/group_state.h"
-#include "core/group/live_group.h"
+#include "core/group/state/group_state.h"
+#include "core/group/classic/classic_group.h"
 #include "core/wire/messages/15_describe_groups.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 // Writes the records of __consumer_offsets.
 #pragma once
 
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 #include "core/wire/codec.h"
 #include "core/wire/internal_records.h"
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "core/assignor/assignor.h"
-#include "core/group/consumer_groups.h"
-#include "core/group/group_records.h"
+#include "core/group/consumer/consumer_groups.h"
+#include "core/group/state/group_records.h"
 
 namespace ottla {
 namespace {

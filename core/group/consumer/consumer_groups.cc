@@ -1,8 +1,8 @@
-#include "core/group/consumer_groups.h"
+#include "core/group/consumer/consumer_groups.h"
 
 #include <algorithm>
 
-#include "core/group/group_records.h"
+#include "core/group/state/group_records.h"
 #include "core/model/limits.h"
 
 namespace ottla {

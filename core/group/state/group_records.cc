@@ -1,4 +1,4 @@
-#include "core/group/group_records.h"
+#include "core/group/state/group_records.h"
 
 #include "core/wire/records/classic_group.h"
 #include "core/wire/records/consumer_group.h"

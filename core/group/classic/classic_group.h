@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "core/group/group_reply.h"
-#include "core/group/group_state.h"
+#include "core/group/state/group_state.h"
 #include "core/wire/messages/11_join_group.h"
 
 namespace ottla {
