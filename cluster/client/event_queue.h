@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/base/time.h"
-#include "core/client/producer.h"
+#include "core/client/producer/producer.h"
 #include "core/os/file_descriptor.h"
 
 namespace ottla {

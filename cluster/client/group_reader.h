@@ -1,4 +1,4 @@
-// Reads topics as a member of a consumer group, for a thread of a program. core/client/group_consumer.h says what
+// Reads topics as a member of a consumer group, for a thread of a program. core/client/consumer/group_consumer.h says what
 // becomes of the records; this waits for them and makes columns of them.
 #pragma once
 
@@ -14,7 +14,7 @@
 #include "cluster/client/record_reader.h"
 #include "cluster/client/shared_client.h"
 #include "core/client/client_settings.h"
-#include "core/client/group_consumer.h"
+#include "core/client/consumer/group_consumer.h"
 
 namespace ottla {
 

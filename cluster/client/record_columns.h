@@ -9,7 +9,7 @@
 
 #include "cluster/client/shared_client.h"
 #include "core/base/bytes.h"
-#include "core/client/fetcher.h"
+#include "core/client/consumer/fetcher.h"
 #include "core/record/decompression_scratch.h"
 
 namespace ottla {

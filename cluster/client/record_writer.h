@@ -13,7 +13,7 @@
 #include "cluster/client/group_reader.h"
 #include "cluster/client/shared_client.h"
 #include "core/client/client_settings.h"
-#include "core/client/partitioner.h"
+#include "core/client/producer/partitioner.h"
 
 namespace ottla {
 

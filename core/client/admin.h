@@ -19,8 +19,8 @@
 #include <variant>
 #include <vector>
 
-#include "core/client/coordinators.h"
-#include "core/client/metadata.h"
+#include "core/client/network/coordinators.h"
+#include "core/client/network/metadata.h"
 
 namespace ottla {
 

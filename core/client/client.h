@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "core/client/admin.h"
-#include "core/client/fetcher.h"
-#include "core/client/group_consumer.h"
-#include "core/client/metadata.h"
-#include "core/client/network.h"
-#include "core/client/producer.h"
+#include "core/client/consumer/fetcher.h"
+#include "core/client/consumer/group_consumer.h"
+#include "core/client/network/metadata.h"
+#include "core/client/network/network.h"
+#include "core/client/producer/producer.h"
 
 namespace ottla {
 

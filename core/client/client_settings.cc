@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/access/bearer.h"
-#include "core/client/classic_assignment.h"
+#include "core/client/membership/classic_assignment.h"
 #include "core/model/client_settings_handles.h"
 #include "core/model/settings/rules.h"
 

@@ -1,4 +1,4 @@
-#include "core/client/connection.h"
+#include "core/client/network/connection.h"
 
 #include <gtest/gtest.h>
 

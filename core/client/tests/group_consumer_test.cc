@@ -1,4 +1,4 @@
-#include "core/client/group_consumer.h"
+#include "core/client/consumer/group_consumer.h"
 
 #include <gmock/gmock.h>
 

@@ -1,4 +1,4 @@
-#include "core/client/partitioner.h"
+#include "core/client/producer/partitioner.h"
 
 #include <gtest/gtest.h>
 

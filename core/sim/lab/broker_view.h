@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/broker/broker.h"
-#include "core/client/group_consumer.h"
+#include "core/client/consumer/group_consumer.h"
 #include "core/group/group_coordinator.h"
 #include "core/replica/replica.h"
 #include "core/transaction/transaction_coordinator.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/client/connection.h"
+#include "core/client/network/connection.h"
 #include "core/model/ids.h"
 #include "core/sim/sim_clock.h"
 #include "core/wire/schema.h"

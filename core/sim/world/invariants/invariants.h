@@ -32,8 +32,8 @@
 #include <vector>
 
 #include "core/base/time.h"
-#include "core/client/fetcher.h"
-#include "core/client/producer.h"
+#include "core/client/consumer/fetcher.h"
+#include "core/client/producer/producer.h"
 #include "core/model/ids.h"
 #include "core/record/batch_builder.h"
 

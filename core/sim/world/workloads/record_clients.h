@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/client/partitioner.h"
+#include "core/client/producer/partitioner.h"
 #include "core/sim/world/invariants/invariants.h"
 #include "core/sim/world/world.h"
 

@@ -1,4 +1,4 @@
-#include "core/client/metadata.h"
+#include "core/client/network/metadata.h"
 
 #include <algorithm>
 #include <utility>

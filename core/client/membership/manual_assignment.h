@@ -2,7 +2,7 @@
 // only keeps the offsets, as long as it has no members.
 #pragma once
 
-#include "core/client/membership.h"
+#include "core/client/membership/membership.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/client/transactions.h"
+#include "core/client/producer/transaction_manager.h"
 
 #include <algorithm>
 #include <utility>

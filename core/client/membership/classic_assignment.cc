@@ -1,4 +1,4 @@
-#include "core/client/classic_assignment.h"
+#include "core/client/membership/classic_assignment.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/client/fetcher.h"
+#include "core/client/consumer/fetcher.h"
 
 #include <algorithm>
 

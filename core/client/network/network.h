@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "core/client/connection.h"
+#include "core/client/network/connection.h"
 #include "core/model/ids.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 // The protocol of KIP-848: heartbeats only. The coordinator shares out the partitions and tells each member its own.
 #pragma once
 
-#include "core/client/membership.h"
+#include "core/client/membership/membership.h"
 #include "core/wire/messages/68_consumer_group_heartbeat.h"
 #include "core/wire/messages/69_consumer_group_describe.h"
 

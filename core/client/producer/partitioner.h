@@ -8,7 +8,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/prng.h"
-#include "core/client/metadata.h"
+#include "core/client/network/metadata.h"
 #include "core/model/ids.h"
 
 namespace ottla {

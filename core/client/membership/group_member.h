@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "core/base/pattern.h"
-#include "core/client/group_offsets.h"
-#include "core/client/membership.h"
+#include "core/client/consumer/group_offsets.h"
+#include "core/client/membership/membership.h"
 #include "core/wire/messages/03_metadata.h"
 
 namespace ottla {

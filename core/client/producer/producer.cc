@@ -1,4 +1,4 @@
-#include "core/client/producer.h"
+#include "core/client/producer/producer.h"
 
 #include <algorithm>
 #include <limits>

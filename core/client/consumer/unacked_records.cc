@@ -1,4 +1,4 @@
-#include "core/client/records_in_hand.h"
+#include "core/client/consumer/unacked_records.h"
 
 #include <algorithm>
 

@@ -29,9 +29,9 @@
 #include <span>
 #include <vector>
 
-#include "core/client/metadata.h"
-#include "core/client/partitioner.h"
-#include "core/client/transactions.h"
+#include "core/client/network/metadata.h"
+#include "core/client/producer/partitioner.h"
+#include "core/client/producer/transaction_manager.h"
 #include "core/record/batch_builder.h"
 #include "core/record/decompression_scratch.h"
 

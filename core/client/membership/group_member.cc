@@ -1,11 +1,11 @@
-#include "core/client/group_member.h"
+#include "core/client/membership/group_member.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "core/client/chosen_partitions.h"
-#include "core/client/classic_group_protocol.h"
-#include "core/client/consumer_group_protocol.h"
+#include "core/client/membership/manual_assignment.h"
+#include "core/client/membership/classic_group_protocol.h"
+#include "core/client/membership/consumer_group_protocol.h"
 
 namespace ottla {
 

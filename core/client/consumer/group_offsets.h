@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "core/client/membership.h"
+#include "core/client/membership/membership.h"
 
 namespace ottla {
 

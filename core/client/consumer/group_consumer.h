@@ -21,10 +21,10 @@
 #include <string>
 #include <vector>
 
-#include "core/client/fetcher.h"
-#include "core/client/group_member.h"
-#include "core/client/records_in_hand.h"
-#include "core/client/transactions.h"
+#include "core/client/consumer/fetcher.h"
+#include "core/client/membership/group_member.h"
+#include "core/client/consumer/unacked_records.h"
+#include "core/client/producer/transaction_manager.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/client/consumer_group_protocol.h"
+#include "core/client/membership/consumer_group_protocol.h"
 
 #include <algorithm>
 #include <utility>

@@ -6,7 +6,7 @@
 // partitions at once.
 #pragma once
 
-#include "core/client/classic_assignment.h"
+#include "core/client/membership/classic_assignment.h"
 #include "core/wire/messages/11_join_group.h"
 #include "core/wire/messages/14_sync_group.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/client/membership.h"
+#include "core/client/membership/membership.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/client/classic_group_protocol.h"
+#include "core/client/membership/classic_group_protocol.h"
 
 #include <algorithm>
 #include <utility>

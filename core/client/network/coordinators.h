@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "core/client/network.h"
+#include "core/client/network/network.h"
 
 namespace ottla {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/client/network.h"
+#include "core/client/network/network.h"
 #include "core/model/ids.h"
 #include "core/wire/arena.h"
 

@@ -1,7 +1,7 @@
 // Callers that steer: they hear of partitions, choose them, and go to other offsets.
 #include <gmock/gmock.h>
 
-#include "core/client/group_consumer.h"
+#include "core/client/consumer/group_consumer.h"
 #include "core/client/tests/fake_broker_testing.h"
 
 namespace ottla {

@@ -1,4 +1,4 @@
-#include "core/client/coordinators.h"
+#include "core/client/network/coordinators.h"
 
 #include "core/wire/messages/10_find_coordinator.h"
 

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "core/client/admin.h"
-#include "core/client/metadata.h"
+#include "core/client/network/metadata.h"
 #include "core/record/record_iterator.h"
 
 namespace ottla {

@@ -1,4 +1,4 @@
-#include "core/client/network.h"
+#include "core/client/network/network.h"
 
 #include <algorithm>
 
