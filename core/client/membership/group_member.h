@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "core/base/pattern.h"
-#include "core/client/consumer/group_offsets.h"
+#include "core/client/membership/group_offsets.h"
 #include "core/client/membership/membership.h"
 #include "core/wire/messages/03_metadata.h"
 

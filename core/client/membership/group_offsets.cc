@@ -1,4 +1,4 @@
-#include "core/client/consumer/group_offsets.h"
+#include "core/client/membership/group_offsets.h"
 
 #include <algorithm>
 #include <utility>
