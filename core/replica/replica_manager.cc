@@ -226,6 +226,14 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
   apply_settings(delta);
   if (first) on_first_image();
+  for (const TopicChange& change : delta.topics()) {
+    if (change.after == nullptr) continue;
+    for (const PartitionIndex index : change.partitions) apply_partition(*change.after, index);
+  }
+  warn_of_missing_directories(delta);
+}
+
+void ReplicaManager::warn_of_missing_directories(const MetadataDelta& delta) {
   struct Missing {
     size_t count = 0;
     std::string first;
@@ -234,8 +242,9 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) continue;
     for (const PartitionIndex index : change.partitions) {
-      if (apply_partition(*change.after, index)) continue;
-      Missing& lost = missing[*change.after->find(index)->directory_of(options_.self)];
+      const PartitionImage& image = *change.after->find(index);
+      if (choose_directory(image).has_value() || place_of(*change.after, index).log != nullptr) continue;
+      Missing& lost = missing[*image.directory_of(options_.self)];
       if (lost.count++ == 0) lost.first = TopicPartition{change.after->name, index}.text();
     }
   }
@@ -303,30 +312,26 @@ void ReplicaManager::set_aside(size_t directory, Log& log, std::string_view why)
   }
 }
 
-bool ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
+void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& image = *topic.find(index);
-  if (!image.has_replica(options_.self)) {
-    remove(topic, index);
-    return true;
-  }
+  if (!image.has_replica(options_.self)) return remove(topic, index);
   needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index))
                                 : void(leaderless_.erase({topic.id, index}));
   if (Replica** known = by_partition_.find({topic.id, index})) {
     (*known)->apply_image(image, *settings_of(topic));
-    return true;
+    return;
   }
   if (place_of(topic, index).log == nullptr) {
     // Only the next image of the partition can change that, so there is no retry.
     if (!choose_directory(image).has_value()) return false;
     if (created_in_turn_ == kCreatedInTurnMax) {
       to_create_.emplace_back(topic.id, index);
-      return true;
+      return;
     }
     ++created_in_turn_;
     if (image.replicas().size() == 1) (void)create_log(topic, index);
   }
   if (image.replicas().size() > 1) start_replication(topic, index);
-  return true;
 }
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other

@@ -137,8 +137,8 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void adopt(size_t directory, Log& log);
   void set_aside(size_t directory, Log& log, std::string_view why);
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
-  // False: the data directory that the metadata name for this broker's replica is missing.
-  bool apply_partition(const TopicImage& topic, PartitionIndex index);
+  void warn_of_missing_directories(const MetadataDelta& delta);
+  void apply_partition(const TopicImage& topic, PartitionIndex index);
   void remove(const TopicImage& topic, PartitionIndex index);
   void apply_settings(const MetadataDelta& delta);
   void apply_topic_settings(const TopicImage& topic);

@@ -113,8 +113,8 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 // would be enough to need unclean recovery.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  const bool in_isr_or_elr = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
-  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible &= in_isr_or_elr;
+  const bool is_complete = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
+  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible &= is_complete;
 }
 
 BrokerId choose_leader(const LeaderAndIsr& partition) {
