@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the rooms keep to their walls, and prints each offending line with the rule that it breaks.
 
-    .ci/walls.py --build build/dev [--root .]
+    .ci/layers.py --build build/dev [--root .]
 
 CMakeLists.txt says what each room may use (ottla_room), and CMake writes that to BUILD/rooms.txt. The tables below have the other
 rules. They bind libraries only, not tests, benchmarks and fuzzers.
@@ -223,7 +223,7 @@ def check_outside_include(walls, room, path, where, line, included):
                 walls.find(where, line, rule)
             return
     if room.startswith("core/") and included not in CORE_STANDARD:
-        walls.find(where, line, "core includes only the standard headers listed in .ci/walls.py, and each outside library in its room")
+        walls.find(where, line, "core includes only the standard headers listed in .ci/layers.py, and each outside library in its room")
 
 
 def check_include_cycles(walls, graph):
@@ -320,7 +320,7 @@ def check_symbols(walls, archive, room):
         elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and room != "core/os":
             walls.find(where, f"needs {symbol}", "no exceptions in core")
         elif not CORE_C_SYMBOLS.match(symbol) and not any(r.match(symbol) for r in own_rules):
-            walls.find(where, f"calls {symbol}()", "no system calls in core outside core/os (the C functions allowed stand in .ci/walls.py)")
+            walls.find(where, f"calls {symbol}()", "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)")
     check_state(walls, archive)
 
 
@@ -332,7 +332,7 @@ def check_state(walls, archive):
         name = match.group(2)
         if name.startswith((".", "guard variable for")) or name in STATE_EXEMPT or name.startswith(("__asan", "__odr_asan", ".L")):
             continue
-        walls.find(archive.name, f"{name} in {match.group(1)}", "no process-wide mutable state in core (exemptions stand in .ci/walls.py)")
+        walls.find(archive.name, f"{name} in {match.group(1)}", "no process-wide mutable state in core (exemptions stand in .ci/layers.py)")
 
 
 def unbuilt(walls, build):
