@@ -255,7 +255,7 @@ void Broker::Parts::note_boot() {
 }
 
 bool Broker::Parts::answer_controllers() {
-  const std::span<const ControllerReply> answers = route->take_answers();
+  const std::span<const ControllerReply> answers = route->take_responses();
   for (const ControllerReply& answer : answers) {
     if (registration->answered(answer) || in_sync_requests->answered(answer)) continue;
     parking->answered(answer, services.image->end());

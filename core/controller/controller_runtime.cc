@@ -284,7 +284,7 @@ const MetadataDelta* ControllerRuntime::take_committed() {
   return taken_.get();
 }
 
-std::span<const ControllerReply> ControllerRuntime::take_answers() {
+std::span<const ControllerReply> ControllerRuntime::take_responses() {
   returned_.clear();
   std::swap(returned_, replies_);
   if (complete_) {

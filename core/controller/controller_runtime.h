@@ -19,7 +19,7 @@
 // brokers whose sessions have expired.
 //
 // In each turn the owner calls tick(), runs the log's turn, which notifies the runtime, then calls take_committed()
-// until there is nothing left, and take_answers().
+// until there is nothing left, and take_responses().
 #pragma once
 
 #include <algorithm>
@@ -88,7 +88,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // The image for the next operation. It has records that are not committed yet.
   [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
   // The responses that can be sent now. Valid until the next call.
-  std::span<const ControllerReply> take_answers();
+  std::span<const ControllerReply> take_responses();
 
   // Whether this node decides requests: it leads, and its image has all that was committed before.
   [[nodiscard]] bool leads() const { return is_active_; }

@@ -139,8 +139,8 @@ void ControllerRoute::take_final(uint64_t number, ControllerResponse response) {
   questions_.erase(number);
 }
 
-std::span<const ControllerReply> ControllerRoute::take_answers() {
-  const std::span<const ControllerReply> decided = options_.controller->take_answers();
+std::span<const ControllerReply> ControllerRoute::take_responses() {
+  const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (options_.alone) return decided;
   for (const ControllerReply& answer : decided) {
     const auto found = askers_.find(answer.id);

@@ -31,7 +31,7 @@ class LocalController : public ControllerChannel {
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;  // of that leadership
   [[nodiscard]] virtual bool leads() const = 0;         // it can answer
   // The answers that can be sent now. Valid until the next call.
-  virtual std::span<const ControllerReply> take_answers() = 0;
+  virtual std::span<const ControllerReply> take_responses() = 0;
 };
 
 class ControllerRoute final : public ControllerChannel {
@@ -57,7 +57,7 @@ class ControllerRoute final : public ControllerChannel {
   // Asks what can be asked now. Returns true if the controller on this node has something to do.
   bool turn();
   // The answers to this node's questions. Valid until the next call.
-  std::span<const ControllerReply> take_answers();
+  std::span<const ControllerReply> take_responses();
   // Appends what has to be sent to other nodes.
   void collect(std::vector<PeerEnvelope>& messages);
 

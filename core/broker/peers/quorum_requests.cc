@@ -119,8 +119,8 @@ BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
   return BrokerId(id);
 }
 
-std::span<const ControllerReply> QuorumRequests::take_answers() {
-  const std::span<const ControllerReply> decided = options_.controller->take_answers();
+std::span<const ControllerReply> QuorumRequests::take_responses() {
+  const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (answers_.empty()) return decided;
   given_.assign(decided.begin(), decided.end());
   std::move(answers_.begin(), answers_.end(), std::back_inserter(given_));

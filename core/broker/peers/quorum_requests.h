@@ -41,7 +41,7 @@ class QuorumRequests final : public LocalController {
   [[nodiscard]] BrokerId leader() const override { return options_.quorum->leader(); }
   [[nodiscard]] LeaderEpoch epoch() const override { return options_.quorum->epoch(); }
   [[nodiscard]] bool leads() const override { return options_.controller->leads(); }
-  std::span<const ControllerReply> take_answers() override;
+  std::span<const ControllerReply> take_responses() override;
 
  private:
   // A request to change the voters.

@@ -39,7 +39,7 @@ void TestCluster::lose_to_another(LeaderEpoch epoch, std::string_view topic, boo
 
 void TestCluster::publish() {
   while (const MetadataDelta* delta = runtime->take_committed()) images.push_back(delta->after());
-  for (const ControllerReply& each : runtime->take_answers()) replies.push_back(each);
+  for (const ControllerReply& each : runtime->take_responses()) replies.push_back(each);
 }
 
 void TestCluster::turn() {

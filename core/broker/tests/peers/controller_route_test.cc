@@ -22,7 +22,7 @@ class ScriptedLocal final : public LocalController {
     asked.push_back(std::move(request));
     return ControllerRequestId(asked.size());
   }
-  std::span<const ControllerReply> take_answers() override {
+  std::span<const ControllerReply> take_responses() override {
     given_ = std::exchange(answers, {});
     return given_;
   }
@@ -67,7 +67,7 @@ class Route : public testing::Test {
   }
   // The error of the only answer, if there is one.
   std::optional<ErrorCode> answer() {
-    const auto answers = route.take_answers();
+    const auto answers = route.take_responses();
     EXPECT_LE(answers.size(), 1U);
     return answers.empty() ? std::nullopt : std::optional(answers.front().response.error);
   }
@@ -90,7 +90,7 @@ TEST_F(Route, waits_until_there_is_a_leader) {
   route.receive(kThird, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
   EXPECT_EQ(answer(), std::nullopt) << "this node was not asked";
   route.receive(kOther, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
-  const auto answers = route.take_answers();
+  const auto answers = route.take_responses();
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_EQ(answers[0].id, id);
 }
@@ -122,7 +122,7 @@ TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replace
   route.receive(kOther, {.question = messages[0].message.question, .what = response(ErrorCode::not_controller)});
   EXPECT_TRUE(turn().empty()) << "the old controller's answer does not count any more";
   route.receive(kThird, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
-  const auto answers = route.take_answers();
+  const auto answers = route.take_responses();
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_EQ(answers[0].id, id);
   EXPECT_EQ(answers[0].response.error, ErrorCode::none);
@@ -216,7 +216,7 @@ TEST_F(Route, of_a_node_that_is_alone_leads_here) {
   EXPECT_EQ(alone.send(heartbeat(1)), ControllerRequestId(1));
   EXPECT_EQ(local.asked.size(), 1U);
   local.answers.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});
-  ASSERT_EQ(alone.take_answers().size(), 1U) << "there is nobody else to ask";
+  ASSERT_EQ(alone.take_responses().size(), 1U) << "there is nobody else to ask";
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ class Requests : public testing::Test {
     while (cluster->now < asked + Duration::from_s(40)) {
       requests->tick(cluster->now);
       if (requests->turn()) (*cluster)[leader].is_awake = true;
-      for (const ControllerReply& answer : requests->take_answers()) {
+      for (const ControllerReply& answer : requests->take_responses()) {
         EXPECT_EQ(answer.id, id);
         response = answer.response;
         waited = cluster->now - asked;
@@ -157,7 +157,7 @@ TEST_F(Requests, that_nobody_can_commit_are_not_said_to_be_undone) {
   cluster->isolate(leader);
   cluster->run(Duration::from_s(3));
   EXPECT_FALSE(requests->turn());
-  const auto answers = requests->take_answers();
+  const auto answers = requests->take_responses();
   ASSERT_EQ(answers.size(), 1U);
   EXPECT_EQ(answers[0].response.error, ErrorCode::request_timed_out);
 }
