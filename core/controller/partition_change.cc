@@ -141,8 +141,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
                         contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !has_part) return std::nullopt;
 
-  PartitionChangeBuilder decided(partition, live, policy.needed);
-  LeaderAndIsr& now = decided.now();
+  PartitionChangeBuilder builder(partition, live, policy.needed);
+  LeaderAndIsr& now = builder.now();
   ReplicaStatus* replica = find_replica(now, broker);
   if (replica != nullptr)
     replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
@@ -158,8 +158,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     case What::gone: remove_from_isr(now, broker); break;
     case What::stops: {
       remove_from_isr(now, broker);
-      decided.elect(policy.allow_unclean, policy.best);
-      return now.leader == kNoBroker ? std::nullopt : decided.change();
+      builder.elect(policy.allow_unclean, policy.best);
+      return now.leader == kNoBroker ? std::nullopt : builder.change();
     }
     case What::serves:
     case What::election: break;
@@ -170,8 +170,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       break;
     }
   }
-  decided.elect(policy.allow_unclean, policy.best);
-  return decided.change();
+  builder.elect(policy.allow_unclean, policy.best);
+  return builder.change();
 }
 
 // A single replica does not get on_disk, which nothing would read. Below min ISR no write with acks=all succeeds, so
@@ -231,20 +231,20 @@ void change_policy(Operation& operation, const TopicImage& topic, const Durabili
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;
-    PartitionChangeBuilder decided(partition, {}, 1);
-    update_min_isr(decided.now(),
+    PartitionChangeBuilder builder(partition, {}, 1);
+    update_min_isr(builder.now(),
                    effective_min_isr(now.min_isr, partition.replicas().size(), partition.adding().size()));
     if (!now.persisted) {
-      become_replicated(decided.now());
+      become_replicated(builder.now());
     } else if (!before.persisted) {
-      become_persisted(decided.now());
+      become_persisted(builder.now());
     }
-    auto changed = decided.change();
+    auto changed = builder.change();
     // A new partition epoch in any case. Otherwise a leader's late report that all is on the disks could still arrive,
     // and count, after the topic has been replicated for a while.
     if (now.persisted != before.persisted) {
       if (!changed) changed.emplace();
-      changed->on_disk = decided.now().on_disk;
+      changed->on_disk = builder.now().on_disk;
     }
     if (changed) add_change(topic.id, PartitionIndex(static_cast<int32_t>(index)), *changed, operation.records);
   }

@@ -15,14 +15,14 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   for (const BrokerId id : wanted) {
     if (!partition.has_replica(id) || contains(partition.adding(), id)) now.adding.push_back(id);
   }
-  PartitionChangeBuilder decided(partition, {}, policy_of(operation, topic, partition).needed);
+  PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).needed);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
     // A replica that was still being added would count as an original one, and hold producers back. But it stays if
     // it may have what the others have lost.
     const bool may_lead = contains(partition.isr(), id) || contains(partition.elr(), id);
     if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
-      remove_replica(decided.now(), id);
+      remove_replica(builder.now(), id);
       continue;
     }
     now.replicas.push_back(id);
@@ -32,7 +32,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
     const auto known = partition.directory_of(id);
     now.directories.push_back(known.has_value() ? *known : placer.directory_on(id));
   }
-  PartitionChange change = decided.change().value_or(PartitionChange());
+  PartitionChange change = builder.change().value_or(PartitionChange());
   change.assignment = std::move(now);
   add_change(topic.id, index, change, operation.records);
 }
@@ -48,15 +48,15 @@ void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, 
     after.replicas.push_back(id);
     after.directories.push_back(partition.directory_of(id).value_or(kMigratingDirectory));
   }
-  PartitionChangeBuilder decided(partition, live,
+  PartitionChangeBuilder builder(partition, live,
                                  effective_min_isr(operation.policy_of(topic).min_isr, after.replicas.size(), 0));
   for (const BrokerId id : partition.removing()) {
-    if (!may_remove_replica(decided.now(), id)) return;
-    remove_replica(decided.now(), id);
+    if (!may_remove_replica(builder.now(), id)) return;
+    remove_replica(builder.now(), id);
   }
-  decided.elect(false);
-  if (decided.now().leader == kNoBroker) return;
-  PartitionChange change = decided.change().value_or(PartitionChange());
+  builder.elect(false);
+  if (builder.now().leader == kNoBroker) return;
+  PartitionChange change = builder.change().value_or(PartitionChange());
   if (partition.on_disk && after.replicas.size() == 1) change.on_disk = false;
   change.assignment = std::move(after);
   add_change(topic.id, index, change, operation.records);

@@ -62,7 +62,7 @@ struct DataDirectoryOptions {
   LogDirectoryOptions logs;               // first_number is set for each directory
 };
 struct DirectoryError {
-  std::string text;              // for people: which directory it is, what is wrong, and what would be right
+  std::string text;              // readable: which directory it is, what is wrong, and what would be right
   std::optional<IoError> cause;  // the disk's error; none when the directory can be read but is not the right one
 };
 // The meta.properties of the first directory that is formatted. Blocks, and changes nothing.

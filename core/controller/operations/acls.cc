@@ -49,7 +49,7 @@ wire::AccessControlEntryRecord record_of(const StandardAcl& rule, std::string_vi
   return record;
 }
 
-void describe_in(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAcl& rule, const Operation& operation) {
+void fill_result(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAcl& rule, const Operation& operation) {
   result.error_message = wire::null;
   result.resource_type = static_cast<int8_t>(rule.resource.type);
   result.resource_name = operation.text(rule.resource.name);
@@ -96,7 +96,7 @@ wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAcl
     }
     const auto result = operation.arena.array<Response::MatchingAcl>(matching.size());
     for (size_t k = 0; k < result.size(); ++k) {
-      describe_in(result[k], *matching[k], operation);
+      fill_result(result[k], *matching[k], operation);
       if (!removed.insert(matching[k]->id).second) continue;
       wire::RemoveAccessControlEntryRecord record;
       record.id = matching[k]->id;

@@ -18,12 +18,12 @@ bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
 ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  PartitionChangeBuilder decided(partition, live_brokers(operation), policy_of(operation, topic, partition).needed);
-  find_replica(decided.now(), partition.leader)->available = false;
-  on_broker_restart(decided.now(), partition.leader, ShutdownKind::disk_lost);
-  decided.elect(false);
-  if (decided.now().leader == kNoBroker) return ErrorCode::eligible_leaders_not_available;
-  add_change(topic.id, index, *decided.change(), operation.records);
+  PartitionChangeBuilder builder(partition, live_brokers(operation), policy_of(operation, topic, partition).needed);
+  find_replica(builder.now(), partition.leader)->available = false;
+  on_broker_restart(builder.now(), partition.leader, ShutdownKind::disk_lost);
+  builder.elect(false);
+  if (builder.now().leader == kNoBroker) return ErrorCode::eligible_leaders_not_available;
+  add_change(topic.id, index, *builder.change(), operation.records);
   return ErrorCode::none;
 }
 
@@ -44,10 +44,10 @@ ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition:
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);
-  PartitionChangeBuilder decided(*partition, {}, policy_of(operation, *topic, *partition).needed);
-  set_isr(decided.now(), members);
-  decided.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
-  auto changed = decided.change();
+  PartitionChangeBuilder builder(*partition, {}, policy_of(operation, *topic, *partition).needed);
+  set_isr(builder.now(), members);
+  builder.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
+  auto changed = builder.change();
   if (changed && partition->recovering) changed->recovering = false;  // the others have followed the new leader
   if (changed) add_change(topic->id, requested.index, *changed, operation.records);
   return ErrorCode::none;

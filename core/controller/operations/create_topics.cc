@@ -114,7 +114,7 @@ class Creation {
     }
     names_.insert(unified(topic.name));
     if (operation_.can(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
-      describe_in(topic, changes, result);
+      fill_result(topic, changes, result);
     } else {
       result.topic_id = topic.id;
       result.topic_config_error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
@@ -238,7 +238,7 @@ class Creation {
     }
   }
 
-  void describe_in(const TopicImage& topic, const ConfigChanges& changes, NewTopicResult& result) {
+  void fill_result(const TopicImage& topic, const ConfigChanges& changes, NewTopicResult& result) {
     result.topic_id = topic.id;
     constexpr wire::Version kReportsCreatedTopic = 5;
     if (operation_.version < kReportsCreatedTopic) return;

@@ -81,15 +81,15 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
                  .adding = list(partition.adding()),
                  .removing = list(partition.removing()),
                  .directories = {partition.directories().begin(), partition.directories().end()}};
-  PartitionChangeBuilder decided(partition, live, policy_of(operation, topic, partition).needed);
+  PartitionChangeBuilder builder(partition, live, policy_of(operation, topic, partition).needed);
   for (const LiveBroker& broker : live) {
-    ReplicaStatus* replica = find_replica(decided.now(), broker.id);
+    ReplicaStatus* replica = find_replica(builder.now(), broker.id);
     if (replica == nullptr || replica->in_sync || has_replica_directory(partition, broker)) continue;
     replica->eligible = false;
-    now.directories[static_cast<size_t>(replica - decided.now().replicas.data())] = placer.directory_on(broker.id);
+    now.directories[static_cast<size_t>(replica - builder.now().replicas.data())] = placer.directory_on(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;
-  PartitionChange change = decided.change().value_or(PartitionChange());
+  PartitionChange change = builder.change().value_or(PartitionChange());
   change.assignment = std::move(now);
   add_change(topic.id, index, change, operation.records);
   return true;

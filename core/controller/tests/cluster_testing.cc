@@ -21,7 +21,7 @@ void TestCluster::restart(LeaderEpoch epoch) {
   runtime = nullptr;
   images.clear();
   make_runtime();
-  log.tell();
+  log.notify_observer();
   log.lead(epoch);
   turn();
 }
@@ -58,7 +58,7 @@ void TestCluster::pass(Duration time) {
   turn();
 }
 
-const ControllerResponse* TestCluster::answer(ControllerRequestId id) const {
+const ControllerResponse* TestCluster::response_to(ControllerRequestId id) const {
   for (const ControllerReply& each : replies) {
     if (each.id == id) return &each.response;
   }
@@ -68,7 +68,7 @@ const ControllerResponse* TestCluster::answer(ControllerRequestId id) const {
 ControllerResponse TestCluster::request_and_wait(ControllerRequest request) {
   const ControllerRequestId id = send(std::move(request));
   turn();
-  const ControllerResponse* found = answer(id);
+  const ControllerResponse* found = response_to(id);
   EXPECT_NE(found, nullptr);
   const ControllerResponse response = found == nullptr ? ControllerResponse() : *found;
   replies.clear();
@@ -102,7 +102,8 @@ int64_t TestCluster::start_broker(int32_t id, std::optional<std::string> rack) {
   const ControllerResponse registered = request_and_wait({registration(id, ++incarnations_, std::move(rack))});
   EXPECT_EQ(registered.error, ErrorCode::none) << registered.message;
   const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
-  const ControllerResponse heartbeat = request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, image().end(), false, false}});
+  const ControllerResponse heartbeat =
+      request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, image().end(), false, false}});
   EXPECT_EQ(heartbeat.error, ErrorCode::none) << heartbeat.message;
   EXPECT_FALSE(std::get<HeartbeatResult>(heartbeat.what).fenced);
   return epoch;

@@ -34,7 +34,7 @@ class TestCluster {
   ControllerResponse request_and_wait(ControllerRequest request);
   [[nodiscard]] ControllerRequestId send(ControllerRequest request) { return runtime->send(std::move(request)); }
   // The response to an earlier request; null when there is none yet.
-  const ControllerResponse* answer(ControllerRequestId id) const;
+  const ControllerResponse* response_to(ControllerRequestId id) const;
 
   // Sends a client's request. The response is valid until the next call.
   template <class Response, class Request>

@@ -149,8 +149,8 @@ TEST_F(Configs, malformed_requests_are_refused) {
   Request request;
   request.resources = std::span<const Request::Resource>(resources);
   const auto response = cluster.call<wire::IncrementalAlterConfigsResponse>(request, 0);
-  for (const auto& answer : response.responses) {
-    EXPECT_EQ(static_cast<ErrorCode>(answer.error_code), ErrorCode::invalid_request);
+  for (const auto& result : response.responses) {
+    EXPECT_EQ(static_cast<ErrorCode>(result.error_code), ErrorCode::invalid_request);
   }
 }
 

@@ -40,11 +40,11 @@ TEST(ControllerRuntime, responds_when_the_records_are_committed_and_published) {
   TestCluster cluster;
   const ControllerRequestId id = cluster.send({creation("a")});
   cluster.publish();
-  EXPECT_EQ(cluster.answer(id), nullptr);
+  EXPECT_EQ(cluster.response_to(id), nullptr);
   EXPECT_EQ(cluster.image().find_topic("a"), nullptr);
   cluster.turn();
-  ASSERT_NE(cluster.answer(id), nullptr);
-  EXPECT_EQ(cluster.answer(id)->applied_end, cluster.image().end());
+  ASSERT_NE(cluster.response_to(id), nullptr);
+  EXPECT_EQ(cluster.response_to(id)->applied_end, cluster.image().end());
   EXPECT_NE(cluster.image().find_topic("a"), nullptr);
 }
 
@@ -53,14 +53,14 @@ TEST(ControllerRuntime, a_request_sees_uncommitted_records_and_waits_for_them) {
   const ControllerRequestId first = cluster.send({creation("a")});
   const ControllerRequestId second = cluster.send({creation("a")});
   cluster.publish();
-  EXPECT_EQ(cluster.answer(first), nullptr);
-  EXPECT_EQ(cluster.answer(second), nullptr);
+  EXPECT_EQ(cluster.response_to(first), nullptr);
+  EXPECT_EQ(cluster.response_to(second), nullptr);
   cluster.turn();
-  ASSERT_NE(cluster.answer(first), nullptr);
-  ASSERT_NE(cluster.answer(second), nullptr);
-  EXPECT_EQ(first_error(*cluster.answer(first)), 0);
-  EXPECT_EQ(first_error(*cluster.answer(second)), static_cast<int16_t>(ErrorCode::topic_already_exists));
-  EXPECT_EQ(cluster.answer(second)->applied_end, cluster.answer(first)->applied_end);
+  ASSERT_NE(cluster.response_to(first), nullptr);
+  ASSERT_NE(cluster.response_to(second), nullptr);
+  EXPECT_EQ(first_error(*cluster.response_to(first)), 0);
+  EXPECT_EQ(first_error(*cluster.response_to(second)), static_cast<int16_t>(ErrorCode::topic_already_exists));
+  EXPECT_EQ(cluster.response_to(second)->applied_end, cluster.response_to(first)->applied_end);
 }
 
 TEST(ControllerRuntime, a_leader_does_not_read_its_own_records) {
@@ -88,12 +88,13 @@ TEST(ControllerRuntime, losing_the_leadership_drops_uncommitted_records) {
   const ControllerRequestId repeated = cluster.send({creation("lost")});
   cluster.log.lose();
   cluster.publish();
-  ASSERT_NE(cluster.answer(unread), nullptr);
-  EXPECT_EQ(cluster.answer(unread)->error, ErrorCode::not_controller) << "the next leader may have deleted the topic";
-  ASSERT_NE(cluster.answer(lost), nullptr);
-  EXPECT_EQ(cluster.answer(lost)->error, ErrorCode::request_timed_out) << "the next leader may have the topic";
-  ASSERT_NE(cluster.answer(repeated), nullptr);
-  EXPECT_EQ(cluster.answer(repeated)->error, ErrorCode::not_controller) << "it wrote nothing";
+  ASSERT_NE(cluster.response_to(unread), nullptr);
+  EXPECT_EQ(cluster.response_to(unread)->error, ErrorCode::not_controller)
+      << "the next leader may have deleted the topic";
+  ASSERT_NE(cluster.response_to(lost), nullptr);
+  EXPECT_EQ(cluster.response_to(lost)->error, ErrorCode::request_timed_out) << "the next leader may have the topic";
+  ASSERT_NE(cluster.response_to(repeated), nullptr);
+  EXPECT_EQ(cluster.response_to(repeated)->error, ErrorCode::not_controller) << "it wrote nothing";
   EXPECT_EQ(cluster.request_and_wait({creation("never")}).error, ErrorCode::not_controller);
 
   cluster.log.lead(LeaderEpoch(2));
@@ -114,8 +115,8 @@ TEST(ControllerRuntime, publishes_what_is_committed_whichever_node_leads) {
     EXPECT_EQ(cluster.image().find_topic("lost"), nullptr);
     EXPECT_NE(cluster.image().find_topic("theirs"), nullptr);
     EXPECT_EQ(cluster.replayed(), cluster.image().dump());
-    ASSERT_NE(cluster.answer(lost), nullptr);
-    EXPECT_EQ(cluster.answer(lost)->error, ErrorCode::request_timed_out);
+    ASSERT_NE(cluster.response_to(lost), nullptr);
+    EXPECT_EQ(cluster.response_to(lost)->error, ErrorCode::request_timed_out);
     EXPECT_FALSE(cluster.runtime->leads());
   }
 }
@@ -127,7 +128,7 @@ TEST(ControllerRuntime, a_node_that_never_leads_publishes_too) {
   cluster.make_runtime();
   cluster.publish();
   EXPECT_TRUE(cluster.images.empty()) << "it does not know yet what is committed";
-  cluster.log.tell();
+  cluster.log.notify_observer();
   cluster.publish();
   ASSERT_EQ(cluster.images.size(), 1U);
   cluster.lose_to_another(LeaderEpoch(2), "theirs", false);
@@ -158,8 +159,8 @@ TEST(ControllerRuntime, reports_a_full_disk_to_the_nodes_own_broker_at_once) {
   cluster.log.fail_next_append(LogError::no_space);
   const ControllerRequestId first = cluster.send({self});
   cluster.turn();
-  ASSERT_NE(cluster.answer(first), nullptr);
-  EXPECT_EQ(cluster.answer(first)->error, error_code(LogError::no_space));
+  ASSERT_NE(cluster.response_to(first), nullptr);
+  EXPECT_EQ(cluster.response_to(first)->error, error_code(LogError::no_space));
   EXPECT_EQ(cluster.request_and_wait({self}).error, ErrorCode::none);
 }
 
@@ -183,7 +184,7 @@ TEST(ControllerRuntime, decides_and_publishes_nothing_before_the_log_is_read) {
   cluster.images.clear();
   cluster.make_runtime();
   cluster.log.hold_reads(true);
-  cluster.log.tell();
+  cluster.log.notify_observer();
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   EXPECT_TRUE(cluster.images.empty());
@@ -202,7 +203,7 @@ TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
   cluster.runtime = nullptr;
   cluster.make_runtime();
   cluster.log.fail_next_read(LogError::not_ready);
-  cluster.log.tell();
+  cluster.log.notify_observer();
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   cluster.pass(Duration::from_ms(10));
@@ -218,19 +219,19 @@ TEST(ControllerRuntime, refuses_nothing_before_others_have_confirmed_that_it_lea
   cluster.log.cut_off(true);
   const ControllerRequestId first = cluster.send({creation("a")});
   cluster.turn();
-  EXPECT_EQ(cluster.answer(first), nullptr);
+  EXPECT_EQ(cluster.response_to(first), nullptr);
   cluster.log.cut_off(false);
   cluster.turn();
-  ASSERT_NE(cluster.answer(first), nullptr);
-  EXPECT_EQ(cluster.answer(first)->error, ErrorCode::none) << "the error is the topic's";
+  ASSERT_NE(cluster.response_to(first), nullptr);
+  EXPECT_EQ(cluster.response_to(first)->error, ErrorCode::none) << "the error is the topic's";
 
   cluster.log.cut_off(true);
   const ControllerRequestId second = cluster.send({creation("a")});
   cluster.turn();
   cluster.log.lose();
   cluster.turn();
-  ASSERT_NE(cluster.answer(second), nullptr);
-  EXPECT_EQ(cluster.answer(second)->error, ErrorCode::not_controller);
+  ASSERT_NE(cluster.response_to(second), nullptr);
+  EXPECT_EQ(cluster.response_to(second)->error, ErrorCode::not_controller);
 }
 
 TEST(ControllerRuntime, a_failed_append_changes_nothing) {
@@ -252,8 +253,8 @@ TEST(ControllerRuntime, a_request_that_waits_too_long_times_out) {
   EXPECT_LE(cluster.runtime->next_deadline(), deadline);
   cluster.runtime->tick(deadline, Timestamp::from_ms(1));
   cluster.publish();
-  ASSERT_NE(cluster.answer(id), nullptr);
-  EXPECT_EQ(cluster.answer(id)->error, ErrorCode::request_timed_out);
+  ASSERT_NE(cluster.response_to(id), nullptr);
+  EXPECT_EQ(cluster.response_to(id)->error, ErrorCode::request_timed_out);
   cluster.turn();
   EXPECT_NE(cluster.image().find_topic("a"), nullptr);
   EXPECT_EQ(cluster.replies.size(), 1U);
@@ -318,9 +319,9 @@ TEST(ControllerRuntime, too_many_requests_at_once_are_refused) {
   }
   // All accepted requests get a response.
   cluster.publish();
-  ASSERT_NE(cluster.answer(ids.back()), nullptr);
-  EXPECT_EQ(cluster.answer(ids.back())->error, ErrorCode::request_timed_out);
-  EXPECT_EQ(cluster.answer(ids.front())->error, ErrorCode::broker_id_not_registered);
+  ASSERT_NE(cluster.response_to(ids.back()), nullptr);
+  EXPECT_EQ(cluster.response_to(ids.back())->error, ErrorCode::request_timed_out);
+  EXPECT_EQ(cluster.response_to(ids.front())->error, ErrorCode::broker_id_not_registered);
 }
 
 }  // namespace

@@ -47,10 +47,10 @@ class DurabilityPolicyTest : public testing::Test {
     Request request;
     request.resources = std::span<const Request::Resource>(resources);
     ErrorCode error = ErrorCode::none;
-    for (const auto& answer : cluster.call<wire::IncrementalAlterConfigsResponse>(request, 1).responses) {
-      if (answer.error_code == 0) continue;
-      error = static_cast<ErrorCode>(answer.error_code);
-      message = message_of(answer.error_message);
+    for (const auto& result : cluster.call<wire::IncrementalAlterConfigsResponse>(request, 1).responses) {
+      if (result.error_code == 0) continue;
+      error = static_cast<ErrorCode>(result.error_code);
+      message = message_of(result.error_message);
     }
     return error;
   }

@@ -129,7 +129,7 @@ TEST(ControllerHistory, image_log_and_snapshot_agree_after_random_requests) {
     TestCluster cluster;
     RequestGenerator generator(cluster, seed);
     int32_t epoch = 1;
-    size_t answered = 0;
+    size_t responded = 0;
     for (int step = 0; step < 150; ++step) {
       const size_t together = generator.prng().below(4) + 1;
       for (size_t number = 0; number < together; ++number) (void)cluster.send(generator.next());
@@ -138,18 +138,18 @@ TEST(ControllerHistory, image_log_and_snapshot_agree_after_random_requests) {
         cluster.log.lead(LeaderEpoch(++epoch));
       } else if (generator.prng().chance(1, 40)) {
         cluster.publish();
-        answered += cluster.replies.size() + together;
+        responded += cluster.replies.size() + together;
         cluster.replies.clear();
         cluster.log.lose();
         cluster.restart(LeaderEpoch(++epoch));
-        answered -= together;
+        responded -= together;
       }
       cluster.turn();
-      answered += cluster.replies.size();
+      responded += cluster.replies.size();
       cluster.replies.clear();
       ASSERT_FALSE(cluster.runtime->failed().has_value()) << *cluster.runtime->failed();
     }
-    EXPECT_GT(answered, 200U);
+    EXPECT_GT(responded, 200U);
     EXPECT_EQ(cluster.replayed(), cluster.image().dump());
     MetadataDelta delta(MetadataImage::empty());
     DecompressionScratch scratch;
@@ -173,7 +173,7 @@ TEST(ControllerHistory, every_leader_is_an_unfenced_replica_in_sync) {
       const MetadataImage& image = cluster.image();
       image.for_each_topic([&](const TopicImage& topic) {
         for (const PartitionImage& partition : topic.partitions) {
-          // Somebody leads, or is waited for.
+          // The partition has an ISR, or its last leader is recorded.
           EXPECT_FALSE(partition.isr().empty() && partition.last_known_elr().empty());
           for (const BrokerId broker : partition.isr()) EXPECT_TRUE(partition.has_replica(broker));
           if (partition.leader == kNoBroker) continue;

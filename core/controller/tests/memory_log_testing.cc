@@ -70,28 +70,28 @@ void MemoryLog::lead(LeaderEpoch epoch) {
   if (observer_ != nullptr) observer_->leadership_gained(epoch, start);
 }
 
-void MemoryLog::cut() {
+void MemoryLog::truncate() {
   while (!batches_.empty() && batches_.back().last >= committed_) batches_.pop_back();
   end_ = committed_;
 }
 
 void MemoryLog::follow(LeaderEpoch epoch, Bytes batch, bool committed_first) {
   const auto led = std::exchange(leading_, std::nullopt);
-  cut();
-  const Offset cut_at = end_;
+  truncate();
+  const Offset truncated_at = end_;
   add(std::move(batch), epoch);
   committed_ = end_;
   if (committed_first) observer_->committed(committed_);
   if (led) {
     observer_->leadership_lost(*led);
-    if (!committed_first) observer_->truncated(cut_at);
+    if (!committed_first) observer_->truncated(truncated_at);
   }
   if (!committed_first) observer_->committed(committed_);
 }
 
 void MemoryLog::lose() {
   const auto epoch = std::exchange(leading_, std::nullopt);
-  cut();
+  truncate();
   if (observer_ == nullptr) return;
   observer_->leadership_lost(*epoch);
   observer_->truncated(end_);
@@ -104,7 +104,7 @@ void MemoryLog::commit_up_to(Offset end) {
   if (observer_ != nullptr) observer_->committed(end);
 }
 
-void MemoryLog::tell() {
+void MemoryLog::notify_observer() {
   if (snapshot_ && start_ > Offset(0)) observer_->snapshot_needed(snapshot_->end);
   observer_->committed(committed_);
 }

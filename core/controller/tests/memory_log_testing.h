@@ -24,8 +24,8 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] bool wants_snapshot() const override { return wants_snapshot_; }
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override { observer_ = observer; }
-  uint64_t ask_whether_leading() override { return ++question_; }
-  [[nodiscard]] uint64_t confirmed_question() const override { return leading_ && !is_cut_off_ ? question_ : 0; }
+  uint64_t ask_whether_leading() override { return ++check_; }
+  [[nodiscard]] uint64_t confirmed_question() const override { return leading_ && !is_cut_off_ ? check_ : 0; }
   [[nodiscard]] FormerLeader former_leader() const override { return former_; }
   [[nodiscard]] bool is_becoming_voter(BrokerId) const override { return false; }
 
@@ -38,7 +38,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   void commit();
   void commit_up_to(Offset end);
   // Notifies a new observer of everything so far.
-  void tell();
+  void notify_observer();
 
   void fail_next_append(LogError error) { append_failure_ = error; }
   void fail_next_read(LogError error) { read_failure_ = error; }
@@ -60,7 +60,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   };
 
   void add(Bytes batch, LeaderEpoch epoch);
-  void cut();
+  void truncate();
 
   Observer* observer_ = nullptr;
   std::deque<Batch> batches_;
@@ -70,7 +70,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   std::optional<LeaderEpoch> leading_;
   std::optional<Snapshot> snapshot_;
   bool wants_snapshot_ = false;
-  uint64_t question_ = 0;
+  uint64_t check_ = 0;
   bool is_cut_off_ = false;
   FormerLeader former_;
   bool reads_held_ = false;

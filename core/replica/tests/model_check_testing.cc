@@ -15,7 +15,7 @@ namespace ottla::replica_testing {
 
 namespace {
 
-using namespace toy;
+using namespace model;
 
 // --- What a broker does
 
@@ -36,7 +36,7 @@ void advance(State& s, int b) {
   Broker& broker = s.brokers[b];
   const Partition& partition = image(s, b);
   if (leads(s, b)) {
-    broker.said[b] = packed(ends(broker));
+    broker.reported[b] = packed(ends(broker));
     broker.high_watermark = static_cast<uint8_t>(high_watermark(broker.high_watermark, s, b));
     const int synced = partition.persisted && latest(s).persisted ? high_watermark(0, s, b) : 0;
     for (int offset = 0; offset < broker.high_watermark; ++offset) {
@@ -58,8 +58,8 @@ void advance(State& s, int b) {
 }
 
 void begin_epoch(Broker& broker) {
-  broker.follows = broker.asked = broker.followers = broker.outdated = 0;
-  for (Ends& said : broker.said) said = packed(ends_in_new_epoch(ends(said)));
+  broker.follows = broker.pending_isr = broker.followers = broker.outdated = 0;
+  for (Ends& reported : broker.reported) reported = packed(ends_in_new_epoch(ends(reported)));
 }
 
 // The controller writes a new version. A request under an older one is rejected, and its sender learns so with the new
@@ -69,7 +69,7 @@ void write(State& s, const Partition& partition) {
     const bool joins = has(partition.in_sync & ~latest(s).in_sync & ~s.request.outdated, b);
     if (joins && s.brokers[b].incarnation == up) s.lost &= ~only(b);
   }
-  if (s.request.under_way) s.brokers[latest(s).leader].asked = 0;
+  if (s.request.under_way) s.brokers[latest(s).leader].pending_isr = 0;
   s.request = {};
   s.versions[++s.latest] = partition;
 }
@@ -91,9 +91,9 @@ struct Text {  // formatted only when a counterexample is printed
   Set set = 0;
   explicit operator std::string() const {
     static constexpr const char* kSets[] = {"", "{1}", "{2}", "{1,2}", "{3}", "{1,3}", "{2,3}", "{1,2,3}"};
-    char told[100];
-    std::snprintf(told, sizeof told, text, broker + 1, other + 1);
-    return std::string(told) + kSets[set];
+    char line[100];
+    std::snprintf(line, sizeof line, text, broker + 1, other + 1);
+    return std::string(line) + kSets[set];
   }
 };
 
@@ -101,18 +101,18 @@ template <class Emit>
 class World {
  public:
   // In a fault-free world nothing fails, is fenced or produces: only recovery steps happen.
-  World(const State& now, const ModelOptions& options, bool fault_free, Emit& tell)
-      : now_(now), options_(options), fault_free_(fault_free), emit_(tell) {}
+  World(const State& now, const ModelOptions& options, bool fault_free, Emit& emit)
+      : now_(now), options_(options), fault_free_(fault_free), emit_(emit) {}
 
   void everything() {
-    const bool room =
+    const bool has_room =
         now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else a broker has to catch up first
-    if (room) controller();
+    if (has_room) controller();
     for (int b = 0; b < kBrokers; ++b) {
       const Broker& broker = now_.brokers[b];
       if (!fault_free_) failures(b);
       if (broker.incarnation != up) {
-        if (room) start(b);
+        if (has_room) start(b);
         continue;
       }
       if (broker.image < now_.latest) applies_metadata(b);
@@ -226,14 +226,14 @@ class World {
     if (!grants) {
       can({"the controller rejects the request of %d", leader}, [&](State& next) {
         next.request = {};
-        if (may_forget_request(AlterIsrResult::refused)) next.brokers[leader].asked = 0;
+        if (may_forget_request(AlterIsrResult::refused)) next.brokers[leader].pending_isr = 0;
       });
       return;
     }
     Partition next = changed([&](auto& state) { set_isr(state, members(now_.request.in_sync)); });
     next.on_disk = now_.request.on_disk;
     decides({"the controller applies the request of %d", leader}, next, [&](State& then) {
-      then.brokers[leader].asked = now_.brokers[leader].asked;
+      then.brokers[leader].pending_isr = now_.brokers[leader].pending_isr;
     });  // it has yet to learn of it
   }
 
@@ -270,7 +270,7 @@ class World {
       Broker& broker = next.brokers[b];
       cut(broker, log_left);
       begin_epoch(broker);
-      std::fill_n(broker.said, kBrokers, Ends{});
+      std::fill_n(broker.reported, kBrokers, Ends{});
       broker.high_watermark = 0;  // the worst that its next incarnation can find in a checkpoint
       broker.incarnation = end;
       const bool loses = end == power_lost && !(options_.persisted && !options_.durability_changes);
@@ -312,7 +312,7 @@ class World {
   void applies_metadata(int b) {
     State next = now_;
     ++next.brokers[b].image;
-    next.brokers[b].asked = 0;
+    next.brokers[b].pending_isr = 0;
     if (image(next, b).leader_epoch != image(now_, b).leader_epoch) begin_epoch(next.brokers[b]);
     if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
     advance(next, b);
@@ -332,22 +332,22 @@ class World {
         advance(next, b);
       });
     }
-    if (leader.asked != 0 && may_forget_request(AlterIsrResult::none)) {
+    if (leader.pending_isr != 0 && may_forget_request(AlterIsrResult::none)) {
       can({"%d stops waiting for a response", b}, [&](State& next) {
-        next.brokers[b].asked = 0;
+        next.brokers[b].pending_isr = 0;
         advance(next, b);
       });
     }
     // One request at a time, for whichever set. With a stale image it would be rejected.
-    if (leader.asked == 0 && !now_.request.under_way && leader.image == now_.latest) ask(b);
+    if (leader.pending_isr == 0 && !now_.request.under_way && leader.image == now_.latest) request_isr(b);
   }
 
-  void ask(int b) {
+  void request_isr(int b) {
     const Broker& leader = now_.brokers[b];
     const Partition& partition = image(now_, b);
     const Offset epoch_start = end_of(leader.log, partition.leader_epoch - 1).end_offset;
     const auto may_join = [&](int f, bool persisted) {
-      return may_join_isr(ends(leader.said[f]), Offset(leader.high_watermark), epoch_start, persisted);
+      return may_join_isr(ends(leader.reported[f]), Offset(leader.high_watermark), epoch_start, persisted);
     };
     Set may = partition.in_sync;
     // With min ISR the ELR is empty, so only the ISR has to report.
@@ -362,7 +362,7 @@ class World {
       if (!has(in_sync, b) || (in_sync & ~may) != 0 || (fault_free_ && (partition.in_sync & ~in_sync) != 0)) continue;
       if (in_sync == partition.in_sync && on_disk == partition.on_disk) continue;
       can({"%d requests the ISR ", b, 0, in_sync}, [&](State& next) {
-        next.brokers[b].asked = in_sync;
+        next.brokers[b].pending_isr = in_sync;
         next.request = {in_sync, static_cast<uint8_t>(leader.outdated & in_sync), on_disk, 1};
       });
     }
@@ -387,9 +387,9 @@ class World {
       });
     }
     const Ends has_now = packed(ends_to_report(ends(broker), partition.persisted));
-    if (std::memcmp(&has_now, &leader.said[b], sizeof has_now) == 0) return;
+    if (std::memcmp(&has_now, &leader.reported[b], sizeof has_now) == 0) return;
     can({"%d reports to %d its ends", b, l}, [&](State& next) {
-      next.brokers[l].said[b] = has_now;
+      next.brokers[l].reported[b] = has_now;
       advance(next, l);
     });
   }
@@ -411,7 +411,7 @@ class World {
       next.brokers[b].follows = 1;
       next.brokers[l].followers |= only(b);
       next.brokers[l].outdated &= ~only(b);
-      next.brokers[l].said[b] = packed(ends_to_report(ends(broker), image(now_, b).persisted));
+      next.brokers[l].reported[b] = packed(ends_to_report(ends(broker), image(now_, b).persisted));
       advance(next, l);
     });
   }
@@ -443,7 +443,7 @@ bool recovers(State s, const ModelOptions& options) {
   return !moved && partition.has_leader && partition.in_sync == partition.assigned && all_readable;
 }
 
-const char* broken(const State& s) {
+const char* violation(const State& s) {
   if (s.false_ack) return "a producer gets an acknowledgement of a record that is gone";
   if (s.truncated_readable) return "a follower truncates what was readable";
   for (int b = 0; b < kBrokers; ++b) {
@@ -477,10 +477,10 @@ explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t 
                        .min_isr = 2,
                        .assigned = kAllBrokers,
                        .on_disk = options.persisted};
-  const auto steps = [&](const State& s, auto tell) { World(s, options, false, tell).everything(); };
+  const auto steps = [&](const State& s, auto emit) { World(s, options, false, emit).everything(); };
   uint64_t looked_at = 0;  // the states on its way to recovery are checked with it
   const auto is_broken = [&](const State& s) -> const char* {
-    if (const char* policy = broken(s)) return policy;
+    if (const char* policy = violation(s)) return policy;
     if (++looked_at % 32 != 0 || recovers(s, options)) return nullptr;
     return "the partition does not recover";
   };

@@ -7,7 +7,7 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 
-namespace ottla::replica_testing::toy {
+namespace ottla::replica_testing::model {
 
 State normalize(State s, const ModelOptions& options) {
   int oldest = s.latest;
@@ -63,8 +63,8 @@ State renamed(const State& s, const Names& to) {
   for (int b = 0; b < kBrokers; ++b) {
     Broker& broker = next.brokers[to[b]];
     broker = s.brokers[b];
-    for (int f = 0; f < kBrokers; ++f) broker.said[to[f]] = s.brokers[b].said[f];
-    broker.asked = set(broker.asked);
+    for (int f = 0; f < kBrokers; ++f) broker.reported[to[f]] = s.brokers[b].reported[f];
+    broker.pending_isr = set(broker.pending_isr);
     broker.followers = set(broker.followers);
     broker.outdated = set(broker.outdated);
   }
@@ -106,6 +106,6 @@ State canonical(const State& s) {
   return least;
 }
 
-}  // namespace ottla::replica_testing::toy
+}  // namespace ottla::replica_testing::model
 
 #pragma GCC diagnostic pop

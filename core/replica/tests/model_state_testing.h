@@ -13,7 +13,7 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 
-namespace ottla::replica_testing::toy {
+namespace ottla::replica_testing::model {
 
 inline constexpr int kBrokers = 3;
 inline constexpr int kRecordsMax = 3;
@@ -48,10 +48,10 @@ enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
 
 struct Broker {
   ToyLog log;
-  Ends said[kBrokers];  // to this leader, in its epoch; by itself too
+  Ends reported[kBrokers];  // to this leader, in its epoch; by itself too
   uint8_t synced_end : 2, high_watermark : 2, incarnation : 2,
       follows : 2;                      // follows: its log agrees with its leader's
-  uint8_t image : 4, asked : 4;         // the version that it goes by, and the ISR that it has requested
+  uint8_t image : 4, pending_isr : 4;   // the version that it goes by, and the ISR that it has requested
   uint8_t followers : 4, outdated : 4;  // who has a stream from it, and who of them has started again since, unnoticed
 };
 
@@ -98,7 +98,9 @@ inline EpochEnd end_of(const ToyLog& log, int epoch) {
   return {.epoch = LeaderEpoch(end > 0 ? log[end - 1].epoch : 0), .end_offset = Offset(end)};
 }
 
-inline ReplicaEnds ends(Ends toy) { return {.log_end = Offset(toy.log_end), .synced_end = Offset(toy.synced_end)}; }
+inline ReplicaEnds ends(Ends model) {
+  return {.log_end = Offset(model.log_end), .synced_end = Offset(model.synced_end)};
+}
 inline Ends packed(const ReplicaEnds& ends) {
   return {static_cast<uint8_t>(ends.log_end.value()), static_cast<uint8_t>(ends.synced_end.value())};
 }
@@ -113,8 +115,9 @@ inline size_t needed(const Partition& partition) {
 inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Partition& partition) {
   std::array<KnownReplica, kBrokers> known;
   for (int b = 0; b < kBrokers; ++b) {
-    known[b] = {
-        .ends = ends(leader.said[b]), .in_sync = has(partition.in_sync, b), .in_pending_isr = has(leader.asked, b)};
+    known[b] = {.ends = ends(leader.reported[b]),
+                .in_sync = has(partition.in_sync, b),
+                .in_pending_isr = has(leader.pending_isr, b)};
   }
   return known;
 }
@@ -175,6 +178,6 @@ State normalize(State s, const ModelOptions& options);
 // Which broker is which does not matter.
 State canonical(const State& s);
 
-}  // namespace ottla::replica_testing::toy
+}  // namespace ottla::replica_testing::model
 
 #pragma GCC diagnostic pop

@@ -56,14 +56,14 @@ class PartitionLeaderTest : public testing::Test {
                                               .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
     return as_leader_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
   }
-  Offset on_message(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
+  Offset report(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                                   .ends = {Offset(log_end), Offset(synced_end)}};
     as_leader_.on_progress(BrokerId(follower), progress, own());
     return high_watermark_ = as_leader_.next_high_watermark(own());
   }
   // The ISR that the leader requests now.
-  std::vector<int32_t> asks() {
+  std::vector<int32_t> requested_isr() {
     as_leader_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
     if (const auto request = as_leader_.take_request(now_)) {
@@ -85,19 +85,19 @@ class PartitionLeaderTest : public testing::Test {
 TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
-  EXPECT_EQ(on_message(2, 1, 4), Offset(0));
-  EXPECT_EQ(on_message(3, 1, 3), Offset(3));
-  EXPECT_EQ(on_message(3, 1, 4), Offset(4));
+  EXPECT_EQ(report(2, 1, 4), Offset(0));
+  EXPECT_EQ(report(3, 1, 3), Offset(3));
+  EXPECT_EQ(report(3, 1, 4), Offset(4));
 }
 
 TEST_F(PartitionLeaderTest, ignores_progress_of_an_older_stream) {
   ASSERT_EQ(open(2, 1, 0), Verdict::accepted);
   ASSERT_EQ(open(3, 1, 0), Verdict::accepted);
-  on_message(2, 1, 4);
+  report(2, 1, 4);
   ASSERT_EQ(open(2, 2, 1), Verdict::accepted);  // it has lost its tail
-  EXPECT_EQ(on_message(2, 1, 4), Offset(0));
-  EXPECT_EQ(on_message(3, 1, 4), Offset(0));
-  EXPECT_EQ(on_message(2, 2, 2), Offset(2));
+  EXPECT_EQ(report(2, 1, 4), Offset(0));
+  EXPECT_EQ(report(3, 1, 4), Offset(0));
+  EXPECT_EQ(report(2, 2, 2), Offset(2));
 }
 
 // An earlier leader deleted all below 3. This one lost that in a power cut, and may have other records there now.
@@ -112,38 +112,38 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_is_in_the_pending
   apply_image({1, 2}, 11);
   open(2, 1, 0);
   open(3, 1, 0);
-  on_message(2, 1, 4);
-  EXPECT_EQ(asks(), Ids());
-  EXPECT_EQ(on_message(3, 1, 4), Offset(4));
-  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  report(2, 1, 4);
+  EXPECT_EQ(requested_isr(), Ids());
+  EXPECT_EQ(report(3, 1, 4), Offset(4));
+  EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
   append(1);
-  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
+  EXPECT_EQ(report(2, 1, 5), Offset(4));
   // The response is lost, so the same request is retried, and still counts.
   as_leader_.on_alter_isr_result(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
-  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
-  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
+  EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
+  EXPECT_EQ(report(2, 1, 5), Offset(4));
   as_leader_.on_alter_isr_result(11, AlterIsrResult::refused, now_);
-  EXPECT_EQ(on_message(2, 1, 5), Offset(5));
+  EXPECT_EQ(report(2, 1, 5), Offset(5));
 }
 
 TEST_F(PartitionLeaderTest, removes_a_lagging_follower_from_the_isr) {
   open(2, 1, 0);
   open(3, 1, 0);
-  on_message(2, 1, 4);
-  on_message(3, 1, 4);
+  report(2, 1, 4);
+  report(3, 1, 4);
   now_ = now_ + Duration::from_s(3600);  // nothing was written meanwhile, so nobody is behind
-  EXPECT_EQ(asks(), Ids());
+  EXPECT_EQ(requested_isr(), Ids());
   append(1);
-  EXPECT_EQ(on_message(2, 1, 5), Offset(4));
+  EXPECT_EQ(report(2, 1, 5), Offset(4));
   now_ = now_ + kLagMax - Duration::from_ms(1);
-  EXPECT_EQ(asks(), Ids());
+  EXPECT_EQ(requested_isr(), Ids());
   EXPECT_EQ(as_leader_.next_deadline(kLagMax), now_ + Duration::from_ms(1));
   now_ = now_ + Duration::from_ms(1);
-  EXPECT_EQ(asks(), (Ids{1, 2}));
-  EXPECT_EQ(on_message(2, 1, 5), Offset(4));  // the controller may not have written it yet
+  EXPECT_EQ(requested_isr(), (Ids{1, 2}));
+  EXPECT_EQ(report(2, 1, 5), Offset(4));  // the controller may not have written it yet
   apply_image({1, 2}, 11);
-  EXPECT_EQ(on_message(2, 1, 5), Offset(5));
+  EXPECT_EQ(report(2, 1, 5), Offset(5));
 }
 
 // It is always a few records behind, but never for long with the same ones.
@@ -151,11 +151,11 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
   open(2, 1, 0);
   open(3, 1, 0);
   for (int64_t end = 4; end < 50; ++end) {
-    on_message(2, 1, end);
-    on_message(3, 1, end - 2);
+    report(2, 1, end);
+    report(3, 1, end - 2);
     append(1);
     now_ = now_ + Duration::from_ms(500);
-    EXPECT_EQ(asks(), Ids());
+    EXPECT_EQ(requested_isr(), Ids());
   }
 }
 
@@ -163,27 +163,27 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
 TEST_F(PartitionLeaderTest, reports_when_all_disks_have_what_was_acknowledged) {
   open(2, 1, 0);
   open(3, 1, 0);
-  on_message(2, 1, 4);
-  ASSERT_EQ(on_message(3, 1, 4), Offset(4));
-  EXPECT_EQ(asks(), Ids());
+  report(2, 1, 4);
+  ASSERT_EQ(report(3, 1, 4), Offset(4));
+  EXPECT_EQ(requested_isr(), Ids());
   persisted_ = true;
   world_.set("t", "ottla.durability", "persisted");
-  on_message(2, 1, 4, 4);
-  on_message(3, 1, 4, 4);
-  EXPECT_EQ(asks(), Ids()) << "its own disk does not have it";
+  report(2, 1, 4, 4);
+  report(3, 1, 4, 4);
+  EXPECT_EQ(requested_isr(), Ids()) << "its own disk does not have it";
   world_.settle();
-  on_message(3, 1, 4, 3);
-  EXPECT_EQ(asks(), Ids());
-  on_message(3, 1, 4, 4);
-  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  report(3, 1, 4, 3);
+  EXPECT_EQ(requested_isr(), Ids());
+  report(3, 1, 4, 4);
+  EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
   EXPECT_TRUE(reported_on_disk_);
 
   as_leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
-  EXPECT_EQ(asks(), Ids()) << "not at once";
+  EXPECT_EQ(requested_isr(), Ids()) << "not at once";
   const Instant later = as_leader_.next_deadline(kLagMax);
   ASSERT_NE(later, Instant::never());
   now_ = later;
-  EXPECT_EQ(asks(), (Ids{1, 2, 3}));
+  EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
 }
 
 TEST_F(PartitionLeaderTest, reports_to_a_follower_where_it_diverges) {

@@ -13,16 +13,16 @@ using replica_testing::ReplicaWorld;
 // Writes down each call that an observer gets.
 class Listener final : public ReplicatedLog::Observer {
  public:
-  void committed(Offset end) override { told.push_back("committed " + std::to_string(end.value())); }
+  void committed(Offset end) override { calls.push_back("committed " + std::to_string(end.value())); }
   void leadership_gained(LeaderEpoch epoch, Offset start) override {
-    told.push_back("leads " + std::to_string(epoch.value()) + " from " + std::to_string(start.value()));
+    calls.push_back("leads " + std::to_string(epoch.value()) + " from " + std::to_string(start.value()));
   }
-  void leadership_lost(LeaderEpoch epoch) override { told.push_back("lost " + std::to_string(epoch.value())); }
-  void truncated(Offset) override { told.emplace_back("truncated"); }
-  void snapshot_needed(Offset) override { told.emplace_back("snapshot"); }
-  void readable(Offset offset) override { told.push_back("readable " + std::to_string(offset.value())); }
-  void failed(LogError) override { told.emplace_back("failed"); }
-  std::vector<std::string> told;
+  void leadership_lost(LeaderEpoch epoch) override { calls.push_back("lost " + std::to_string(epoch.value())); }
+  void truncated(Offset) override { calls.emplace_back("truncated"); }
+  void snapshot_needed(Offset) override { calls.emplace_back("snapshot"); }
+  void readable(Offset offset) override { calls.push_back("readable " + std::to_string(offset.value())); }
+  void failed(LogError) override { calls.emplace_back("failed"); }
+  std::vector<std::string> calls;
 };
 
 TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
@@ -31,22 +31,22 @@ TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
   Listener listener;
   ReplicatedLog& log = world.find("t")->replicated();
   log.observe(&listener);
-  EXPECT_TRUE(listener.told.empty());
+  EXPECT_TRUE(listener.calls.empty());
   world.take_notices();
-  EXPECT_EQ(listener.told, (std::vector<std::string>{"leads 0 from 0"}));
-  listener.told.clear();
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"leads 0 from 0"}));
+  listener.calls.clear();
   const auto appended = log.append(LeaderEpoch(0), replica_testing::batch_of({"a", "b"}, {}, world.wall));
   ASSERT_TRUE(appended.ok());
   EXPECT_EQ(appended->last_offset, Offset(1));
   EXPECT_EQ(log.append(LeaderEpoch(1), replica_testing::batch_of({"c"}, {}, world.wall)).error(),
             LogError::epoch_too_old);
-  EXPECT_TRUE(listener.told.empty());
+  EXPECT_TRUE(listener.calls.empty());
   world.settle();
-  EXPECT_EQ(listener.told, (std::vector<std::string>{"committed 2"}));
-  listener.told.clear();
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"committed 2"}));
+  listener.calls.clear();
   world.next_epoch("t", 0);
   world.take_notices();
-  EXPECT_EQ(listener.told, (std::vector<std::string>{"lost 0", "leads 1 from 2"}));
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"lost 0", "leads 1 from 2"}));
   log.observe(nullptr);
 }
 
@@ -68,7 +68,7 @@ TEST(ReplicaLog, keeps_its_leadership_while_the_log_is_rewritten_after_a_failed_
   world.settle();
   ASSERT_TRUE(append().ok());
   world.settle();
-  EXPECT_EQ(listener.told, (std::vector<std::string>{"leads 0 from 0", "committed 1", "committed 2"}));
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"leads 0 from 0", "committed 1", "committed 2"}));
   log.observe(nullptr);
 }
 
@@ -86,12 +86,12 @@ TEST(ReplicaLog, repeats_a_read_that_came_while_the_log_was_rewritten) {
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
-  listener.told.clear();
+  listener.calls.clear();
   const auto later = log.read(Offset(0), 1000);
   ASSERT_TRUE(later.ok());
   EXPECT_FALSE(later->has_value());
   world.settle();
-  EXPECT_EQ(listener.told, (std::vector<std::string>{"readable 0", "committed 2"}));
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"readable 0", "committed 2"}));
   const auto records = log.read(Offset(0), 1000);
   EXPECT_TRUE(records.ok() && records->has_value());
   log.observe(nullptr);
@@ -112,7 +112,7 @@ TEST(ReplicaLog, reads_from_the_disk_by_a_cold_read) {
   ASSERT_TRUE(nothing.ok());
   EXPECT_FALSE(nothing->has_value());
   world.settle();
-  EXPECT_EQ(listener.told.back(), "readable 0");
+  EXPECT_EQ(listener.calls.back(), "readable 0");
   const auto records = log.read(Offset(0), 1000);
   ASSERT_TRUE(records.ok() && records->has_value());
   EXPECT_EQ(BatchView::only((*records)->batches)->record_count(), 2);

@@ -212,12 +212,12 @@ TEST(ReplicaManager, replicates_a_partition_again_once_it_has_another_directory)
   ReplicaWorld world(9);
   world.create_topic("t", 1, {}, Uuid{{7, 7}});
   world.assign("t", 0, {1, 2}, {2}, 2, Uuid{{7, 7}});
-  const size_t told = world.lines.lines().size();
+  const size_t logged = world.lines.lines().size();
   for (int second = 0; second < 10; ++second) {
     world.pass(Duration::from_s(1));
     world.settle();
   }
-  EXPECT_EQ(world.lines.lines().size(), told) << "once is enough";
+  EXPECT_EQ(world.lines.lines().size(), logged) << "once is enough";
   EXPECT_EQ(world.replicas().in_use_count(), 0U);
   world.assign("t", 0, {1, 2}, {2}, std::nullopt, world.open().directories[0].id);
   EXPECT_EQ(world.replicas().in_use_count(), 1U);

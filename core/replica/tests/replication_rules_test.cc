@@ -65,9 +65,9 @@ TEST(ReplicaRules, truncate_a_log_where_it_diverges_from_the_leaders) {
       auto& writes = prng.chance(1, 2) ? leader : follower;
       auto& applies_metadata = &writes == &leader ? follower : leader;
       const size_t count = prng.below(3) + 1;
-      const size_t heard = together ? prng.below(count + 1) : 0;
+      const size_t replicated = together ? prng.below(count + 1) : 0;
       writes.insert(writes.end(), count, epoch);
-      applies_metadata.insert(applies_metadata.end(), heard, epoch);
+      applies_metadata.insert(applies_metadata.end(), replicated, epoch);
     }
     const auto common = std::ranges::mismatch(leader, follower).in1 - leader.begin();
 
@@ -76,17 +76,17 @@ TEST(ReplicaRules, truncate_a_log_where_it_diverges_from_the_leaders) {
     leaders.assign(LeaderEpoch(epoch + 1), leader_end);  // it leads now
     LeaderEpochs own = known_from(follower);
     Offset end(std::ssize(follower));
-    size_t questions = 0;
-    for (bool goes_on = false; !goes_on; ++questions) {
+    size_t requests = 0;
+    for (bool accepted = false; !accepted; ++requests) {
       const EpochEnd there = leaders.end_of(own.latest(), leader_end);
-      goes_on = end == Offset(0) || (there.epoch == own.latest() && there.end_offset >= end);
-      const Offset cut = goes_on ? end : truncation_point(end, there, own.end_of(there.epoch, end));
-      ASSERT_TRUE(goes_on || cut < end) << "seed " << seed << ": it would retry for ever";
-      end = cut;
+      accepted = end == Offset(0) || (there.epoch == own.latest() && there.end_offset >= end);
+      const Offset point = accepted ? end : truncation_point(end, there, own.end_of(there.epoch, end));
+      ASSERT_TRUE(accepted || point < end) << "seed " << seed << ": it would retry for ever";
+      end = point;
       own.truncate_end(end);
     }
     EXPECT_EQ(end, Offset(common)) << "seed " << seed;
-    retried += questions > 2 ? 1 : 0;
+    retried += requests > 2 ? 1 : 0;
   }
   EXPECT_GT(retried, 0U);
 }

@@ -36,7 +36,7 @@ TEST(Replication, fails_over_when_the_leaders_log_is_damaged) {
   world.run(Duration::from_s(1));
   EXPECT_EQ(world.first_partition().leader, BrokerId(2));
   EXPECT_EQ(world.first_partition().isr().size(), 2U);
-  EXPECT_EQ(world.broken(), "");
+  EXPECT_EQ(world.violation(), "");
 
   // No other replica has all acknowledged records any more.
   world.kill(2);

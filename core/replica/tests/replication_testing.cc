@@ -190,13 +190,13 @@ void ReplicationWorld::step() {
   }
   deliver_alter_isr();
   for (size_t broker = 0; broker < kBrokers; ++broker) {
-    if (brokers_[broker].is_up) live(broker);
+    if (brokers_[broker].is_up) step_broker(broker);
   }
   check_producers();
 }
 
 // One millisecond of a broker: new metadata, the messages that have arrived, a few steps of its jobs, and a turn.
-void ReplicationWorld::live(size_t broker) {
+void ReplicationWorld::step_broker(size_t broker) {
   Broker& it = brokers_[broker];
   ReplicaWorld& world = *it.world;
   world.pass(now_ - world.now);
@@ -224,9 +224,9 @@ void ReplicationWorld::live(size_t broker) {
 
 void ReplicationWorld::send_messages(size_t broker) {
   ReplicaManager& replicas = brokers_[broker].world->replicas();
-  std::vector<ReplicationEnvelope> said;
-  replicas.drain_messages(said);
-  for (ReplicationEnvelope& one : said) {
+  std::vector<ReplicationEnvelope> outgoing;
+  replicas.drain_messages(outgoing);
+  for (ReplicationEnvelope& one : outgoing) {
     const size_t to = place(one.to);
     if (!brokers_[to].is_up) {
       replicas.peer_closed(one.to);
@@ -242,14 +242,14 @@ void ReplicationWorld::send_messages(size_t broker) {
                                 .broker = broker,
                                 .incarnation = brokers_[broker].incarnation,
                                 .request = std::move(request),
-                                .answer = {}});
+                                .result = {}});
   }
 }
 
 std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
   ReplicationWorld world(seed, {.persisted = seed % 2 == 0});
   const bool changes = seed % 4 > 1;
-  for (int fault = 0; fault < 40 && world.broken().empty(); ++fault) {
+  for (int fault = 0; fault < 40 && world.violation().empty(); ++fault) {
     world.run(Duration::from_ms(world.prng.between(1, 300)));
     const size_t broker = world.prng.below(ReplicationWorld::kBrokers);
     if (!world.is_up(broker)) {
@@ -321,14 +321,14 @@ void ReplicationWorld::forget_recovered_brokers() {
 AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
   std::vector<AlterPartition::Replica> members;
   for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
-  AlterPartition asked{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
-  asked.partitions.push_back({.topic = request.topic,
+  AlterPartition alter{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
+  alter.partitions.push_back({.topic = request.topic,
                               .index = request.index,
                               .leader_epoch = request.leader_epoch,
                               .partition_epoch = request.partition_epoch,
                               .isr = std::move(members),
                               .on_disk = request.on_disk});
-  const ControllerResponse response = call_controller({.what = std::move(asked)});
+  const ControllerResponse response = call_controller({.what = std::move(alter)});
   const ErrorCode error = std::get<AlterPartitionResult>(response.what).errors.front();
   const bool is_refused = error == ErrorCode::ineligible_replica || error == ErrorCode::eligible_leaders_not_available;
   return is_refused ? AlterIsrResult::refused : AlterIsrResult::outdated;
@@ -337,22 +337,22 @@ AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& 
 // Requests and responses get lost, too. Then the leader learns that the outcome is unknown.
 void ReplicationWorld::deliver_alter_isr() {
   for (size_t left = alter_isr_calls_.size(); left > 0; --left) {
-    AlterIsrCall question = std::move(alter_isr_calls_.front());
+    AlterIsrCall call = std::move(alter_isr_calls_.front());
     alter_isr_calls_.pop_front();
-    if (question.arrives > now_) {
-      alter_isr_calls_.push_back(std::move(question));
+    if (call.arrives > now_) {
+      alter_isr_calls_.push_back(std::move(call));
       continue;
     }
     const bool is_lost = !faults_off_ && prng.chance(1, 10);
-    if (!question.answer.has_value()) {
-      question.answer = is_lost ? AlterIsrResult::none : decide(id(question.broker), question.request);
-      question.arrives = now_ + delay();
-      alter_isr_calls_.push_back(std::move(question));
+    if (!call.result.has_value()) {
+      call.result = is_lost ? AlterIsrResult::none : decide(id(call.broker), call.request);
+      call.arrives = now_ + delay();
+      alter_isr_calls_.push_back(std::move(call));
       continue;
     }
-    Broker& broker = brokers_[question.broker];
-    if (!broker.is_up || broker.incarnation != question.incarnation) continue;
-    broker.world->replicas().on_alter_isr_result(question.request, is_lost ? AlterIsrResult::none : *question.answer);
+    Broker& broker = brokers_[call.broker];
+    if (!broker.is_up || broker.incarnation != call.incarnation) continue;
+    broker.world->replicas().on_alter_isr_result(call.request, is_lost ? AlterIsrResult::none : *call.result);
   }
 }
 
@@ -467,7 +467,7 @@ std::string ReplicationWorld::recover() {
   for (size_t broker = 0; broker < kBrokers; ++broker) {
     if (!brokers_[broker].is_up) start(broker);
   }
-  const auto trouble = [&]() -> std::string {
+  const auto problem = [&]() -> std::string {
     for (int32_t index = 0; index < kPartitions; ++index) {
       const PartitionImage& image = partition(*latest_, index);
       const std::string name = "partition " + std::to_string(index);
@@ -486,10 +486,10 @@ std::string ReplicationWorld::recover() {
     }
     return {};
   };
-  std::string wrong = trouble();
+  std::string wrong = problem();
   for (int round = 0; round < 100 && !wrong.empty() && violation_.empty(); ++round) {
     run(Duration::from_ms(100));
-    wrong = trouble();
+    wrong = problem();
   }
   return violation_.empty() ? wrong : violation_;
 }

@@ -58,7 +58,7 @@ class ReplicationWorld {
 
   [[nodiscard]] bool is_up(size_t broker) const { return brokers_[broker].is_up; }
   [[nodiscard]] const PartitionImage& first_partition() const { return partition(*latest_, 0); }
-  [[nodiscard]] const std::string& broken() const { return violation_; }
+  [[nodiscard]] const std::string& violation() const { return violation_; }
 
   Prng prng;
   bool produces = true;
@@ -92,7 +92,7 @@ class ReplicationWorld {
     size_t broker = 0;
     uint8_t incarnation = 0;
     AlterIsrRequest request;
-    std::optional<AlterIsrResult> answer;
+    std::optional<AlterIsrResult> result;
   };
   // A producer that waits for its record.
   struct Sent {
@@ -113,7 +113,7 @@ class ReplicationWorld {
   static BrokerId id(size_t broker) { return BrokerId(static_cast<int32_t>(broker) + 1); }
   static size_t place(BrokerId broker) { return static_cast<size_t>(broker.value()) - 1; }
   void step();
-  void live(size_t broker);
+  void step_broker(size_t broker);
   void send_messages(size_t broker);
   void end(size_t broker);
   void produce(size_t broker);

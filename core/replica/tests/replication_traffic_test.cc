@@ -16,15 +16,15 @@ class ReplicationTrafficTest : public testing::Test {
   // The messages that this broker sends in a turn.
   std::vector<ReplicationMessage> turn() {
     world.take_notices();
-    std::vector<ReplicationEnvelope> reported;
-    world.replicas().drain_messages(reported);
+    std::vector<ReplicationEnvelope> sent;
+    world.replicas().drain_messages(sent);
     std::vector<ReplicationMessage> messages;
-    for (ReplicationEnvelope& one : reported) messages.push_back(std::move(one.message));
+    for (ReplicationEnvelope& one : sent) messages.push_back(std::move(one.message));
     return messages;
   }
   // Those of one kind.
   template <class Message>
-  std::vector<typename Message::Partition> reported() {
+  std::vector<typename Message::Partition> sent() {
     std::vector<typename Message::Partition> all;
     for (const ReplicationMessage& message : turn()) {
       const auto* one = std::get_if<Message>(&message);
@@ -51,7 +51,7 @@ class ReplicationTrafficTest : public testing::Test {
   }
 
   // The other broker reports its progress.
-  void notify_observer(int32_t partition, const ReplicaEnds& ends, uint64_t leadership_check = 0) {
+  void report_progress(int32_t partition, const ReplicaEnds& ends, uint64_t leadership_check = 0) {
     const ReplicationProgress::Partition progress{
         .stream = stream(partition, 1), .ends = ends, .leadership_check = leadership_check};
     world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .received = {}});
@@ -72,14 +72,14 @@ TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_
   }
   world.settle();
   follow(kPartitions);
-  const auto first = reported<ReplicationBatches>();
+  const auto first = sent<ReplicationBatches>();
   ASSERT_LT(first.size(), static_cast<size_t>(kPartitions));
   ASSERT_EQ(first.front().stream.index, PartitionIndex(0));
 
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
-  EXPECT_TRUE(reported<ReplicationBatches>().empty());
+  EXPECT_TRUE(sent<ReplicationBatches>().empty());
   world.assign("t", 0, {1, 2}, {1, 2});
-  const auto next = reported<ReplicationBatches>();
+  const auto next = sent<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().start, Offset(1));
   EXPECT_FALSE(next.front().batches.empty());
@@ -97,7 +97,7 @@ TEST_F(ReplicationTrafficTest, serves_a_replica_that_was_added_while_the_log_was
   world.settle();
   ASSERT_EQ(replica.state(), ReplicaState::leading);
   follow(1);
-  const auto responses = reported<ReplicationResponse>();
+  const auto responses = sent<ReplicationResponse>();
   ASSERT_EQ(responses.size(), 1U);
   EXPECT_EQ(responses.front().verdict, ReplicationResponse::Verdict::accepted);
 }
@@ -109,16 +109,16 @@ TEST_F(ReplicationTrafficTest, includes_the_pending_isr_in_a_leadership_check) {
   Replica& replica = world.ready("t");
   EXPECT_EQ(replica.ask_whether_leading(), 0U);
   follow(1);
-  reported<ReplicationResponse>();
-  notify_observer(0, {Offset(0), Offset(0)});
+  sent<ReplicationResponse>();
+  report_progress(0, {Offset(0), Offset(0)});
   ASSERT_EQ(world.replicas().take_alter_isr_requests().size(), 1U);
   const uint64_t leadership_check = replica.ask_whether_leading();
   ASSERT_NE(leadership_check, 0U);
-  const auto asked = reported<ReplicationBatches>();
-  ASSERT_EQ(asked.size(), 1U);
-  EXPECT_EQ(asked.front().leadership_check, leadership_check);
+  const auto messages_sent = sent<ReplicationBatches>();
+  ASSERT_EQ(messages_sent.size(), 1U);
+  EXPECT_EQ(messages_sent.front().leadership_check, leadership_check);
   EXPECT_FALSE(replica.has_confirmed(leadership_check));
-  notify_observer(0, {Offset(0), Offset(0)}, leadership_check);
+  report_progress(0, {Offset(0), Offset(0)}, leadership_check);
   EXPECT_TRUE(replica.has_confirmed(leadership_check));
 }
 
@@ -128,24 +128,24 @@ TEST_F(ReplicationTrafficTest, lets_a_new_high_watermark_wait_for_the_next_recor
   world.assign("t", 0, {1, 2}, {1, 2});
   world.settle();
   follow(1);
-  reported<ReplicationResponse>();
+  sent<ReplicationResponse>();
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
-  ASSERT_EQ(reported<ReplicationBatches>().size(), 1U);
-  notify_observer(0, {Offset(1), Offset(1)});
+  ASSERT_EQ(sent<ReplicationBatches>().size(), 1U);
+  report_progress(0, {Offset(1), Offset(1)});
   ASSERT_EQ(world.ready("t").high_watermark(), Offset(1));
-  EXPECT_TRUE(reported<ReplicationBatches>().empty());
+  EXPECT_TRUE(sent<ReplicationBatches>().empty());
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   world.settle();
-  const auto next = reported<ReplicationBatches>();
+  const auto next = sent<ReplicationBatches>();
   ASSERT_EQ(next.size(), 1U);
   EXPECT_EQ(next.front().high_watermark, Offset(1));
 
-  notify_observer(0, {Offset(2), Offset(2)});
-  EXPECT_TRUE(reported<ReplicationBatches>().empty());
+  report_progress(0, {Offset(2), Offset(2)});
+  EXPECT_TRUE(sent<ReplicationBatches>().empty());
   EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(5));
   world.pass(Duration::from_ms(5));
-  const auto last = reported<ReplicationBatches>();
+  const auto last = sent<ReplicationBatches>();
   ASSERT_EQ(last.size(), 1U);
   EXPECT_EQ(last.front().high_watermark, Offset(2));
   EXPECT_TRUE(last.front().batches.empty());
@@ -158,16 +158,16 @@ TEST_F(ReplicationTrafficTest, sends_a_new_log_start_together_with_the_next_lead
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
   follow(1);
-  reported<ReplicationBatches>();
-  notify_observer(0, {Offset(1), Offset(1)});
+  sent<ReplicationBatches>();
+  report_progress(0, {Offset(1), Offset(1)});
   Replica& replica = world.ready("t");
   ASSERT_EQ(replica.high_watermark(), Offset(1));
   ASSERT_TRUE(replica.delete_records(Offset(1)).ok());
   const uint64_t leadership_check = replica.ask_whether_leading();
-  const auto asked = reported<ReplicationBatches>();
-  ASSERT_EQ(asked.size(), 1U);
-  EXPECT_EQ(asked.front().leadership_check, leadership_check);
-  EXPECT_EQ(asked.front().log_start, Offset(1));
+  const auto messages_sent = sent<ReplicationBatches>();
+  ASSERT_EQ(messages_sent.size(), 1U);
+  EXPECT_EQ(messages_sent.front().leadership_check, leadership_check);
+  EXPECT_EQ(messages_sent.front().log_start, Offset(1));
 }
 
 // Another node may be broken, or of another version.
@@ -175,19 +175,19 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {2}, 2);
   world.ready("t");
-  const auto answer = [&](ReplicationResponse::Verdict verdict, Offset start) {
+  const auto respond = [&](ReplicationResponse::Verdict verdict, Offset start) {
     world.pass(Duration::from_s(1));
-    const auto asked = reported<ReplicationRequest>();
-    ASSERT_EQ(asked.size(), 1U);
+    const auto messages_sent = sent<ReplicationRequest>();
+    ASSERT_EQ(messages_sent.size(), 1U);
     const ReplicationResponse::Partition one{
-        .stream = asked.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
+        .stream = messages_sent.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
     world.replicas().receive(kOther, ReplicationResponse{.partitions = {one}});
     world.settle();
     if (verdict != ReplicationResponse::Verdict::accepted) return;
     BytesBuffer changed;
     append_be(changed, int64_t{-1});  // the base offset
     changed.append(batch_of({"a"}, {}, world.wall).view().from(8));
-    const ReplicationBatches::Partition data{.stream = asked.front().stream,
+    const ReplicationBatches::Partition data{.stream = messages_sent.front().stream,
                                              .start = {},
                                              .batches = changed.freeze(),
                                              .high_watermark = {},
@@ -195,8 +195,8 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     world.replicas().receive(kOther, ReplicationBatches{.partitions = {data}});
     world.settle();
   };
-  answer(ReplicationResponse::Verdict::needs_full_truncation, Offset(-5));
-  answer(ReplicationResponse::Verdict::accepted, Offset(0));
+  respond(ReplicationResponse::Verdict::needs_full_truncation, Offset(-5));
+  respond(ReplicationResponse::Verdict::accepted, Offset(0));
   EXPECT_EQ(world.ready("t").log_end(), Offset(0));
   EXPECT_EQ(world.ready("t").state(), ReplicaState::following);
 }
@@ -205,17 +205,17 @@ TEST_F(ReplicationTrafficTest, backs_off_while_the_leader_is_not_ready) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {2}, 2);
   world.ready("t");
-  size_t questions = 0;
+  size_t requests = 0;
   for (int step = 0; step < 1000; ++step) {
     world.pass(Duration::from_ms(10));
-    for (const ReplicationRequest::Partition& one : reported<ReplicationRequest>()) {
-      ++questions;
+    for (const ReplicationRequest::Partition& one : sent<ReplicationRequest>()) {
+      ++requests;
       const ReplicationResponse::Partition no{.stream = one.stream, .epoch_end = {}, .log_start = {}};
       world.replicas().receive(kOther, ReplicationResponse{.partitions = {no}});
     }
   }
-  EXPECT_GE(questions, 10U);
-  EXPECT_LE(questions, 20U);
+  EXPECT_GE(requests, 10U);
+  EXPECT_LE(requests, 20U);
 }
 
 // Its leader would send consumers here for records that are gone.
