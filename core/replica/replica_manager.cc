@@ -315,15 +315,18 @@ void ReplicaManager::set_aside(size_t directory, Log& log, std::string_view why)
 void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& image = *topic.find(index);
   if (!image.has_replica(options_.self)) return remove(topic, index);
-  needs_unclean_recovery(image) ? void(leaderless_.emplace(topic.id, index))
-                                : void(leaderless_.erase({topic.id, index}));
+  if (needs_unclean_recovery(image)) {
+    leaderless_.emplace(topic.id, index);
+  } else {
+    leaderless_.erase({topic.id, index});
+  }
   if (Replica** known = by_partition_.find({topic.id, index})) {
     (*known)->apply_image(image, *settings_of(topic));
     return;
   }
   if (place_of(topic, index).log == nullptr) {
     // Only the next image of the partition can change that, so there is no retry.
-    if (!choose_directory(image).has_value()) return false;
+    if (!choose_directory(image).has_value()) return;
     if (created_in_turn_ == kCreatedInTurnMax) {
       to_create_.emplace_back(topic.id, index);
       return;

@@ -21,7 +21,7 @@ class PartitionLeaderTest : public testing::Test {
     world_.create_topic("t", 1, {{"ottla.durability", "replicated"}});
     append(4);
     apply_image({1, 2, 3}, 10);
-    as_leader_.begin_epoch(Offset(0), own());
+    leader_.begin_epoch(Offset(0), own());
   }
 
   void append(int count) {
@@ -38,7 +38,7 @@ class PartitionLeaderTest : public testing::Test {
     image.leader_epoch = kEpoch;
     image.partition_epoch = partition_epoch;
     image.sets = std::make_shared<const ReplicaSets>(std::move(sets));
-    as_leader_.apply_image(image, 2);
+    leader_.apply_image(image, 2);
   }
   Log& log() { return world_.ready("t").log(); }
   PartitionLeader::LocalState own() {
@@ -49,24 +49,24 @@ class PartitionLeaderTest : public testing::Test {
             .now = now_};
   }
   Verdict open(int32_t follower, uint64_t stream, int64_t log_end, int64_t log_start = 0) {
-    const ReplicationRequest::Partition asked{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
-                                              .leader_epoch = kEpoch,
-                                              .log_start = Offset(log_start),
-                                              .log_end = Offset(log_end),
-                                              .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
-    return as_leader_.open(BrokerId(follower), 100 + follower, asked, log()).verdict;
+    const ReplicationRequest::Partition request{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
+                                                .leader_epoch = kEpoch,
+                                                .log_start = Offset(log_start),
+                                                .log_end = Offset(log_end),
+                                                .last_epoch = log_end == log_start ? kNoLeaderEpoch : kEpoch};
+    return leader_.open(BrokerId(follower), 100 + follower, request, log()).verdict;
   }
   Offset report(int32_t follower, uint64_t stream, int64_t log_end, int64_t synced_end = 0) {
     const ReplicationProgress::Partition progress{.stream = {.topic = {}, .index = {}, .number = StreamNumber(stream)},
                                                   .ends = {Offset(log_end), Offset(synced_end)}};
-    as_leader_.on_progress(BrokerId(follower), progress, own());
-    return high_watermark_ = as_leader_.next_high_watermark(own());
+    leader_.on_progress(BrokerId(follower), progress, own());
+    return high_watermark_ = leader_.next_high_watermark(own());
   }
   // The ISR that the leader requests now.
   std::vector<int32_t> requested_isr() {
-    as_leader_.maybe_alter_isr(own(), kLagMax);
+    leader_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
-    if (const auto request = as_leader_.take_request(now_)) {
+    if (const auto request = leader_.take_request(now_)) {
       for (const AlterIsrRequest::Member& one : request->members) ids.push_back(one.id.value());
       reported_on_disk_ = request->on_disk;
     }
@@ -79,7 +79,7 @@ class PartitionLeaderTest : public testing::Test {
   Offset high_watermark_;
   bool persisted_ = false;
   bool reported_on_disk_ = false;  // by its last request
-  PartitionLeader as_leader_{BrokerId(1), TopicId(), PartitionIndex(0)};
+  PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0)};
 };
 
 TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {
@@ -119,11 +119,11 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_is_in_the_pending
   append(1);
   EXPECT_EQ(report(2, 1, 5), Offset(4));
   // The response is lost, so the same request is retried, and still counts.
-  as_leader_.on_alter_isr_result(11, AlterIsrResult::none, now_);
+  leader_.on_alter_isr_result(11, AlterIsrResult::none, now_);
   now_ = now_ + Duration::from_s(1);
   EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
   EXPECT_EQ(report(2, 1, 5), Offset(4));
-  as_leader_.on_alter_isr_result(11, AlterIsrResult::refused, now_);
+  leader_.on_alter_isr_result(11, AlterIsrResult::refused, now_);
   EXPECT_EQ(report(2, 1, 5), Offset(5));
 }
 
@@ -138,7 +138,7 @@ TEST_F(PartitionLeaderTest, removes_a_lagging_follower_from_the_isr) {
   EXPECT_EQ(report(2, 1, 5), Offset(4));
   now_ = now_ + kLagMax - Duration::from_ms(1);
   EXPECT_EQ(requested_isr(), Ids());
-  EXPECT_EQ(as_leader_.next_deadline(kLagMax), now_ + Duration::from_ms(1));
+  EXPECT_EQ(leader_.next_deadline(kLagMax), now_ + Duration::from_ms(1));
   now_ = now_ + Duration::from_ms(1);
   EXPECT_EQ(requested_isr(), (Ids{1, 2}));
   EXPECT_EQ(report(2, 1, 5), Offset(4));  // the controller may not have written it yet
@@ -178,9 +178,9 @@ TEST_F(PartitionLeaderTest, reports_when_all_disks_have_what_was_acknowledged) {
   EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
   EXPECT_TRUE(reported_on_disk_);
 
-  as_leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
+  leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(requested_isr(), Ids()) << "not at once";
-  const Instant later = as_leader_.next_deadline(kLagMax);
+  const Instant later = leader_.next_deadline(kLagMax);
   ASSERT_NE(later, Instant::never());
   now_ = later;
   EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));
@@ -197,10 +197,10 @@ TEST_F(PartitionLeaderTest, sends_what_a_follower_lacks_and_then_the_high_waterm
   open(2, 1, 1);
   std::vector<BrokerId> woken;
   const auto wake = [&](BrokerId follower, ReplicationWindow, PendingUpdate, bool) { woken.push_back(follower); };
-  as_leader_.wake_followers(own(), wake);
-  as_leader_.wake_followers(own(), wake);  // it is queued already
+  leader_.wake_followers(own(), wake);
+  leader_.wake_followers(own(), wake);  // it is queued already
   EXPECT_EQ(woken, std::vector{BrokerId(2)});
-  const auto next = [&] { return as_leader_.next_chunk(BrokerId(2), own(), log(), 1 << 20); };
+  const auto next = [&] { return leader_.next_chunk(BrokerId(2), own(), log(), 1 << 20); };
   PartitionLeader::Chunk chunk = next();
   ASSERT_EQ(chunk.what, PartitionLeader::Chunk::What::batches);
   EXPECT_EQ(chunk.next.start, Offset(1));
