@@ -1,6 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
-.PHONY: build wheel wheels demo notebooks test walls asan tsan bench fuzz sim histories soak accidents gaps format lint clean help
+.PHONY: build wheel wheels demo notebooks test test-all mutants check-layers asan tsan bench fuzz sim histories soak fault-test \
+        bench-failover format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -15,6 +16,8 @@ PYTHONS ?= python3
 PROCESSORS ?= x86_64
 SEED ?= 1000000
 ROUNDS ?= 20
+ONLY ?=
+SAMPLE ?=
 
 build: ## build the release preset; the program is build/release/bin/ottla
 	@.ci/setup build
@@ -23,7 +26,8 @@ build: ## build the release preset; the program is build/release/bin/ottla
 
 wheel: ## make the Python wheel, into dist/; PYTHONS="python3.9 python3.13" makes one for each
 	@.ci/setup build python
-	@.ci/wheel $(PYTHONS)
+	@.ci/build release
+	@.ci/wheel --of build/release --to dist $(PYTHONS)
 
 wheels: ## make the wheels that run on every Linux with glibc 2.28 or newer, for each of PROCESSORS (x86_64), into dist/
 	@.ci/setup build python portable
@@ -36,71 +40,83 @@ demo: ## install what is missing, build the program, and show the main job
 
 notebooks: ## install what is missing, and open the notebooks in a browser
 	@.ci/setup build python
-	@.ci/wheel --into build/notebooks-env
+	@.ci/build release
+	@.ci/wheel --of build/release --to dist --into build/notebooks-env
 	@build/notebooks-env/bin/python -m pip install -q "$$(ls -t dist/ottla-*.whl | head -1)[notebooks]"
 	@build/notebooks-env/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
-test: ## install what is missing, build, run every test, print a verdict
+test: ## install what is missing, build, and run the tests of every module, binding and page, and of librdkafka and Java
 	@.ci/setup build test python clients
-	@.ci/build dev
-	@.ci/wheel --of build/dev --into build/python-env $(PYTHONS) || [ $$? = 3 ]  # 3: the registry does not answer, and the tests report that
-	@.ci/test build/dev
+	@.ci/build test
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS) || [ $$? = 3 ]  # 3: the registry does not answer, and the tests report that
+	@.ci/test build/release
 
-walls: ## check that the rooms keep to the layer table, and that the checker can fail
+test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the notebooks and 800 more seeds
+	@.ci/setup all-clients
+	@.ci/build test benchmarks
+	@.ci/test build/release --rest
+
+mutants: ## check that the tests catch every mutant; ONLY=a,b picks some by name, SAMPLE=5 by the commit's hash
 	@.ci/setup build test
-	@.ci/build dev
-	@python3 .ci/walls.py --build build/dev
-	@python3 -m pytest -q .ci/walls_test.py
+	@.ci/build test
+	@.ci/mutants build/release $(if $(ONLY),--only $(ONLY)) $(if $(SAMPLE),--sample $(SAMPLE))
+
+check-layers: ## check that the modules keep to the layer table, and that the checker can fail
+	@.ci/setup build test
+	@.ci/build test
+	@python3 .ci/layers.py --build build/release
+	@python3 -m pytest -q .ci/layers_test.py
 
 asan: ## the tests, the end-to-end ones included, under the address and undefined behaviour sanitizers, compiled by Clang
-	@.ci/setup build test python clients fuzz
+	@.ci/setup build test python all-clients fuzz
 	@.ci/build asan
 	@.ci/wheel --of build/asan --into build/asan/python-env $(PYTHONS)
-	@OTTLA_SEEDS=100 .ci/test build/asan --sanitized  # the simulator's lives take several times as long
+	@OTTLA_SEEDS=100 .ci/test build/asan --sanitized  # simulation runs take several times as long
 
-tsan: ## the tests of the rooms that meet threads, under the thread sanitizer; `make walls` keeps threads out of the others
+tsan: ## the tests of the modules that use threads, under the thread sanitizer; `make check-layers` keeps threads out of the others
 	@.ci/setup build test
 	@.ci/build tsan
 	@OTTLA_SEEDS=100 .ci/test build/tsan --programs-only
 
 bench: ## run the benchmarks
 	@.ci/setup build test
-	@.ci/build dev
-	@for bench in build/dev/bench/*; do echo "== $$(basename $$bench)"; $$bench || exit 1; done
+	@.ci/build test benchmarks
+	@for bench in build/release/bench/*; do echo "== $$(basename $$bench)"; $$bench || exit 1; done
 
 fuzz: ## run every fuzzer for SECONDS_EACH seconds (60)
 	@.ci/setup build fuzz
 	@.ci/build fuzz
 	@.ci/fuzz build/fuzz $(SECONDS_EACH)
 
-sim: ## simulate SEEDS (10000) more lives of one broker or several, from FIRST_SEED (1001) on; TRACE=1 tells all that happens; DISKS=1 takes only seeds that replace disks in turn
+sim: ## simulate SEEDS (10000) more seeds, from FIRST_SEED (1001) on; TRACE=1 prints every event; DISKS=1 takes only seeds that replace disks in turn
 	@.ci/setup build test
-	@.ci/build dev
-	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) OTTLA_DISKS=$(DISKS) build/dev/test/core_sim_world_test --gtest_filter='Life.breaks*'
+	@.ci/build test core_sim_world_test
+	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) OTTLA_DISKS=$(DISKS) build/release/test/core_sim_world_test --gtest_filter='Simulation.violates_no_invariant_in_any_seed'
 
 histories: ## run HISTORIES (100000) more random histories of a log, from SEED (1000000) on
 	@.ci/setup build test
-	@.ci/build dev core_log_test
-	@OTTLA_HISTORIES=$(HISTORIES) OTTLA_SEED=$(SEED) build/dev/test/core_log_test --gtest_filter='LogHistory.random*'
+	@.ci/build test core_log_test
+	@OTTLA_HISTORIES=$(HISTORIES) OTTLA_SEED=$(SEED) build/release/test/core_log_test --gtest_filter='LogHistory.random*'
 
 soak: ## churn clients, topics and restarts of a node for SECONDS (180), and check memory, descriptors and records
 	@.ci/setup build test
 	@.ci/build release
 	@OTTLA_SOAK_SECONDS=$(SECONDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s cluster/cli/tests/node_soak.py
 
-accidents: ## write through three nodes while the leader is killed ROUNDS (20) times, and other accidents last 30 s
+fault-test: ## write through three nodes while the leader is killed ROUNDS (20) times, and other faults last 30 s
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
-	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_SILENCE_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py
+	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_FAULT_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py
 
-gaps: ## measure how long writes wait when nodes die, stand still or restart, ROUNDS (20) times each
+bench-failover: ## measure the failover time when nodes are killed, paused or restarted, ROUNDS (20) times each
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
 	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/failover_bench.py
 
-format: ## rewrite the sources with clang-format
+format: ## rewrite the sources with clang-format, and with the Ruff that `make test` has installed
 	@.ci/setup lint
 	@git ls-files '*.cc' '*.h' '*.hpp' '*.c' | xargs clang-format-14 -i
+	@build/python-env/bin/python -m ruff format
 
 lint: ## clang-format check and clang-tidy
 	@.ci/setup build test lint
@@ -110,4 +126,4 @@ clean: ## remove everything that was built
 	@rm -rf build
 
 help: ## this list
-	@sed -n 's/^\([a-z]*\):.*## /\1\t/p' Makefile | expand -t 10
+	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' Makefile | expand -t 16

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Checks that the rooms keep to their walls, and prints each offending line with the rule that it breaks.
+"""Checks that the modules keep to their layers, and prints each offending line with the rule that it breaks.
 
-    .ci/layers.py --build build/dev [--root .]
+    .ci/layers.py --build build/release [--root .]
 
-CMakeLists.txt says what each room may use (ottla_room), and CMake writes that to BUILD/rooms.txt. The tables below have the other
+CMakeLists.txt says what each module may use (ottla_module), and CMake writes that to BUILD/modules.txt. The tables below have the other
 rules. They bind libraries only, not tests, benchmarks and fuzzers.
 """
 
@@ -14,7 +14,7 @@ import subprocess
 import sys
 
 SOURCE = (".cc", ".h", ".hpp", ".inc", ".ipp", ".tcc", ".cpp", ".cxx", ".c", ".S", ".s")
-NOT_LIBRARY = re.compile(r"_(test|testing|bench|fuzz)\.(cc|h)$")
+NOT_LIBRARY = re.compile(r"/tests/")
 
 # ---- The tables -----------------------------------------------------------------------------------------------------
 
@@ -26,7 +26,7 @@ CORE_STANDARD = set("""
     unordered_set utility variant vector version
 """.split())
 
-# Headers with a rule that only some rooms may break. `rooms` are prefixes of folders.
+# Headers with a rule that only some modules may break. `modules` are prefixes of folders.
 ONLY_IN = [
     (r"^(unordered_map|unordered_set)$", ["core/base/hash_map.h", "cluster", "capi"],
      "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none"),
@@ -34,8 +34,8 @@ ONLY_IN = [
     (r"^(sys/auxv|asm/hwcap)\.h$", ["core/base"], "only core/base asks what the CPU can do"),
     (r"^(zlib|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
     (r"^(kj|capnp)/", ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],
-     "KJ and Cap'n Proto only in the rooms of cluster/ that have a loop"),
-    (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other rooms log through LogSink"),
+     "KJ and Cap'n Proto only in the modules of cluster/ that have a loop"),
+    (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
     (r"^(nlohmann/|CLI/)", ["cluster"], "nlohmann/json and CLI11 only in cluster/: CLI and admin output"),
     (r"^(thread|mutex|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
@@ -89,11 +89,11 @@ CORE_C_SYMBOLS = re.compile(r"""^(
     (f?(ceil|floor|round|abs|fmod|log2?|exp|pow)|log|sqrt|ldexp|nan)f?|
     __(asan|ubsan|tsan|sanitizer|sancov)_.*
 )$""", re.X)
-# More C functions for some rooms, each with its reason.
-ROOM_C_SYMBOLS = [
+# More C functions for some modules, each with its reason.
+MODULE_C_SYMBOLS = [
     ("core/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
     ("core/record", r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$", "the compression libraries"),
-    ("core/os", r".*", "the one room with system calls"),
+    ("core/os", r".*", "the one module with system calls"),
 ]
 # C++ symbols (demangled) that core's libraries may not need.
 CORE_CXX_FORBIDDEN = [
@@ -104,7 +104,7 @@ CORE_CXX_FORBIDDEN = [
      "no files or streams in core"),
     (r"std::set_(new_handler|terminate)|std::pmr::set_default_resource|std::locale::global", "no process-wide mutable state in core"),
     (r"__cxa_(throw|rethrow|begin_catch|allocate_exception)", "no exceptions in core"),
-    (r"\bkj::|\bcapnp::|\bspdlog::|\bpybind11::", "KJ, Cap'n Proto, spdlog and pybind11 stay in their rooms"),
+    (r"\bkj::|\bcapnp::|\bspdlog::|\bpybind11::", "KJ, Cap'n Proto, spdlog and pybind11 stay in their modules"),
 ]
 # The process-wide mutable state that core may have, by demangled name, with the reason. Nothing else may be in .data, .bss or a
 # custom section.
@@ -117,35 +117,35 @@ CONSTANT_SECTIONS = (".rodata", ".data.rel.ro", ".text", ".eh_frame", ".gcc_exce
 
 # ---- Reading --------------------------------------------------------------------------------------------------------
 
-class Walls:
-    def __init__(self, root, rooms):
+class Layers:
+    def __init__(self, root, modules):
         self.root = pathlib.Path(root)
-        self.rooms = rooms  # folder -> folders it may use, in the table's order
+        self.modules = modules  # folder -> folders it may use, in the table's order
         self.findings = []
 
     def find(self, where, text, rule):
         self.findings.append(f"{where}: {text.strip()}\n    rule: {rule}")
 
-    def room_of(self, path):
-        inside = [room for room in self.rooms if path.startswith(room + "/")]
+    def module_of(self, path):
+        inside = [module for module in self.modules if path.startswith(module + "/")]
         return max(inside, key=len) if inside else None
 
     def sources(self):
-        for room in self.rooms:
-            for file in sorted((self.root / room).rglob("*")):
-                if file.suffix in SOURCE and not NOT_LIBRARY.search(file.name):
+        for module in self.modules:
+            for file in sorted((self.root / module).rglob("*")):
+                if file.suffix in SOURCE and not NOT_LIBRARY.search(f"/{file.relative_to(self.root)}"):
                     path = file.relative_to(self.root).as_posix()
-                    if self.room_of(path) == room:
-                        yield room, path, file
+                    if self.module_of(path) == module:
+                        yield module, path, file
 
 
-def read_rooms(text):
-    rooms = {}
+def read_modules(text):
+    modules = {}
     for line in text.splitlines():
         folder, _, uses = line.partition(":")
         if folder.strip():
-            rooms[folder.strip()] = uses.split()
-    return rooms
+            modules[folder.strip()] = uses.split()
+    return modules
 
 
 def joined(text):
@@ -170,63 +170,63 @@ def without_comments_and_strings(text):
     return without(text, ("/", '"', "'", "R"))
 
 
-# ---- The walls ------------------------------------------------------------------------------------------------------
+# ---- The checks -----------------------------------------------------------------------------------------------------
 
-def check_table(walls):
-    """Rooms are declared lowest first, so a room that uses itself or a later one makes a cycle."""
+def check_table(layers):
+    """Modules are declared lowest first, so a module that uses itself or a later one makes a cycle."""
     seen = set()
-    for room, uses in walls.rooms.items():
+    for module, uses in layers.modules.items():
         for used in uses:
-            if used not in walls.rooms:
-                walls.find("CMakeLists.txt", f"ottla_room({room} USES {used})", f"there is no room {used}")
+            if used not in layers.modules:
+                layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", f"there is no module {used}")
             elif used not in seen:
-                walls.find("CMakeLists.txt", f"ottla_room({room} USES {used})", "no cycles: a room uses only rooms above its line")
-            if room.startswith("core/") and not used.startswith("core/"):
-                walls.find("CMakeLists.txt", f"ottla_room({room} USES {used})", "core uses only core")
-        seen.add(room)
+                layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", "no cycles: a module uses only modules above its line")
+            if module.startswith("core/") and not used.startswith("core/"):
+                layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", "core uses only core")
+        seen.add(module)
 
 
-def check_includes(walls):
+def check_includes(layers):
     graph = {}
-    for room, path, file in walls.sources():
+    for module, path, file in layers.sources():
         text = without_comments(file.read_text(encoding="utf-8"))
         for number, line in enumerate(text.splitlines(), 1):
             where = f"{path}:{number}"
             match = re.match(r'\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', line)
             if not match:
                 if re.match(r"\s*(#|%:)\s*(include|import)|\s*import\b\s*[<\"]", line):
-                    walls.find(where, line, "an include must name its file itself, or these rules cannot read it")
+                    layers.find(where, line, "an include must name its file itself, or these rules cannot read it")
             elif match.group(1):
-                check_own_include(walls, room, path, where, line, match.group(1), graph)
+                check_own_include(layers, module, path, where, line, match.group(1), graph)
             else:
-                check_outside_include(walls, room, path, where, line, match.group(2))
-    check_include_cycles(walls, graph)
+                check_outside_include(layers, module, path, where, line, match.group(2))
+    check_include_cycles(layers, graph)
 
 
-def check_own_include(walls, room, path, where, line, included, graph):
-    target = walls.room_of(included)
-    if target is None or not (walls.root / included).exists():
-        walls.find(where, line, 'a quoted include names an existing file of a room, from the repository\'s root; outside libraries take <>')
+def check_own_include(layers, module, path, where, line, included, graph):
+    target = layers.module_of(included)
+    if target is None or not (layers.root / included).exists():
+        layers.find(where, line, 'a quoted include names an existing file of a module, from the repository\'s root; outside libraries take <>')
         return
     if NOT_LIBRARY.search(included):
-        walls.find(where, line, "a library does not include test support")
-    if target != room and target not in walls.rooms[room]:
-        allowed = " ".join(walls.rooms[room]) or "nothing"
-        walls.find(where, line, f"{room} may use {allowed} (ottla_room in CMakeLists.txt), not {target}")
+        layers.find(where, line, "a library does not include test support")
+    if target != module and target not in layers.modules[module]:
+        allowed = " ".join(layers.modules[module]) or "nothing"
+        layers.find(where, line, f"{module} may use {allowed} (ottla_module in CMakeLists.txt), not {target}")
     graph.setdefault(path, []).append((included, where, line))
 
 
-def check_outside_include(walls, room, path, where, line, included):
-    for pattern, rooms, rule in ONLY_IN:
+def check_outside_include(layers, module, path, where, line, included):
+    for pattern, modules, rule in ONLY_IN:
         if re.match(pattern, included):
-            if not any(path == r or path.startswith(r + "/") for r in rooms):
-                walls.find(where, line, rule)
+            if not any(path == r or path.startswith(r + "/") for r in modules):
+                layers.find(where, line, rule)
             return
-    if room.startswith("core/") and included not in CORE_STANDARD:
-        walls.find(where, line, "core includes only the standard headers listed in .ci/layers.py, and each outside library in its room")
+    if module.startswith("core/") and included not in CORE_STANDARD:
+        layers.find(where, line, "core includes only the standard headers listed in .ci/layers.py, and each outside library in its module")
 
 
-def check_include_cycles(walls, graph):
+def check_include_cycles(layers, graph):
     done, path_now = set(), []
 
     def visit(file):
@@ -235,7 +235,7 @@ def check_include_cycles(walls, graph):
         path_now.append(file)
         for included, where, line in graph.get(file, []):
             if included in path_now:
-                walls.find(where, line, "no cycles: " + " -> ".join(path_now[path_now.index(included):] + [included]))
+                layers.find(where, line, "no cycles: " + " -> ".join(path_now[path_now.index(included):] + [included]))
             else:
                 visit(included)
         path_now.pop()
@@ -245,11 +245,11 @@ def check_include_cycles(walls, graph):
         visit(file)
 
 
-def check_words(walls):
-    for room, path, file in walls.sources():
-        if room.startswith("cluster/"):
+def check_words(layers):
+    for module, path, file in layers.sources():
+        if module.startswith("cluster/"):
             words = CLUSTER_WORDS
-        elif room.startswith("core/") and room != "core/os":
+        elif module.startswith("core/") and module != "core/os":
             words = CORE_WORDS
         else:
             continue
@@ -260,11 +260,11 @@ def check_words(walls):
             for pattern, rule in words:
                 match = re.search(pattern, line)
                 if match and (path, match.group(0)) not in CORE_WORDS_EXEMPT:
-                    walls.find(f"{path}:{number}", line, rule)
+                    layers.find(f"{path}:{number}", line, rule)
 
 
-def check_look_ups(walls):
-    for _, path, file in walls.sources():
+def check_look_ups(layers):
+    for _, path, file in layers.sources():
         if not path.startswith(HANDLERS) or path in HANDLERS_EXEMPT:
             continue
         code = without_comments_and_strings(file.read_text(encoding="utf-8"))
@@ -272,7 +272,7 @@ def check_look_ups(walls):
 
         def find(match, rule):
             number = code.count("\n", 0, match.start())
-            walls.find(f"{path}:{number + 1}", lines[number], rule)
+            layers.find(f"{path}:{number + 1}", lines[number], rule)
 
         for match in LOOK_UP.finditer(code):
             if not WITH_RIGHT.match(code, match.end()):
@@ -283,22 +283,28 @@ def check_look_ups(walls):
                 find(match, "only a planted bug looks something up without a right")
 
 
-def check_properties(walls):
+def check_test_files(layers):
+    for _, path, _ in layers.sources():
+        if re.search(r"_(test|testing|bench|fuzz)\.\w+$", path):
+            layers.find(path, "a test file among the library's sources", "tests, fixtures, benchmarks and fuzzers go into the module's tests/")
+
+
+def check_properties(layers):
     """rapidcheck's check() only returns its result, so a test that ignores it cannot fail."""
-    for room in walls.rooms:
-        for file in sorted((walls.root / room).rglob("*_test.cc")):
+    for module in layers.modules:
+        for file in sorted((layers.root / module).rglob("*_test.cc")):
             for number, line in enumerate(without_comments_and_strings(file.read_text(encoding="utf-8")).splitlines(), 1):
                 if re.match(r"\s*rc::check\(", line):
-                    walls.find(f"{file.relative_to(walls.root).as_posix()}:{number}", line, "a test must check the result of a property: EXPECT_TRUE(rc::check(...))")
+                    layers.find(f"{file.relative_to(layers.root).as_posix()}:{number}", line, "a test must check the result of a property: EXPECT_TRUE(rc::check(...))")
 
 
 def run(*command, text=None):
     return subprocess.run(command, input=text, check=True, capture_output=True, text=True).stdout
 
 
-def check_symbols(walls, archive, room):
+def check_symbols(layers, archive, module):
     """Checks what a built library of core calls and keeps. Its symbols show that whatever the includes look like."""
-    own_rules = [re.compile(pattern) for prefix, pattern, _ in ROOM_C_SYMBOLS if room == prefix]
+    own_rules = [re.compile(pattern) for prefix, pattern, _ in MODULE_C_SYMBOLS if module == prefix]
     member = "?"
     undefined = run("nm", "-u", str(archive))
     mangled = sorted({word for word in undefined.split() if word.startswith("_Z")})
@@ -315,16 +321,16 @@ def check_symbols(walls, archive, room):
         if symbol.startswith("_Z"):
             name = readable[parts[1]]
             for pattern, rule in CORE_CXX_FORBIDDEN:
-                if re.search(pattern, name) and room != "core/os":
-                    walls.find(where, f"needs {name}", rule)
-        elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and room != "core/os":
-            walls.find(where, f"needs {symbol}", "no exceptions in core")
+                if re.search(pattern, name) and module != "core/os":
+                    layers.find(where, f"needs {name}", rule)
+        elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and module != "core/os":
+            layers.find(where, f"needs {symbol}", "no exceptions in core")
         elif not CORE_C_SYMBOLS.match(symbol) and not any(r.match(symbol) for r in own_rules):
-            walls.find(where, f"calls {symbol}()", "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)")
-    check_state(walls, archive)
+            layers.find(where, f"calls {symbol}()", "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)")
+    check_state(layers, archive)
 
 
-def check_state(walls, archive):
+def check_state(layers, archive):
     for line in run("objdump", "-t", "-C", str(archive)).splitlines():
         match = re.match(r"[0-9a-f]{16} .{6}[O ] (\S+)\t[0-9a-f]+\s+(?:\.hidden )?(.*)$", line)
         if not match or match.group(1).startswith(CONSTANT_SECTIONS):
@@ -332,33 +338,34 @@ def check_state(walls, archive):
         name = match.group(2)
         if name.startswith((".", "guard variable for")) or name in STATE_EXEMPT or name.startswith(("__asan", "__odr_asan", ".L")):
             continue
-        walls.find(archive.name, f"{name} in {match.group(1)}", "no process-wide mutable state in core (exemptions stand in .ci/layers.py)")
+        layers.find(archive.name, f"{name} in {match.group(1)}", "no process-wide mutable state in core (exemptions stand in .ci/layers.py)")
 
 
-def unbuilt(walls, build):
-    """Rooms of core that have sources but no library, so that their symbols were not checked."""
-    rooms = {room for room, _, file in walls.sources() if room.startswith("core/") and file.suffix == ".cc"}
-    return sorted(room for room in rooms if not archive_of(build, room).exists())
+def unbuilt(layers, build):
+    """Modules of core that have sources but no library, so that their symbols were not checked."""
+    modules = {module for module, _, file in layers.sources() if module.startswith("core/") and file.suffix == ".cc"}
+    return sorted(module for module in modules if not archive_of(build, module).exists())
 
 
-def archive_of(build, room):
-    return build / f"lib{room.replace('/', '_')}.a"
+def archive_of(build, module):
+    return build / f"lib{module.replace('/', '_')}.a"
 
 
 def check_all(root, build):
-    walls = Walls(root, read_rooms((build / "rooms.txt").read_text()))
-    check_table(walls)
-    check_includes(walls)
-    check_words(walls)
-    check_look_ups(walls)
-    check_properties(walls)
+    layers = Layers(root, read_modules((build / "modules.txt").read_text()))
+    check_table(layers)
+    check_includes(layers)
+    check_words(layers)
+    check_look_ups(layers)
+    check_test_files(layers)
+    check_properties(layers)
     archives = 0
-    for room in walls.rooms:
-        archive = archive_of(build, room)
-        if room.startswith("core/") and archive.exists():
-            check_symbols(walls, archive, room)
+    for module in layers.modules:
+        archive = archive_of(build, module)
+        if module.startswith("core/") and archive.exists():
+            check_symbols(layers, archive, module)
             archives += 1
-    return walls, archives
+    return layers, archives
 
 
 def main():
@@ -366,19 +373,19 @@ def main():
     parser.add_argument("--root", type=pathlib.Path, default=pathlib.Path("."))
     parser.add_argument("--build", type=pathlib.Path, required=True)
     options = parser.parse_args()
-    walls, archives = check_all(options.root, options.build)
-    for finding in walls.findings:
+    layers, archives = check_all(options.root, options.build)
+    for finding in layers.findings:
         print(finding)
-    files = sum(1 for _ in walls.sources())
+    files = sum(1 for _ in layers.sources())
     if files == 0 or archives == 0:
-        print(f"walls: read {files} files and {archives} libraries: is {options.build} built?")
+        print(f"layers: read {files} files and {archives} libraries: is {options.build} built?")
         return 1
-    missing = unbuilt(walls, options.build)
+    missing = unbuilt(layers, options.build)
     if missing:
-        print(f"walls: {' '.join(missing)} not built: their symbols were not read")
+        print(f"layers: {' '.join(missing)} not built: their symbols were not read")
         return 1
-    print(f"walls: {len(walls.rooms)} rooms, {files} files, {archives} libraries of core: {len(walls.findings)} broken rules")
-    return 1 if walls.findings else 0
+    print(f"layers: {len(layers.modules)} modules, {files} files, {archives} libraries of core: {len(layers.findings)} broken rules")
+    return 1 if layers.findings else 0
 
 
 if __name__ == "__main__":

@@ -107,9 +107,9 @@ def test_the_verdict_names_each_failed_test_with_its_reason(tmp_path, capsys):
         pytest_file(tmp_path / "python", "def test_a():\n    assert 1 == 2, 'numbers differ'\n"),
     ]
     assert runner.verdict(outcomes, budgets_bind=True) == 1
-    said = capsys.readouterr().out
-    assert "failed: some_test A.b: a.cc:7 wanted 1\n" in said
-    assert re.search(r"^failed: some_test \S*some_test.test_a: AssertionError: numbers differ", said, re.M)
+    output = capsys.readouterr().out
+    assert "failed: some_test A.b: a.cc:7 wanted 1\n" in output
+    assert re.search(r"^failed: some_test \S*some_test.test_a: AssertionError: numbers differ", output, re.M)
 
 
 def checked(build, *command):
@@ -170,9 +170,9 @@ def test_prints_skips_with_the_same_reason_in_one_line(monkeypatch, capsys):
     monkeypatch.setenv("OTTLA_REQUIRE", "1")
     outcome = runner.Outcome("some_test", "unit", passed=1, skipped=[("A.b", "no node here"), ("A.c", "no node here"), ("A.d", "no java here")])
     assert runner.verdict([outcome], budgets_bind=True) == 1
-    said = capsys.readouterr().out
-    assert "skipped: some_test A.b and 1 more: no node here" in said
-    assert "1 passed, 3 failed, 3 skipped" in said
+    output = capsys.readouterr().out
+    assert "skipped: some_test A.b and 1 more: no node here" in output
+    assert "1 passed, 3 failed, 3 skipped" in output
 
 
 @pytest.mark.parametrize(
@@ -192,12 +192,12 @@ def test_the_verdict(capsys, outcome, code):
     assert ("everything passed" in capsys.readouterr().out) == (code == 0)
 
 
-def make(house, *arguments):
-    return subprocess.run(["make", *arguments], cwd=house, capture_output=True, text=True, timeout=60)
+def make(tree, *arguments):
+    return subprocess.run(["make", *arguments], cwd=tree, capture_output=True, text=True, timeout=60)
 
 
 @pytest.fixture
-def make_house(tmp_path):
+def make_tree(tmp_path):
     """The Makefile with commands that only log when they begin and end."""
     (tmp_path / "Makefile").write_text((HERE.parent / "Makefile").read_text())
     (tmp_path / ".ci").mkdir()
@@ -208,30 +208,26 @@ def make_house(tmp_path):
     return tmp_path
 
 
-def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_house):
-    assert make(make_house, "-j4", "test", "asan", "build").returncode == 0
-    lines = (make_house / "log").read_text().split()
+def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_tree):
+    assert make(make_tree, "-j4", "test", "asan", "build").returncode == 0
+    lines = (make_tree / "log").read_text().split()
     assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) >= 16
 
 
-def test_a_benchmark_that_fails_fails_the_run(make_house):
-    benches = make_house / "build" / "dev" / "bench"
+def test_a_benchmark_that_fails_fails_the_run(make_tree):
+    benches = make_tree / "build" / "release" / "bench"
     benches.mkdir(parents=True)
     (benches / "a_bench").symlink_to("/bin/false")
     (benches / "b_bench").symlink_to("/bin/true")
-    assert make(make_house, "bench").returncode != 0
+    assert make(make_tree, "bench").returncode != 0
 
 
 @pytest.fixture
-def build_house(tmp_path, monkeypatch):
+def build_tree(tmp_path, monkeypatch):
     """.ci/build with a cmake that only logs how it was called."""
-    (tmp_path / "CMakePresets.json").write_text("{}")
-    for room in ("core", "cluster", "capi"):
-        (tmp_path / room).mkdir()
-        (tmp_path / room / "a.cc").touch()
     programs = tmp_path / "programs"
     programs.mkdir()
-    (programs / "cmake").write_text('#!/bin/sh\necho "$1 ${CCACHE_DISABLE:-cached}" >> log\n[ "$1" = --build ] || touch build/dev/build.ninja\n')
+    (programs / "cmake").write_text('#!/bin/sh\necho "$1 ${CCACHE_DISABLE:-cached}" >> log\n')
     (programs / "cmake").chmod(0o755)
     monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin")
     for name in ("CCACHE_DISABLE", "CCACHE_DIR", "XDG_CACHE_HOME"):
@@ -239,44 +235,45 @@ def build_house(tmp_path, monkeypatch):
     return tmp_path
 
 
-def build(house):
-    log = house / "log"
+def build(tree):
+    log = tree / "log"
     log.unlink(missing_ok=True)
-    subprocess.run([str(HERE / "build"), "dev"], cwd=house, check=True, capture_output=True, timeout=60)
+    subprocess.run([str(HERE / "build"), "test"], cwd=tree, check=True, capture_output=True, timeout=60)
     return log.read_text().splitlines()
 
 
-def test_a_build_folder_is_configured_again_when_the_presets_or_a_source_change(build_house):
-    assert [line.split()[0] for line in build(build_house)] == ["--preset", "--build"]
-    assert [line.split()[0] for line in build(build_house)] == ["--build"]
-    ninja = build_house / "build" / "dev" / "build.ninja"
-    later = ninja.stat().st_mtime + 5
-    os.utime(build_house / "CMakePresets.json", (later, later))
-    assert [line.split()[0] for line in build(build_house)] == ["--preset", "--build"]
-    os.utime(build_house / "CMakePresets.json", (1, 1))
-    assert [line.split()[0] for line in build(build_house)] == ["--build"]
-    later = ninja.stat().st_mtime + 5
-    os.utime(build_house / "core" / "a.cc", (later, later))
-    assert [line.split()[0] for line in build(build_house)] == ["--preset", "--build"]
+def test_a_build_folder_is_configured_for_each_build(build_tree):
+    for _ in range(2):
+        assert [line.split()[0] for line in build(build_tree)] == ["--preset", "--build"]
 
 
-def test_a_user_without_a_home_builds_without_the_cache(build_house, monkeypatch):
-    monkeypatch.setenv("HOME", str(build_house))
-    assert build(build_house)[-1] == "--build cached"
+def test_the_shards_of_a_program_cover_it_once(tmp_path):
+    (tmp_path / "tests.txt").write_text("core_replica_test\nsome_test\n")
+    jobs = list(runner.programs(tmp_path))
+    assert [(job.simulated, job.run.keywords["variables"][1:]) for job in jobs] == [
+        (True, ["GTEST_TOTAL_SHARDS=2", "GTEST_SHARD_INDEX=0"]),
+        (True, ["GTEST_TOTAL_SHARDS=2", "GTEST_SHARD_INDEX=1"]),
+        (False, ["GTEST_TOTAL_SHARDS=1", "GTEST_SHARD_INDEX=0"]),
+    ]
+
+
+def test_a_user_without_a_home_builds_without_the_cache(build_tree, monkeypatch):
+    monkeypatch.setenv("HOME", str(build_tree))
+    assert build(build_tree)[-1] == "--build cached"
     monkeypatch.setenv("HOME", "/proc/nowhere")
-    assert build(build_house)[-1] == "--build 1"
+    assert build(build_tree)[-1] == "--build 1"
 
 
-def fuzz(house, programs, sources):
-    (house / "core" / "base").mkdir(parents=True)
-    (house / "cluster").mkdir()
-    (house / "fuzz").mkdir()
+def fuzz(tree, programs, sources):
+    (tree / "core" / "base").mkdir(parents=True)
+    (tree / "cluster").mkdir()
+    (tree / "fuzz").mkdir()
     for name in sources:
-        (house / "core" / "base" / f"{name}.cc").touch()
+        (tree / "core" / "base" / f"{name}.cc").touch()
     for name, script in programs.items():
-        (house / "fuzz" / name).write_text("#!/bin/sh\n" + script)
-        (house / "fuzz" / name).chmod(0o755)
-    return subprocess.run([str(HERE / "fuzz"), ".", "1"], cwd=house, capture_output=True, text=True, timeout=60)
+        (tree / "fuzz" / name).write_text("#!/bin/sh\n" + script)
+        (tree / "fuzz" / name).chmod(0o755)
+    return subprocess.run([str(HERE / "fuzz"), ".", "1"], cwd=tree, capture_output=True, text=True, timeout=60)
 
 
 CLEAN = "echo 'stat::number_of_executed_units: 5'\n"
