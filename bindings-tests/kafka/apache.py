@@ -5,18 +5,18 @@ import socket
 import subprocess
 import time
 
-from node import lasting_port
+from node import reserved_port
 
 READY_SECONDS = 120
 JAVA = ["java", "-Xmx512M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp"]
 CLUSTER_ID = "AAECAwQFBgcICQoLDA0ODw"
-ASK_VERSIONS = bytes.fromhex("0000000a" "00120000" "00000001" "ffff")  # ApiVersions 0
+API_VERSIONS_REQUEST = bytes.fromhex("0000000a" "00120000" "00000001" "ffff")  # ApiVersions 0
 
 
-def answers(address):
+def is_up(address):
     host, port = address.split(":")
     with contextlib.suppress(OSError), socket.create_connection((host, int(port)), timeout=READY_SECONDS) as client:
-        client.sendall(ASK_VERSIONS)
+        client.sendall(API_VERSIONS_REQUEST)
         return client.recv(8) != b""
     return False
 
@@ -27,8 +27,8 @@ class ApacheKafka:
     def __init__(self, jars, folder, settings=None):
         self.command = [*JAVA, f"{jars}/*"]
         self.folder = folder
-        self.address = f"127.0.0.1:{lasting_port()}"
-        controller = f"127.0.0.1:{lasting_port()}"
+        self.address = f"127.0.0.1:{reserved_port()}"
+        controller = f"127.0.0.1:{reserved_port()}"
         self.settings = {
             "process.roles": "broker,controller",
             "node.id": 1,
@@ -54,7 +54,7 @@ class ApacheKafka:
         with log.open("w") as out:
             self.process = subprocess.Popen([*self.command, "kafka.Kafka", properties], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
         end = time.monotonic() + READY_SECONDS
-        while not answers(self.address):
+        while not is_up(self.address):
             if self.process.poll() is not None or time.monotonic() > end:
                 self.__exit__()
                 raise AssertionError(f"Apache Kafka does not start:\n{log.read_text()[-3000:]}")

@@ -1,4 +1,4 @@
-"""Asks a broker every case of authorization_cases.py as every principal. `python authorization.py` records Apache Kafka's answers anew."""
+"""Sends a broker every case of authorization_cases.py as every principal. `python authorization.py` records Apache Kafka's responses anew."""
 
 import collections
 import contextlib
@@ -9,24 +9,24 @@ import tempfile
 
 import fetched
 from apache import ApacheKafka
-from node import lasting_port
+from node import reserved_port
 from protocol import ERRORS, SERVED, Connection, decode, encode
-from rights_cases import CASES
-from rights_scene import PREFIX, Admin, Scene, credential, rule
+from authorization_cases import CASES
+from authorization_fixture import PREFIX, Admin, Fixture, credential, acl
 
-RECORDING = pathlib.Path(__file__).parent / "testdata/rights.txt"
+RECORDING = pathlib.Path(__file__).parent / "testdata/authorization.txt"
 OPERATIONS = "unknown any all read write create delete alter describe cluster_action describe_configs alter_configs idempotent_write create_tokens describe_tokens two_phase_commit".split()
 KINDS = {"topic": 2, "group": 3, "cluster": 4, "transaction": 5}
-RIGHTS = {
+PERMISSIONS = {
     "topic": "read write create delete alter describe describe_configs alter_configs",
     "group": "read delete describe describe_configs alter_configs",
     "transaction": "write describe two_phase_commit",
     "cluster": "create delete alter describe cluster_action describe_configs alter_configs idempotent_write",
 }
-# A user's name lists its rights. A rule denies what follows "not_".
+# A user's name lists its permissions. An ACL denies what follows "not_".
 USERS = [
     "none",
-    *(f"{kind}.{operation}" for kind, operations in RIGHTS.items() for operation in [*operations.split(), "all"]),
+    *(f"{kind}.{operation}" for kind, operations in PERMISSIONS.items() for operation in [*operations.split(), "all"]),
     "topic.describe+topic.create",
     "topic.describe+cluster.create",
     "topic.create+topic.describe_configs",
@@ -41,8 +41,8 @@ USERS = [
     "transaction.describe+topic.describe",
     "super",
 ]
-STRANGERS = ["no-login", "wrong-password"]
-PRINCIPALS = STRANGERS + USERS
+UNAUTHENTICATED = ["unauthenticated", "wrong-password"]
+PRINCIPALS = UNAUTHENTICATED + USERS
 SETTINGS = {
     "node.id": 1,
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -58,25 +58,25 @@ CHANGES_METADATA = re.compile("Metadata that|(Create|Delete)(Topics|Acls|Partiti
 
 
 def summary(message, words):
-    """The errors, names and authorized operations of an answer. The order of its lists does not count."""
-    said, inner = [], []
+    """The errors, names and authorized operations of a response. The order of its lists does not count."""
+    output, inner = [], []
     for name, value in message.items():
         if name.endswith("error_code"):
-            said += [ERRORS[value]] if value else []
+            output += [ERRORS[value]] if value else []
         elif name.endswith("authorized_operations"):
-            said += ["may=" + ",".join(word for bit, word in enumerate(OPERATIONS) if value >> bit & 1)] if value >= 0 else []
+            output += ["may=" + ",".join(word for bit, word in enumerate(OPERATIONS) if value >> bit & 1)] if value >= 0 else []
         elif name in CONTENTS and value or name in POSITIONS and value > 0:
-            said.append(name)
+            output.append(name)
         elif name == "old_style_offsets" and value:
-            said.append("offset")
+            output.append("offset")
         elif isinstance(value, (str, bytes)) and value in words:
-            said.append(words[value])
+            output.append(words[value])
         if name not in ("brokers", "configs") and isinstance(value, (list, dict)):
             items = [item for item in (value if isinstance(value, list) else [value]) if isinstance(item, dict)]
-            if name == "topics":  # a list of all topics has those of other scenes
+            if name == "topics":  # a list of all topics has those of other fixtures
                 items = [item for item in items if not item.get("name") or item["name"] in words]
             inner += sorted(f"({text})" for item in items if (text := summary(item, words)))
-    return " ".join(said + inner)
+    return " ".join(output + inner)
 
 
 def changes(before, after, words):
@@ -88,19 +88,19 @@ def changes(before, after, words):
     return "".join(f" => {tell(fact)}" for fact in after if after[fact] != before[fact])
 
 
-class Examiner:
-    """Everybody is a super user at `address`, and must log in at `entrance`."""
+class Prober:
+    """Everybody is a super user at `address`, and must authenticate at `sasl_address`."""
 
-    def __init__(self, address, entrance, is_kafka=False):
-        self.admin, self.entrance, self.is_kafka = Admin(Connection(address)), entrance, is_kafka
+    def __init__(self, address, sasl_address, is_kafka=False):
+        self.admin, self.sasl_address, self.is_kafka = Admin(Connection(address)), sasl_address, is_kafka
         self.admin.do("AlterUserScramCredentials", 0, upsertions=[credential(user) for user in USERS])
-        rules = [
-            rule(user, KINDS[kind], "kafka-cluster" if kind == "cluster" else PREFIX, OPERATIONS.index(operation), kind != "cluster", denied)
+        acls = [
+            acl(user, KINDS[kind], "kafka-cluster" if kind == "cluster" else PREFIX, OPERATIONS.index(operation), kind != "cluster", denied)
             for user in USERS
             for kind, denied, operation in re.findall(r"(\w+)\.(not_)?(\w+)", user)
         ]
-        self.admin.do("CreateAcls", 3, creations=rules)
-        for _ in range(2):  # Kafka applies the settings of one batch before its rules
+        self.admin.do("CreateAcls", 3, creations=acls)
+        for _ in range(2):  # Kafka applies the settings of one batch before its ACLs
             self.admin.await_metadata()
         self.connections = {}
         self.listed = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in self.admin.do("ApiVersions", 0)["api_keys"]}
@@ -115,56 +115,56 @@ class Examiner:
 
     def exchange(self, who, frame):
         if who not in self.connections:
-            connection = self.connections[who] = Connection(self.entrance)
+            connection = self.connections[who] = Connection(self.sasl_address)
             if who == "wrong-password":
-                assert ERRORS[connection.log_in("super", "guess")] == "SASL_AUTHENTICATION_FAILED"
-            elif who != "no-login":
-                assert connection.log_in(who, "secret") == 0
-        answer = self.connections[who].exchange(frame)
-        if not answer or who in STRANGERS:
+                assert ERRORS[connection.authenticate("super", "guess")] == "SASL_AUTHENTICATION_FAILED"
+            elif who != "unauthenticated":
+                assert connection.authenticate(who, "secret") == 0
+        response = self.connections[who].exchange(frame)
+        if not response or who in UNAUTHENTICATED:
             self.connections.pop(who).close()
-        return answer
+        return response
 
-    def ask(self, case, version):
-        """Principal -> the answer and what has changed. A scene serves until somebody changes it."""
-        told, scene = {}, None
+    def call(self, case, version):
+        """Principal -> the response and what has changed. A fixture serves until somebody changes it."""
+        result, fixture = {}, None
         for who in PRINCIPALS:
-            if scene is None:
-                scene = Scene(self.admin, case.variant)
-                frame = encode(case.api, version, case.make(scene))
-                before = scene.state()
-            answer = self.exchange(who, frame)
-            said = summary(decode(case.api, version, answer), scene.words) or "ok" if answer else "closed"
-            if self.is_kafka and answer and said != told.get("none") and CHANGES_METADATA.match(case.title):
+            if fixture is None:
+                fixture = Fixture(self.admin, case.variant)
+                frame = encode(case.api, version, case.make(fixture))
+                before = fixture.state()
+            response = self.exchange(who, frame)
+            output = summary(decode(case.api, version, response), fixture.words) or "ok" if response else "closed"
+            if self.is_kafka and response and output != result.get("none") and CHANGES_METADATA.match(case.title):
                 self.admin.await_metadata()
-            changed = changes(before, scene.state(), scene.words)
-            told[who] = said + changed
-            if changed or "MEMBER_ID_REQUIRED" in said:
-                scene = None
-        return told
+            changed = changes(before, fixture.state(), fixture.words)
+            result[who] = output + changed
+            if changed or "MEMBER_ID_REQUIRED" in output:
+                fixture = None
+        return result
 
 
 def write_case(title, by_version):
     text = ""
-    for told, versions in itertools.groupby(by_version, by_version.get):
+    for result, versions in itertools.groupby(by_version, by_version.get):
         versions = list(versions)
         text += f"\n{title}, versions {versions[0]}-{versions[-1]}\n"
-        for place, (said, _) in enumerate(collections.Counter(told.values()).most_common()):
-            text += f"  {' '.join(who for who in told if told[who] == said) if place else '*'}: {said}\n"
+        for place, (output, _) in enumerate(collections.Counter(result.values()).most_common()):
+            text += f"  {' '.join(who for who in result if result[who] == output) if place else '*'}: {output}\n"
     return text
 
 
 def read_recording():
-    """Title -> version -> principal -> answer."""
+    """Title -> version -> principal -> response."""
     cases = collections.defaultdict(dict)
     for title, first, last, lines in re.findall(r"^(.*), versions (\d+)-(\d+)\n((?:  .*\n)+)", RECORDING.read_text(), re.M):
-        told = {who: said for names, said in re.findall(r"  (.*?): (.*)", lines) for who in names.split()}
+        result = {who: output for names, output in re.findall(r"  (.*?): (.*)", lines) for who in names.split()}
         for version in range(int(first), int(last) + 1):
-            cases[title][version] = {who: told.get(who, told["*"]) for who in PRINCIPALS}
+            cases[title][version] = {who: result.get(who, result["*"]) for who in PRINCIPALS}
     return dict(cases)
 
 
-def guarded_kafka(jars, folder, entrance):
+def secured_kafka(jars, folder, sasl_address):
     own = {
         "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
@@ -173,19 +173,19 @@ def guarded_kafka(jars, folder, entrance):
         "log.index.size.max.bytes": 65536,
     }
     kafka = ApacheKafka(jars, folder, {**SETTINGS, **own})
-    kafka.settings["listeners"] += f",SASL_PLAINTEXT://{entrance}"
+    kafka.settings["listeners"] += f",SASL_PLAINTEXT://{sasl_address}"
     return kafka
 
 
 def record(jars):
-    entrance = f"127.0.0.1:{lasting_port()}"
+    sasl_address = f"127.0.0.1:{reserved_port()}"
     release = next(jars.glob("kafka-clients-*.jar")).stem.rpartition("-")[2]
-    with tempfile.TemporaryDirectory() as folder, guarded_kafka(jars, pathlib.Path(folder), entrance) as address:
-        with contextlib.closing(Examiner(address, entrance, is_kafka=True)) as examiner, RECORDING.open("w", buffering=1) as out:
-            out.write(f"# What Apache Kafka {release} answers to whom. `python authorization.py` writes this file.\n")
-            out.write("# A user's name lists its rights, and * stands for all others. What the request has changed follows =>.\n")
+    with tempfile.TemporaryDirectory() as folder, secured_kafka(jars, pathlib.Path(folder), sasl_address) as address:
+        with contextlib.closing(Prober(address, sasl_address, is_kafka=True)) as prober, RECORDING.open("w", buffering=1) as out:
+            out.write(f"# What Apache Kafka {release} returns to each principal. `python authorization.py` writes this file.\n")
+            out.write("# A user's name lists its permissions, and * stands for all others. What the request has changed follows =>.\n")
             for case in CASES:
-                out.write(write_case(case.title, {version: examiner.ask(case, version) for version in examiner.versions(case)}))
+                out.write(write_case(case.title, {version: prober.call(case, version) for version in prober.versions(case)}))
 
 
 if __name__ == "__main__":

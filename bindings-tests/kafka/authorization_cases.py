@@ -1,9 +1,9 @@
-"""The requests of authorization_test.py. Each is made from a scene (authorization_fixture.py), and has the members of all its versions."""
+"""The requests of authorization_test.py. Each is made from a fixture (authorization_fixture.py), and has the members of all its versions."""
 
 import collections
 
 from protocol import batch
-from rights_scene import BROKER, GROUP, TOPIC, credential, joining, rule, rules_of, subscribing
+from authorization_fixture import BROKER, GROUP, TOPIC, credential, joining, acl, acls_of, subscribing
 
 Case = collections.namedtuple("Case", "title api variant make versions")
 CASES = []
@@ -116,9 +116,9 @@ for api in "AlterConfigs", "IncrementalAlterConfigs":
     case(f"{api} of a group", GROUPS, lambda s: dict(resources=[s.change(GROUP, s.group, "consumer.session.timeout.ms")]))
     case(f"{api} of a broker", [], lambda s: dict(resources=[s.change(BROKER, "1", "message.max.bytes")]))
 
-case("DescribeAcls", USERS, lambda s: rules_of(s.user()))
-case("CreateAcls", USERS, lambda s: dict(creations=[rule(s.user(), operation=4)]))
-case("DeleteAcls", USERS, lambda s: dict(filters=[rules_of(s.user())]))
+case("DescribeAcls", USERS, lambda s: acls_of(s.user()))
+case("CreateAcls", USERS, lambda s: dict(creations=[acl(s.user(), operation=4)]))
+case("DeleteAcls", USERS, lambda s: dict(filters=[acls_of(s.user())]))
 case("DescribeUserScramCredentials", USERS, lambda s: dict(users=[dict(name=s.user())]))
 case("AlterUserScramCredentials", USERS, lambda s: dict(upsertions=[dict(credential(s.user()), iterations=5000)]))
 case("AlterUserScramCredentials that removes", USERS, lambda s: dict(deletions=[dict(name=s.user(), mechanism=1)]))
@@ -128,7 +128,7 @@ case("DescribeLogDirs", TOPICS, lambda s: dict(topics=s.each("topic", partitions
 case("DescribeClientQuotas", [], lambda s: {})
 case("DescribeQuorum", [], lambda s: dict(topics=[dict(topic_name="__cluster_metadata", partitions=[{}])]))
 case("ListPartitionReassignments", TOPICS, lambda s: dict(topics=s.each(partition_indexes=[0])))
-# These change nothing in a cluster of one node, so only their answers tell who may ask.
+# These change nothing in a cluster of one node, so only their responses show who is authorized.
 case("ElectLeaders", TOPICS, lambda s: dict(topic_partitions=s.each("topic", partitions=[0])))
 case("AlterPartitionReassignments", TOPICS, lambda s: dict(topics=s.each(partitions=[dict(replicas=[1])])))
 case("UpdateFeatures", [], lambda s: dict(feature_updates=[dict(feature="group.version", max_version_level=1)]))

@@ -1,4 +1,4 @@
-"""The things that a request of authorization_cases.py names. A super user makes each on first use, and watches what becomes of it."""
+"""The resources that a request of authorization_cases.py names. A super user makes each on first use, and watches what becomes of it."""
 
 import itertools
 import time
@@ -6,8 +6,8 @@ from functools import cached_property
 
 from protocol import ERRORS, batch, decode, encode, salted
 
-PREFIX = "in."  # every right is for the names that begin so
-TOPIC, GROUP, BROKER = 2, 32, 4  # kinds of things that have settings
+PREFIX = "in."  # every ACL is for this prefix
+TOPIC, GROUP, BROKER = 2, 32, 4  # resource types that have settings
 NUMBERS = itertools.count(1)
 
 
@@ -33,11 +33,11 @@ def credential(user):
     return dict(name=user, mechanism=1, iterations=4096, salt=b"salt", salted_password=salted("secret", b"salt", 4096))
 
 
-def rule(user, kind=TOPIC, name="ruled", operation=3, prefixed=False, denied=False):
+def acl(user, kind=TOPIC, name="ruled", operation=3, prefixed=False, denied=False):
     return dict(resource_type=kind, resource_name=name, resource_pattern_type=4 if prefixed else 3, principal=f"User:{user}", host="*", operation=operation, permission_type=2 if denied else 3)
 
 
-def rules_of(user):
+def acls_of(user):
     return dict(resource_type_filter=1, resource_name_filter=None, pattern_type_filter=1, principal_filter=f"User:{user}", host_filter=None, operation=1, permission_type=1)
 
 
@@ -62,7 +62,7 @@ class Admin:
 
     def do(self, api, version, **body):
         """Repeats the request until it succeeds."""
-        return until(lambda: not any(find(answer := self.connection.ask(api, version, **body), "error_code")) and answer)
+        return until(lambda: not any(find(response := self.connection.call(api, version, **body), "error_code")) and response)
 
     def create_topic(self, name):
         made = self.do("CreateTopics", 7, topics=[dict(name=name, num_partitions=1, replication_factor=1)], timeout_ms=30_000)
@@ -73,12 +73,12 @@ class Admin:
         """Kafka answers a change before its broker knows it. A broker that knows a later change knows that one, too."""
         mark = str(10**9 + next(NUMBERS))
         self.do("IncrementalAlterConfigs", 1, resources=[setting(TOPIC, "clock", "retention.ms", mark)])
-        asked = dict(resource_type=TOPIC, resource_name="clock", configuration_keys=["retention.ms"])
-        until(lambda: find(self.do("DescribeConfigs", 4, resources=[asked]), "value") == [mark])
+        request = dict(resource_type=TOPIC, resource_name="clock", configuration_keys=["retention.ms"])
+        until(lambda: find(self.do("DescribeConfigs", 4, resources=[request]), "value") == [mark])
 
 
-class Scene:
-    """`variant` is "", "no topic" and the like if that thing does not exist, or "foreign" for a second topic without rights."""
+class Fixture:
+    """`variant` is "", "no topic" and the like if that thing does not exist, or "foreign" for a second topic without ACLs."""
 
     def __init__(self, admin, variant):
         self.admin, self.do, self.variant = admin, admin.do, variant
@@ -172,15 +172,15 @@ class Scene:
         user = self.name("user")
         if self.variant != "no user":
             self.do("AlterUserScramCredentials", 0, upsertions=[credential(user)])
-            self.do("CreateAcls", 3, creations=[rule(user)])
+            self.do("CreateAcls", 3, creations=[acl(user)])
             self.admin.await_metadata()
         self.watch("password", "iterations", "DescribeUserScramCredentials", 0, users=[dict(name=user)])
-        self.watch("rules", "operation", "DescribeAcls", 3, **rules_of(user))
+        self.watch("rules", "operation", "DescribeAcls", 3, **acls_of(user))
         return user
 
     def change(self, kind, name, key):
         value = 50_000 + self.number % 10_000
         self.words[str(value)] = "new"
-        asked = dict(resource_type=kind, resource_name=name, configuration_keys=[key])
-        self.watch(f"{self.words.get(name, 'broker')}-setting", "value", "DescribeConfigs", 4, resources=[asked])
+        request = dict(resource_type=kind, resource_name=name, configuration_keys=[key])
+        self.watch(f"{self.words.get(name, 'broker')}-setting", "value", "DescribeConfigs", 4, resources=[request])
         return setting(kind, name, key, value)

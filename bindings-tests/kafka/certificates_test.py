@@ -1,4 +1,4 @@
-"""Clients that show a certificate, and the files in which operators keep keys and certificates."""
+"""Clients that authenticate with a certificate, and the files in which operators keep keys and certificates."""
 
 import contextlib
 import re
@@ -14,7 +14,7 @@ import pytest
 import fetched
 from keys import Certificate, openssl
 from node import PROGRAM
-from secured import PATIENCE, SecuredNode, ottla, refused_start, topics_seen
+from secured import TIMEOUT_SECONDS, SecuredNode, ottla, refused_start, topics_seen
 from tools_test import TOPICS
 
 PASSWORD = "open-sesame"
@@ -67,15 +67,15 @@ def showing(node, certificate):
     return {"security.protocol": "SSL"} | store("trust", node.trust, "PEM") | (store("key", certificate.both, "PEM") if certificate else {})
 
 
-def is_answered(node, listener, certificate, version="TLSv1_3"):
-    """Asks for ApiVersions. With TLS 1.3 a client hears of a refusal only after its handshake."""
+def is_served(node, listener, certificate, version="TLSv1_3"):
+    """Sends ApiVersions. With TLS 1.3 a client learns of a refusal only after its handshake."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(node.trust)
     context.minimum_version = context.maximum_version = ssl.TLSVersion[version]
     if certificate:
         context.load_cert_chain(certificate.both)
     host, port = node.listener(listener).split(":")
-    with socket.create_connection((host, int(port)), PATIENCE) as plain:
+    with socket.create_connection((host, int(port)), TIMEOUT_SECONDS) as plain:
         with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain, server_hostname=host) as link:
             link.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
             return link.recv(1) != b""
@@ -98,7 +98,7 @@ def test_the_name_in_a_certificate_is_the_user(secure, made, listener):
     ],
     ids=["admin", "umlaut"],
 )
-def test_a_rule_has_the_whole_name_as_in_rfc_2253(secure, made, tmp_path, topic, subject, principal):
+def test_an_acl_has_the_distinguished_name_as_in_rfc_2253(secure, made, tmp_path, topic, subject, principal):
     secure.give_topic(topic, principal)
     certificate = Certificate(tmp_path / "client", subject, made.authority)
     assert topics_seen(secure.listener("REQUIRED"), showing(secure, certificate)) == {topic}
@@ -115,16 +115,16 @@ def test_a_client_without_a_requested_certificate_is_anonymous(secure):
 
 @both_versions
 def test_a_client_without_a_required_certificate_is_refused(secure, version):
-    assert is_answered(secure, "REQUESTED", None, version)
-    assert not is_answered(secure, "REQUIRED", None, version)
+    assert is_served(secure, "REQUESTED", None, version)
+    assert not is_served(secure, "REQUIRED", None, version)
 
 
 @both_listeners
 @both_versions
 def test_only_a_valid_certificate_of_a_trusted_authority_counts(secure, made, listener, version):
-    assert is_answered(secure, listener, made.billing, version)
-    assert not is_answered(secure, listener, made.impostor, version)
-    assert not is_answered(secure, listener, made.expired, version)
+    assert is_served(secure, listener, made.billing, version)
+    assert not is_served(secure, listener, made.impostor, version)
+    assert not is_served(secure, listener, made.expired, version)
 
 
 def test_our_own_program_says_why_it_is_refused(secure, made):
@@ -134,7 +134,7 @@ def test_our_own_program_says_why_it_is_refused(secure, made):
         assert why in done.stderr
 
 
-def test_java_logs_in_with_a_certificate(jars, secure, made, tmp_path):
+def test_java_authenticates_with_a_certificate(jars, secure, made, tmp_path):
     file = tmp_path / "billing.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in showing(secure, made.billing).items()))
     command = [*fetched.java(TOPICS), "--bootstrap-server", secure.listener("REQUIRED"), "--command-config", file, "--list"]
@@ -153,10 +153,10 @@ def test_java_needs_nothing_but_the_file_of_its_user(jars, tmp_path):
         assert done.stdout.split() == ["of-billing"], done.stderr
 
 
-def test_librdkafka_logs_in_with_a_certificate(confluent, secure, made):
+def test_librdkafka_authenticates_with_a_certificate(confluent, secure, made):
     files = {"ssl.ca.location": secure.trust, "ssl.certificate.location": made.billing.public, "ssl.key.location": made.billing.key}
     admin = confluent.admin.AdminClient({"bootstrap.servers": secure.listener("REQUIRED"), "security.protocol": "SSL"} | files)
-    assert set(admin.list_topics(timeout=PATIENCE).topics) == {"of-billing"}
+    assert set(admin.list_topics(timeout=TIMEOUT_SECONDS).topics) == {"of-billing"}
 
 
 @pytest.mark.parametrize("how", ["required", "requested"])
@@ -166,10 +166,10 @@ def test_a_node_asks_for_no_certificates_without_a_trust_store(tmp_path, how):
 
 
 @pytest.mark.parametrize("prefix, gets_in", [("", True), ("listener.name.sasl_ssl.", False)])
-def test_a_listener_with_logins_wants_certificates_only_by_its_own_setting(tmp_path, made, prefix, gets_in):
+def test_a_sasl_listener_requires_certificates_only_by_its_own_setting(tmp_path, made, prefix, gets_in):
     settings = {f"{prefix}ssl.client.auth": "required", "ssl.truststore.type": "PEM", "ssl.truststore.location": made.authority.public}
     with contextlib.closing(SecuredNode(tmp_path / "data", settings)) as node:
-        done = ottla(node.address, node.login.settings(), "topic", "list")
+        done = ottla(node.address, node.credentials.settings(), "topic", "list")
         assert (done.returncode == 0) == gets_in, done.stderr
         assert any("ssl.client.auth does not apply" in line for line in node.output) == gets_in
 
@@ -205,7 +205,7 @@ def test_node_and_client_read_the_stores_of_openssl(tmp_path, made):
     with running(tmp_path, trusted | store("key", pkcs12(tmp_path / "node.p12", made.server.both, *chain)), made.authority.public) as node:
         own = store("key", pkcs12(tmp_path / "billing.p12", made.billing.both, *chain))
         assert topics_seen(node.listener("REQUIRED"), {"security.protocol": "SSL"} | trusted | own) == {"of-billing"}
-        assert not is_answered(node, "REQUIRED", made.impostor)
+        assert not is_served(node, "REQUIRED", made.impostor)
 
 
 def test_node_and_client_read_the_stores_of_keytool(tmp_path, made):
@@ -216,19 +216,19 @@ def test_node_and_client_read_the_stores_of_keytool(tmp_path, made):
     trusted = store("trust", tmp_path / "trust.p12")
     with running(tmp_path, trusted | store("key", tmp_path / "node.p12"), certificate) as node:
         assert topics_seen(node.listener("REQUIRED"), showing(node, made.billing) | trusted) == {"of-billing"}
-        assert not is_answered(node, "REQUIRED", made.impostor)
+        assert not is_served(node, "REQUIRED", made.impostor)
 
 
-def test_a_wrong_password_of_a_store_is_told(tmp_path, made):
-    said = refused_start(tmp_path / "data", store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess"))
-    assert "is the store's password right?" in said
-    assert "my-guess" not in said
+def test_a_wrong_store_password_is_reported(tmp_path, made):
+    output = refused_start(tmp_path / "data", store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess"))
+    assert "is the store's password right?" in output
+    assert "my-guess" not in output
 
 
 def test_jks_is_refused_with_the_command_that_converts_it(tmp_path, made):
     certificate = key_store_of_keytool(tmp_path / "node.jks", "JKS")
-    said = refused_start(tmp_path / "data", store("key", tmp_path / "node.jks", "JKS"))
-    words = re.search(r"this converts it: keytool ([^\n\"]*)", said)[1].replace("FILE", "node.jks").split()
+    output = refused_start(tmp_path / "data", store("key", tmp_path / "node.jks", "JKS"))
+    words = re.search(r"this converts it: keytool ([^\n\"]*)", output)[1].replace("FILE", "node.jks").split()
     keytool(*words, folder=tmp_path, typed=f"{PASSWORD}\n" * 3)
     converted = tmp_path / words[words.index("-destkeystore") + 1]
     with running(tmp_path, store("key", converted) | store("trust", made.authority.public, "PEM"), certificate) as node:
@@ -239,10 +239,10 @@ def test_a_running_node_takes_new_stores(tmp_path, made):
     own, trusted = pkcs12(tmp_path / "node.p12", made.server.both), pkcs12(tmp_path / "trust.p12", made.authority.public, "-nokeys")
     new = {own: pkcs12(tmp_path / "next.p12", made.impostor.both), trusted: pkcs12(tmp_path / "foreign.p12", made.foreign.public, "-nokeys")}
     with running(tmp_path, store("key", own) | store("trust", trusted), made.authority.public) as node:
-        assert is_answered(node, "REQUIRED", made.billing)
+        assert is_served(node, "REQUIRED", made.billing)
         for file, successor in new.items():
             successor.replace(file)
         node.wait_for_line("uses new certificates or keys", "REQUIRED")
         node.trust = made.foreign.public
-        assert is_answered(node, "REQUIRED", made.impostor)
-        assert not is_answered(node, "REQUIRED", made.billing)
+        assert is_served(node, "REQUIRED", made.impostor)
+        assert not is_served(node, "REQUIRED", made.billing)

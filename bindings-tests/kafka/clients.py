@@ -23,7 +23,7 @@ import fetched
 import languages
 
 SOURCES = {"python": "python/*.py", "java": "java/*.java", "go": "go/*/*.go", "node": "node/*.mjs", "rust": "rust/src/*.rs"}
-ANSWER_SECONDS = 60
+RESPONSE_SECONDS = 60
 REFEREE, STAND_IN = "confluent-kafka", "kafka-python"  # the first checks what others write, the second writes what the first reads
 
 
@@ -59,11 +59,11 @@ def find_clients():
     for group, pattern in SOURCES.items():
         for source in sorted(fetched.SOURCES.glob(pattern)):
             head = source.read_text()[:3000]
-            said = collections.defaultdict(list)
+            output = collections.defaultdict(list)
             for word, rest in re.findall(r"^(?://[!/]? )?(client|offers|needs): (.*)$", head, re.M):
-                said[word].append(rest.strip())
-            for name in said["client"]:
-                clients[name] = Client(name, group, source, frozenset(" ".join(said["offers"]).split()), tuple(said["needs"]))
+                output[word].append(rest.strip())
+            for name in output["client"]:
+                clients[name] = Client(name, group, source, frozenset(" ".join(output["offers"]).split()), tuple(output["needs"]))
     return clients
 
 
@@ -79,7 +79,7 @@ class Refused(Exception):
 
 
 class Ended(AssertionError):
-    """A driver has ended, with these last words. One that connects at its start ends when its login is refused."""
+    """A driver has exited, with this output. One that connects at its start ends when authentication fails."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -105,8 +105,8 @@ def bytes_of(text):
 class Driver:
     """A running driver, which takes one command at a time."""
 
-    def __init__(self, client, address, login=None):
-        self.client, self.address, self.login = client, address, login
+    def __init__(self, client, address, credentials=None):
+        self.client, self.address, self.credentials = client, address, credentials
         self.process, self.missing = None, None
 
     def start(self):
@@ -117,23 +117,23 @@ class Driver:
         except fetched.Missing as missing:
             self.missing = f"{self.client.name}: {missing}"
             return
-        environment |= self.login.environment() if self.login else {}
+        environment |= self.credentials.environment() if self.credentials else {}
         self.process = subprocess.Popen([*command, self.address], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment)
-        self.answers, self.complaints = queue.Queue(), collections.deque(maxlen=50)
-        threading.Thread(target=self.read, args=(self.process, self.answers), daemon=True).start()
-        self.listener = threading.Thread(target=self.listen, args=(self.process, self.complaints), daemon=True)
+        self.responses, self.stderr_lines = queue.Queue(), collections.deque(maxlen=50)
+        threading.Thread(target=self.read, args=(self.process, self.responses), daemon=True).start()
+        self.listener = threading.Thread(target=self.listen, args=(self.process, self.stderr_lines), daemon=True)
         self.listener.start()
 
     @staticmethod
-    def read(process, answers):
+    def read(process, responses):
         for line in process.stdout:
-            answers.put(line)
-        answers.put(None)
+            responses.put(line)
+        responses.put(None)
 
     @staticmethod
-    def listen(process, complaints):
+    def listen(process, stderr_lines):
         for line in process.stderr:
-            complaints.append(line)
+            stderr_lines.append(line)
 
     def close(self):
         if self.process is None:
@@ -146,24 +146,24 @@ class Driver:
             self.process.kill()
             self.process.wait()
 
-    def ask(self, do, **words):
-        """The answer to a command. Raises Refused."""
+    def call(self, do, **words):
+        """The response to a command. Raises Refused."""
         with contextlib.suppress(BrokenPipeError):  # the end of its output is reported below
             self.process.stdin.write(json.dumps({"do": do} | words) + "\n")
             self.process.stdin.flush()
         try:
-            line = self.answers.get(timeout=ANSWER_SECONDS)
+            line = self.responses.get(timeout=RESPONSE_SECONDS)
         except queue.Empty:
-            self.process.kill()  # a late answer would be taken for the next command's
+            self.process.kill()  # a late response would be taken for the next command's
             self.process.wait()
-            raise AssertionError(f"{self.client.name} does not answer {do}\n" + "".join(self.complaints)) from None
+            raise AssertionError(f"{self.client.name} does not answer {do}\n" + "".join(self.stderr_lines)) from None
         if line is None:
             self.listener.join(10)
-            raise Ended(f"{self.client.name} ended\n" + "".join(self.complaints))
-        answer = json.loads(line)
-        if "error" in answer:
-            raise Refused(answer["error"]["code"], answer["error"]["message"])
-        return answer
+            raise Ended(f"{self.client.name} ended\n" + "".join(self.stderr_lines))
+        response = json.loads(line)
+        if "error" in response:
+            raise Refused(response["error"]["code"], response["error"]["message"])
+        return response
 
     def produce(self, topic, records, **how):
         """Returns (partition, offset) or Refused for each record."""
@@ -172,26 +172,26 @@ class Driver:
             words = {"partition": record.partition, "key": text_of(record.key), "value": text_of(record.value)}
             words["headers"] = [[key, text_of(value)] for key, value in record.headers]
             sent.append(words | ({} if record.timestamp is None else {"timestamp": record.timestamp}))
-        answer = self.ask("produce", topic=topic, records=sent, **({"codec": "none", "acks": "all", "idempotent": False} | how))
-        assert len(answer["records"]) == len(records)
-        return [Refused(told["error"]["code"], told["error"]["message"]) if "error" in told else (told["partition"], told.get("offset")) for told in answer["records"]]
+        response = self.call("produce", topic=topic, records=sent, **({"codec": "none", "acks": "all", "idempotent": False} | how))
+        assert len(response["records"]) == len(records)
+        return [Refused(result["error"]["code"], result["error"]["message"]) if "error" in result else (result["partition"], result.get("offset")) for result in response["records"]]
 
     def fetch(self, topic, partition=0, start="start", count=1, timeout_ms=20_000):
         """At most `count` records from `start` on: "start", "end" (the last `count`), an offset, or {"time": ms}."""
-        answer = self.ask("fetch", topic=topic, partition=partition, **{"from": start}, count=count, timeout_ms=timeout_ms)
+        response = self.call("fetch", topic=topic, partition=partition, **{"from": start}, count=count, timeout_ms=timeout_ms)
         return [
             Record(bytes_of(r["value"]), bytes_of(r["key"]), tuple((key, bytes_of(value)) for key, value in r["headers"]), r["timestamp"], partition, r["offset"])
-            for r in answer["records"]
+            for r in response["records"]
         ]
 
 
 @contextlib.contextmanager
-def started(address, login=None):
-    """Name -> a driver connected to the node. All start at the same time, since a JVM is slow to start."""
-    drivers = {name: Driver(client, address, login) for name, client in CLIENTS.items()}
+def started(address, credentials=None, names=CLIENTS):
+    """Name -> a driver connected to the node. Those in `names` start at once and in parallel, since a JVM is slow to start."""
+    drivers = {name: Driver(client, address, credentials) for name, client in CLIENTS.items()}
     try:
         with concurrent.futures.ThreadPoolExecutor(len(drivers)) as pool:
-            list(pool.map(Driver.start, drivers.values()))
+            list(pool.map(Driver.start, (drivers[name] for name in names)))
         yield drivers
     finally:
         for driver in drivers.values():

@@ -15,12 +15,16 @@ from secured import SECURE, SecuredNode
 MATRIX = Matrix(CLIENTS)
 # How many nodes the cluster has. The clients' matrix passes with three, too, and so do the tests in which nodes are killed.
 NODES = int(os.environ.get("OTTLA_NODES", "1"))
+# `make test` runs the part "basic": librdkafka and Java in these files. `make test-all` adds the part "rest".
+PART = os.environ.get("OTTLA_PART")
+BASIC_CLIENTS = ("confluent-kafka", "kcat", "java")
+BASIC_FILES = ("produce", "read", "groups", "admin_client", "transaction", "librdkafka", "own_client", "several_nodes")
 
 
 class Embedded:
     """Makes a cluster of the Python package look like a node to the tests."""
 
-    login = None
+    credentials = None
 
     def __init__(self, cluster):
         addresses = cluster.bootstrap_servers.split(",")
@@ -77,7 +81,7 @@ def confluent():
 @pytest.fixture(scope="session")
 def drivers(node):
     """Name -> driver."""
-    with started(node.address, node.login) as drivers:
+    with started(node.address, node.credentials, BASIC_CLIENTS if PART == "basic" else CLIENTS) as drivers:
         yield drivers
 
 
@@ -107,22 +111,22 @@ def other(client, referee, drivers):
 
 
 @pytest.fixture
-def mortal_settings():
-    """Settings of `mortal`, in addition to those of every node."""
+def standalone_settings():
+    """Settings of `standalone`, in addition to those of every node."""
     return {}
 
 
 @pytest.fixture
-def mortal(tmp_path, mortal_settings):
+def standalone(tmp_path, standalone_settings):
     """A node for one test, in its own process so that it can be killed. Or three, which are killed in turn."""
-    with contextlib.closing((Node if NODES == 1 else Nodes)(tmp_path / "data", mortal_settings)) as node:
+    with contextlib.closing((Node if NODES == 1 else Nodes)(tmp_path / "data", standalone_settings)) as node:
         yield node
 
 
 @pytest.fixture
-def witness(mortal):
+def standalone_referee(standalone):
     """The referee, connected to that node."""
-    with contextlib.closing(Driver(CLIENTS[REFEREE], mortal.address)) as driver:
+    with contextlib.closing(Driver(CLIENTS[REFEREE], standalone.address)) as driver:
         yield there(driver)
 
 
@@ -144,12 +148,18 @@ def pytest_generate_tests(metafunc):
         MATRIX.parametrize(metafunc)
 
 
+def is_selected(item):
+    has_client = "client" in item.fixturenames
+    if SECURE and not has_client and item.path.name != "transaction_test.py":
+        return False  # only drivers know how to authenticate
+    is_basic = item.path.stem.removesuffix("_test") in BASIC_FILES
+    is_basic = is_basic and (not has_client or item.callspec.params["client"] in BASIC_CLIENTS)
+    return {None: True, "basic": is_basic, "rest": not is_basic}[PART]
+
+
 def pytest_collection_modifyitems(config, items):
-    """Only drivers know how to log in, so a secure run leaves the other tests out."""
-    if SECURE:
-        others = [item for item in items if "client" not in item.fixturenames and item.path.name != "transaction_test.py"]
-        config.hook.pytest_deselected(items=others)
-        items[:] = [item for item in items if item not in others]
+    config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
+    items[:] = filter(is_selected, items)
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -40,7 +40,7 @@ pytestmark = pytest.mark.usefixtures("jars")
 
 
 @pytest.fixture
-def mortal_settings():
+def standalone_settings():
     return {"group.min.session.timeout.ms": SESSION["session.timeout.ms"]}
 
 
@@ -77,54 +77,54 @@ def lines(tmp_path):
 def worker(folder, node, kind, settings, *connectors):
     properties = folder / "worker.properties"
     properties.write_text("".join(f"{name}={value}\n" for name, value in {"bootstrap.servers": node.address, **WORKER, **settings}.items()))
-    program = Program(folder / "worker.log", f"{RUNTIME}.cli.Connect{kind}", properties, *connectors, talkative=[f"{RUNTIME}.runtime.rest.RestServer"])
+    program = Program(folder / "worker.log", f"{RUNTIME}.cli.Connect{kind}", properties, *connectors, verbose=[f"{RUNTIME}.runtime.rest.RestServer"])
     try:
         yield program
     finally:
         program.end(signal.SIGKILL)
 
 
-def in_topic(witness, count):
+def in_topic(standalone_referee, count):
     """Expects this many lines, and no others after them."""
-    records = witness.fetch(TOPIC, count=count)
-    records += witness.fetch(TOPIC, start=records[-1].offset + 1, timeout_ms=500)
+    records = standalone_referee.fetch(TOPIC, count=count)
+    records += standalone_referee.fetch(TOPIC, start=records[-1].offset + 1, timeout_ms=500)
     return [record.value.decode() for record in records]
 
 
-def test_a_standalone_worker_goes_on_where_it_stopped(tmp_path, mortal, witness, lines):
+def test_a_standalone_worker_goes_on_where_it_stopped(tmp_path, standalone, standalone_referee, lines):
     files = []
     for name, config in lines.connectors().items():
         files.append(tmp_path / f"{name}.json")
         files[-1].write_text(json.dumps({"name": name, "config": config}))
-    with worker(tmp_path, mortal, "Standalone", {"offset.storage.file.filename": tmp_path / "offsets"}, *files) as connect:
+    with worker(tmp_path, standalone, "Standalone", {"offset.storage.file.filename": tmp_path / "offsets"}, *files) as connect:
         connect.wait_until("the first lines are through", lambda: lines.arrived() == lines.written)
         connect.restart()
         lines.write()
         connect.wait_until("all lines are through", lambda: len(lines.arrived()) >= len(lines.written))
-    assert in_topic(witness, len(lines.written)) == lines.written == lines.arrived()
+    assert in_topic(standalone_referee, len(lines.written)) == lines.written == lines.arrived()
 
 
 def configure(connect, name, config):
     """Uses the worker's REST interface, whose port is in its log. Returns whether the worker accepted it."""
-    url = re.search(r"REST server listening at (http://[\d.:]+)/.*REST resources initialized", connect.said(), re.S)
+    url = re.search(r"REST server listening at (http://[\d.:]+)/.*REST resources initialized", connect.output(), re.S)
     if not url:
         return False
     request = urllib.request.Request(f"{url[1]}/connectors/{name}/config", json.dumps(config).encode(), {"Content-Type": "application/json"}, method="PUT")
     try:
-        with urllib.request.urlopen(request, timeout=30) as answer:
-            return answer.status == 201
+        with urllib.request.urlopen(request, timeout=30) as response:
+            return response.status == 201
     except urllib.error.HTTPError as refusal:
         assert refusal.code in (409, 503), refusal.read()  # it is not ready yet
         return False
 
 
-def test_a_distributed_worker_and_each_node_are_killed_and_no_line_is_in_the_topic_twice(tmp_path, mortal, witness, lines):
-    with worker(tmp_path, mortal, "Distributed", DISTRIBUTED) as connect:
+def test_a_distributed_worker_and_each_node_are_killed_and_no_line_is_in_the_topic_twice(tmp_path, standalone, standalone_referee, lines):
+    with worker(tmp_path, standalone, "Distributed", DISTRIBUTED) as connect:
         for name, config in lines.connectors().items():
             connect.wait_until(f"it takes the {name}", lambda: configure(connect, name, config))
         connect.wait_until("the first lines are through", lambda: lines.arrived() == lines.written)
-        for victim in (connect, mortal):
+        for victim in (connect, standalone):
             lines.write()
             victim.restart(signal.SIGKILL)
             connect.wait_until("all lines are through", lambda: set(lines.written) == set(lines.arrived()))
-    assert in_topic(witness, len(lines.written)) == lines.written
+    assert in_topic(standalone_referee, len(lines.written)) == lines.written

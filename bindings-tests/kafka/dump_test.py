@@ -18,7 +18,7 @@ import pytest
 import fetched
 from node import Nodes
 
-PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla")).resolve()
+PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")).resolve()
 LOG_TEST = PROGRAM.parents[1] / "test" / "core_log_test"
 HERE = pathlib.Path(__file__).parent
 WRITTEN_BY_KAFKA = HERE / "testdata" / "written-0"
@@ -34,7 +34,7 @@ SOUND = re.compile(
 )
 
 
-def kafka_says(text):
+def parse_kafka_dump(text):
     """File name -> the output of Kafka's tool, one dictionary per line."""
     files, lines = {}, None
     for line in text.splitlines():
@@ -51,7 +51,7 @@ def kafka_says(text):
     return files
 
 
-def we_say(paths):
+def our_dump(paths):
     """File name -> what `ottla log dump` printed for it."""
     command = [PROGRAM, "log", "dump", "--json", "--records", *paths]
     done = subprocess.run(command, capture_output=True, text=True, timeout=60)
@@ -67,7 +67,7 @@ def size_of(value):
     return "-1" if value is None else str(len(base64.b64decode(value)))
 
 
-def as_kafka_says(found, words):
+def with_kafka_names(found, words):
     """Our line with Kafka's names. `words` are the names that Kafka's line has."""
     kind = found["type"]
     names = {}
@@ -86,11 +86,11 @@ def as_kafka_says(found, words):
         found = found | {"currentTxnFirstOffset": "OptionalLong.empty" if first < 0 else f"OptionalLong[{first}]"}
     elif kind == "abortedTransaction":
         found = found | {"version": 0}
-    said = {}
+    output = {}
     for word in words:
         value = found[names.get(word, word)]
-        said[word] = str(value).lower() if isinstance(value, bool) else str(value)
-    return said
+        output[word] = str(value).lower() if isinstance(value, bool) else str(value)
+    return output
 
 
 # Kafka's tool also prints these for a producer's last batch. The first two follow from other values, and the last is lastTimestamp
@@ -98,7 +98,7 @@ def as_kafka_says(found, words):
 NOT_OURS = {"firstSequence", "offsetDelta", "timestamp"}
 
 
-def assert_they_say_the_same(kafka, ours):
+def assert_same_dump(kafka, ours):
     assert set(kafka) == set(ours)
     compared = 0
     for name, lines in kafka.items():
@@ -106,7 +106,7 @@ def assert_they_say_the_same(kafka, ours):
         if name.endswith(".snapshot"):  # Kafka prints these in the order of a hash map
             lines = sorted(({w: v for w, v in line.items() if w not in NOT_OURS} for line in lines), key=lambda line: int(line["producerId"]))
         for words, found in zip(lines, ours[name]):
-            assert as_kafka_says(found, words) == words, name
+            assert with_kafka_names(found, words) == words, name
             compared += len(words)
     return compared
 
@@ -119,18 +119,18 @@ def data_files(folder):
 
 
 def test_our_dump_agrees_with_kafkas_tool_about_kafkas_files():
-    kafka = kafka_says((HERE / "testdata" / "dumped.txt").read_text(encoding="utf-8"))
-    assert assert_they_say_the_same(kafka, we_say(data_files(WRITTEN_BY_KAFKA))) > 1000
+    kafka = parse_kafka_dump((HERE / "testdata" / "dumped.txt").read_text(encoding="utf-8"))
+    assert assert_same_dump(kafka, our_dump(data_files(WRITTEN_BY_KAFKA))) > 1000
 
 
 def test_our_dump_reads_kafkas_checkpoints():
     names = ["leader-epoch-checkpoint", "partition.metadata", "recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "replication-offset-checkpoint"]
-    said = we_say([WRITTEN_BY_KAFKA / name for name in names])
-    assert [(line["epoch"], line["startOffset"]) for line in said["leader-epoch-checkpoint"]] == [(0, 0), (2, 51)]
-    assert len(said["partition.metadata"][0]["topicId"]) == 22
-    assert said["log-start-offset-checkpoint"] == []
+    output = our_dump([WRITTEN_BY_KAFKA / name for name in names])
+    assert [(line["epoch"], line["startOffset"]) for line in output["leader-epoch-checkpoint"]] == [(0, 0), (2, 51)]
+    assert len(output["partition.metadata"][0]["topicId"]) == 22
+    assert output["log-start-offset-checkpoint"] == []
     for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
-        assert {line["topic"]: line["offset"] for line in said[name]} == {"written": 67, "__transaction_state": 26}
+        assert {line["topic"]: line["offset"] for line in output[name]} == {"written": 67, "__transaction_state": 26}
 
 
 # --- what we wrote
@@ -163,13 +163,13 @@ def test_kafkas_tool_agrees_with_our_dump_about_our_files(kafka_tool, written_by
     paths = data_files(written_by_us / partition)
     if partition == "written-0":
         assert {path.suffix for path in paths} == set(DATA_FILES)
-    kafka = kafka_says(run_kafka_tool(kafka_tool, paths, "--print-data-log"))
-    assert assert_they_say_the_same(kafka, we_say(paths)) > 1000
+    kafka = parse_kafka_dump(run_kafka_tool(kafka_tool, paths, "--print-data-log"))
+    assert assert_same_dump(kafka, our_dump(paths)) > 1000
 
 
 def test_compacted_files_have_gaps_horizons_and_empty_batches(written_by_us):
     logs = [path for path in data_files(written_by_us / "compacted-0") if path.suffix == ".log"]
-    batches = [line for lines in we_say(logs).values() for line in lines if line["type"] == "batch"]
+    batches = [line for lines in our_dump(logs).values() for line in lines if line["type"] == "batch"]
     assert any(batch["count"] == 0 for batch in batches)
     assert any("deleteHorizonMs" in batch for batch in batches)
     assert any(batch["count"] < batch["lastOffset"] - batch["baseOffset"] + 1 for batch in batches)
@@ -178,10 +178,10 @@ def test_compacted_files_have_gaps_horizons_and_empty_batches(written_by_us):
 @pytest.mark.parametrize("partition", ["written-0", "compacted-0"])
 def test_our_indexes_pass_kafkas_sanity_check(kafka_tool, written_by_us, partition):
     paths = [path for path in data_files(written_by_us / partition) if path.name.endswith("index") and not path.name.endswith("txnindex")]
-    said = run_kafka_tool(kafka_tool, paths, "--index-sanity-check").splitlines()
+    output = run_kafka_tool(kafka_tool, paths, "--index-sanity-check").splitlines()
     # A small segment may have no index entry, and then there is nothing to check.
     verdicts = [f"{path} passed sanity check." if path.stat().st_size else f"{path} is empty." for path in paths]
-    assert [line for line in said if not line.startswith("Dumping ")] == verdicts
+    assert [line for line in output if not line.startswith("Dumping ")] == verdicts
 
 
 def test_kafkas_tool_would_have_complained(kafka_tool, written_by_us, tmp_path):
@@ -196,7 +196,7 @@ def test_kafkas_tool_would_have_complained(kafka_tool, written_by_us, tmp_path):
         damaged = tmp_path / path.name
         damaged.write_bytes(data)
         with pytest.raises(AssertionError):
-            kafka_says(run_kafka_tool(kafka_tool, [damaged]))
+            parse_kafka_dump(run_kafka_tool(kafka_tool, [damaged]))
         shutil.copy(path, damaged)
 
 

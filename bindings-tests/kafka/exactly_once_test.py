@@ -26,8 +26,8 @@ class Worker:
         self.driver.process.stdin.write(json.dumps({"do": "work", "source": "in", "target": "out", "group": "workers", "id": "worker"}) + "\n")
         self.driver.process.stdin.flush()
 
-    def look_after(self):
-        if not self.driver.answers.empty():
+    def restart_if_failed(self):
+        if not self.driver.responses.empty():
             self.kill()
             self.start()
 
@@ -42,18 +42,18 @@ class Records:
     def __init__(self, client):
         self.client, self.sent = client, 0
         for topic in ("in", "out"):
-            client.ask("create", topic=topic, partitions=PARTITIONS)
-        client.ask("init", name="source", id="source", timeout_ms=10_000)
+            client.call("create", topic=topic, partitions=PARTITIONS)
+        client.call("init", name="source", id="source", timeout_ms=10_000)
 
     def add(self, count):
-        self.client.ask("begin", name="source")
+        self.client.call("begin", name="source")
         for partition in range(PARTITIONS):
-            self.client.ask("send", name="source", topic="in", partition=partition, values=[str(i) for i in range(self.sent, self.sent + count)])
-        self.client.ask("end", name="source", commit=True)
+            self.client.call("send", name="source", topic="in", partition=partition, values=[str(i) for i in range(self.sent, self.sent + count)])
+        self.client.call("end", name="source", commit=True)
         self.sent += count
 
     def out(self, partition, count, timeout_ms=1000):
-        return self.client.ask("read", topic="out", partition=partition, count=count, committed=True, timeout_ms=timeout_ms)["values"]
+        return self.client.call("read", topic="out", partition=partition, count=count, committed=True, timeout_ms=timeout_ms)["values"]
 
     def awaited(self, worker, count):
         """The copied records, once there are `count` in each partition."""
@@ -61,15 +61,15 @@ class Records:
         for partition in range(PARTITIONS):
             while len(read := self.out(partition, count)) < count:
                 assert time.monotonic() < deadline, f"{len(read)} of {count} in {LONGEST_SECONDS} s"
-                worker.look_after()
+                worker.restart_if_failed()
             yield read
 
 
 @pytest.mark.parametrize("name", TRANSACTORS)
-def test_records_are_copied_exactly_once_though_worker_and_node_are_killed(name, mortal):
-    with contextlib.closing(transactor("confluent-kafka", mortal.address)) as client:
+def test_records_are_copied_exactly_once_though_worker_and_node_are_killed(name, standalone):
+    with contextlib.closing(transactor("confluent-kafka", standalone.address)) as client:
         records = Records(client)
-        worker = Worker(name, mortal.address)
+        worker = Worker(name, standalone.address)
         try:
             for after, victim in ((0.05, "worker"), (0.2, "node"), (0.1, "worker"), (0.01, None)):
                 seen = records.sent
@@ -80,7 +80,7 @@ def test_records_are_copied_exactly_once_though_worker_and_node_are_killed(name,
                     worker.kill()
                     worker.start()
                 if victim == "node":
-                    mortal.restart(by=signal.SIGKILL)
+                    standalone.restart(by=signal.SIGKILL)
             for read in records.awaited(worker, records.sent):
                 assert read == [str(i) for i in range(records.sent)]
             worker.kill()

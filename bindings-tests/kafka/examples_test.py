@@ -19,7 +19,7 @@ SECONDS = 600  # Rust's client is compiled with all its dependencies
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory):
     """The folders in which compilers and programs find the library, by the variable that lists such folders."""
-    program = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/dev/bin/ottla")).resolve()
+    program = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve()
     prefix = tmp_path_factory.mktemp("installed")
     subprocess.run(["cmake", "--install", program.parents[1], "--prefix", prefix], check=True, capture_output=True)
     return {name: next(prefix.rglob(file)).parent for name, file in (("LD_LIBRARY_PATH", "libottla.so"), ("PKG_CONFIG_PATH", "ottla.pc"))}
@@ -27,7 +27,7 @@ def installed(tmp_path_factory):
 
 @pytest.fixture
 def passes(installed, tmp_path):
-    """Runs an example's own test in a copy of its folder. What it needs is fetched first, so that a silent registry is no failure."""
+    """Runs an example's own test in a copy of its folder. What it needs is fetched first, so that an unreachable registry is no failure."""
 
     def check(name, environment, fetch, test):
         folder = tmp_path / name
@@ -48,8 +48,8 @@ def passes(installed, tmp_path):
 
 def test_an_example_keeps_the_libraries_of_an_unpacked_compiler(passes, installed):
     """A machine with a Rust of its own does not need them, and so does not show this."""
-    said = passes("rust", lambda: os.environ | {"LD_LIBRARY_PATH": "/unpacked/lib"}, ["true"], ["printenv", "LD_LIBRARY_PATH"])
-    assert said == f"{installed['LD_LIBRARY_PATH']}:/unpacked/lib\n"
+    output = passes("rust", lambda: os.environ | {"LD_LIBRARY_PATH": "/unpacked/lib"}, ["true"], ["printenv", "LD_LIBRARY_PATH"])
+    assert output == f"{installed['LD_LIBRARY_PATH']}:/unpacked/lib\n"
 
 
 def test_go(passes):

@@ -1,8 +1,8 @@
-"""Idempotent producers at full speed, and transactions beside them, while accidents happen to nodes. Nothing may be lost, stored twice or
+"""Idempotent producers at full speed, and transactions beside them, while nodes have faults. Nothing may be lost, stored twice or
 reordered, and a group's offset never goes back.
 
 Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was stored.
-OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_SILENCE_SECONDS how long the other accidents last.
+OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_FAULT_SECONDS how long the other faults last.
 OTTLA_DISK_ROUNDS says how often each disk is replaced. OTTLA_PAUSE_MAX_MS limits the pauses in writes meanwhile, on an idle machine.
 """
 
@@ -16,9 +16,9 @@ import pytest
 
 from machines import machines
 from node import Nodes
-from writers import IMPATIENT, PATIENCE, Counter, JavaCounter, Ticker, Topic, Transactor, others
+from writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others
 
-SILENCE_SECONDS = float(os.environ.get("OTTLA_SILENCE_SECONDS", "3"))  # twice the session of a node
+FAULT_SECONDS = float(os.environ.get("OTTLA_FAULT_SECONDS", "3"))  # twice a broker's session timeout
 ROUNDS = int(os.environ.get("OTTLA_KILL_ROUNDS", "1"))
 DISK_ROUNDS = int(os.environ.get("OTTLA_DISK_ROUNDS", "2"))
 PAUSE_MAX_MS = int(os.environ.get("OTTLA_PAUSE_MAX_MS", "10000"))
@@ -30,8 +30,8 @@ def nodes(tmp_path):
         yield nodes
 
 
-def write_through(confluent, nodes, folder, accidents):
-    """Writes while each accident happens to the leader, and expects what was acknowledged, once and in order."""
+def write_through(confluent, nodes, folder, faults):
+    """Writes while each fault hits the leader, and expects what was acknowledged, once and in order."""
     topic = Topic(confluent, nodes)
     with contextlib.ExitStack() as stack:
         java = JavaCounter(folder / "java.log", nodes.address, 2)
@@ -39,41 +39,41 @@ def write_through(confluent, nodes, folder, accidents):
         writers = [Counter(confluent, nodes.address, 0), Transactor(confluent, nodes.address, 1)]
         for writer in writers:
             stack.callback(writer.stopping.set)
-        for accident in accidents:
-            leader = topic.await_in_sync()
+        for fault in faults:
+            leader = topic.await_isr()
             time.sleep(0.3)  # so that there is something to lose
-            accident(leader)
+            fault(leader)
             ended = time.monotonic()
-            topic.await_in_sync()
+            topic.await_isr()
             in_sync = time.monotonic()
-            deadline = time.monotonic() + PATIENCE
+            deadline = time.monotonic() + TIMEOUT_SECONDS
             for writer in writers:
                 stored = writer.stored
                 while writer.stored == stored:
                     assert not writer.failures[:5]
                     assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
                     time.sleep(0.01)
-            print(f"{accident.__name__}: in sync after {in_sync - ended:.1f} s, all write after {time.monotonic() - ended:.1f} s")
+            print(f"{fault.__name__}: in sync after {in_sync - ended:.1f} s, all write after {time.monotonic() - ended:.1f} s")
         for writer in (java, *writers):
             writer.stop()
-        print(f"{len(accidents)} accidents:", ", ".join(writer.check() for writer in (*writers, java)))
+        print(f"{len(faults)} faults:", ", ".join(writer.check() for writer in (*writers, java)))
 
 
-def test_nodes_are_killed_or_silent(confluent, nodes, tmp_path):
+def test_nodes_are_killed_or_paused(confluent, nodes, tmp_path):
     def kill(count):
-        def accident(leader):
+        def fault(leader):
             victims = [leader, *others(leader)][:count]
             nodes.kill(*victims)
             nodes.start(*victims)
 
-        return accident
+        return fault
 
-    def silence(leader):
+    def pause_leader(leader):
         nodes[leader].process.send_signal(signal.SIGSTOP)
-        time.sleep(SILENCE_SECONDS)
+        time.sleep(FAULT_SECONDS)
         nodes[leader].process.send_signal(signal.SIGCONT)
 
-    write_through(confluent, nodes, tmp_path, [*[kill(1)] * ROUNDS, kill(2), kill(3), silence, lambda leader: nodes.restart()])
+    write_through(confluent, nodes, tmp_path, [*[kill(1)] * ROUNDS, kill(2), kill(3), pause_leader, lambda leader: nodes.restart()])
 
 
 def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
@@ -83,7 +83,7 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
 
         def fill(leader):
             made[leader].fill_disk()
-            time.sleep(SILENCE_SECONDS)
+            time.sleep(FAULT_SECONDS)
             made[leader].empty_disk()
 
         def wipe(leader):
@@ -93,11 +93,11 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
 
         def cut(leader):
             with made[leader].cut(made[others(leader)[0]]):
-                time.sleep(SILENCE_SECONDS)
+                time.sleep(FAULT_SECONDS)
 
         def cut_off(leader):
             with made[leader].cut(made[others(leader)[0]]), made[leader].cut(made[others(leader)[1]]):
-                time.sleep(SILENCE_SECONDS)
+                time.sleep(FAULT_SECONDS)
 
         write_through(confluent, nodes, tmp_path, [cut, cut_off, fill, wipe])
 
@@ -113,30 +113,30 @@ def test_disks_are_replaced_in_turn(confluent, nodes):
         ticker.await_more(20)
         for step in range(3 * DISK_ROUNDS):
             id = 3 - step % 3
-            topic.await_in_sync()
+            topic.await_isr()
             nodes.kill(id)
             shutil.rmtree(nodes[id].data)
             nodes.start(id)
             if step % 4 == 1:  # while it catches up
                 nodes[id].restart(signal.SIGKILL)
             if step % 4 == 3:
-                topic.await_in_sync()
+                topic.await_isr()
                 nodes[others(id)[step // 4 % 2]].restart(signal.SIGKILL if step % 16 < 8 else signal.SIGTERM)
-        topic.await_in_sync()
+        topic.await_isr()
         ticker.await_more(20)
         for writer in (ticker, *writers):
             writer.stop()
-        pause = ticker.longest_gap_ms()
+        pause = ticker.longest_pause_ms()
         print(f"{3 * DISK_ROUNDS} disks, longest pause {pause:.0f} ms:", ", ".join(writer.check() for writer in writers))
     assert pause <= PAUSE_MAX_MS
     assert sum("data directory is missing" in line for line in nodes[3].output) <= 2 * DISK_ROUNDS, "one line a start, not one a partition"
 
 
 def test_a_node_that_starts_lists_the_fenced_ones(confluent, nodes):
-    """librdkafka forgets a broker that one answer leaves out, and then waits for ever for a group's coordinator there."""
+    """librdkafka forgets a broker that one Metadata response leaves out, and then waits for ever for a group's coordinator there."""
     topic = Topic(confluent, nodes, leader=3)
-    topic.await_in_sync()
+    topic.await_isr()
     nodes.kill(3)
     nodes[2].restart(signal.SIGKILL)
-    told = confluent.admin.AdminClient({"bootstrap.servers": nodes[2].address, **IMPATIENT}).list_topics(timeout=PATIENCE)
-    assert sorted(told.brokers) == [1, 2, 3]
+    result = confluent.admin.AdminClient({"bootstrap.servers": nodes[2].address, **FAST_RECONNECT}).list_topics(timeout=TIMEOUT_SECONDS)
+    assert sorted(result.brokers) == [1, 2, 3]

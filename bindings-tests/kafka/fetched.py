@@ -1,6 +1,6 @@
 """Foreign tools and clients that the tests of this folder run: fetched and built once under build/, never shipped.
 
-    python3 bindings-tests/kafka/fetched.py     fetches and builds what is missing, and says what cannot be had
+    python3 bindings-tests/kafka/fetched.py [GROUP]...    fetches and builds what is missing, and says what cannot be had
 
 Each group below comes from one package registry. When a group cannot be made, its tests are skipped and give the reason.
 With OTTLA_REQUIRE set such a skip is a failure, unless a registry does not answer or this machine cannot run the clients.
@@ -8,7 +8,6 @@ With OTTLA_REQUIRE set such a skip is a failure, unless a registry does not answ
 
 import dataclasses
 import hashlib
-import os
 import pathlib
 import shutil
 import sys
@@ -147,7 +146,7 @@ def java(program, *classpath, logging=None):
 
 
 def main():
-    for name in GROUPS:
+    for name in sys.argv[1:] or GROUPS:
         try:
             get(name)
         except Missing as missing:

@@ -8,7 +8,7 @@ import subprocess
 
 BUILD = pathlib.Path(__file__).parents[2] / "build"
 CLIENTS = BUILD / "kafka-clients"
-SILENCE = re.compile(
+UNREACHABLE = re.compile(
     r"Unknown host|Connection refused|[Cc]onnect(ion)? timed out|No route to host|Network is unreachable|"
     r"Temporary failure (in name resolution|resolving)|status: 5\d\d|EAI_AGAIN|ETIMEDOUT|ECONNREFUSED|no such host|i/o timeout|"
     r"Could ?n[o']t resolve host"
@@ -27,8 +27,8 @@ def run(what, command, **options):
     except subprocess.TimeoutExpired:
         raise Missing(no_answer) from None
     if done.returncode != 0:
-        said = (done.stdout + done.stderr).strip()
-        raise Missing(no_answer if SILENCE.search(said) else f"{what} could not be made: {said[-500:]}")
+        output = (done.stdout + done.stderr).strip()
+        raise Missing(no_answer if UNREACHABLE.search(output) else f"{what} could not be made: {output[-500:]}")
 
 
 @contextlib.contextmanager

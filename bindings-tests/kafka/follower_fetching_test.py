@@ -1,4 +1,4 @@
-"""A consumer that reads from the copy in its rack, and what happens when that copy goes."""
+"""A consumer that reads from the replica in its rack (KIP-392), and what happens when that replica fails."""
 
 import contextlib
 import time
@@ -7,7 +7,7 @@ import pytest
 
 from node import Nodes
 
-PATIENCE = 60
+TIMEOUT_SECONDS = 60
 SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
 
@@ -23,11 +23,11 @@ def admin(confluent, nodes):
 
 
 def partition(admin):
-    return admin.list_topics("near", timeout=PATIENCE).topics["near"].partitions[0]
+    return admin.list_topics("near", timeout=TIMEOUT_SECONDS).topics["near"].partitions[0]
 
 
-def await_in_sync(admin, ids):
-    deadline = time.monotonic() + PATIENCE
+def await_isr(admin, ids):
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while sorted(partition(admin).isrs) != sorted(ids):
         assert time.monotonic() < deadline, partition(admin).isrs
         time.sleep(0.05)
@@ -37,7 +37,7 @@ def produce(confluent, nodes, first, end):
     producer = confluent.Producer({"bootstrap.servers": nodes.address, "acks": "all", "log_level": 0})
     for i in range(first, end):
         producer.produce("near", str(i))
-    assert producer.flush(PATIENCE) == 0
+    assert producer.flush(TIMEOUT_SECONDS) == 0
 
 
 @contextlib.contextmanager
@@ -52,7 +52,7 @@ def consumer(confluent, nodes, rack):
 
 def read(reader, count):
     found = []
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while len(found) < count and time.monotonic() < deadline:
         found += [int(record.value()) for record in reader.consume(count - len(found), timeout=0.5) if record.error() is None]
     return found
@@ -62,10 +62,10 @@ def bytes_from(node):
     return node.metrics().get('ottla_topic_bytes_out_total{topic="near"}', 0)
 
 
-def test_a_consumer_reads_from_its_rack_and_loses_nothing_when_that_copy_dies(confluent, nodes, admin):
+def test_a_consumer_reads_from_its_rack_and_loses_nothing_when_that_replica_fails(confluent, nodes, admin):
     for future in admin.create_topics([confluent.admin.NewTopic("near", 1, 3)]).values():
-        future.result(PATIENCE)
-    await_in_sync(admin, [1, 2, 3])
+        future.result(TIMEOUT_SECONDS)
+    await_isr(admin, [1, 2, 3])
     leader = partition(admin).leader
     near, far = [id for id in (1, 2, 3) if id != leader]
     produce(confluent, nodes, 0, 1000)
@@ -78,12 +78,12 @@ def test_a_consumer_reads_from_its_rack_and_loses_nothing_when_that_copy_dies(co
         assert read(reader, 1000) == list(range(1000, 2000))
         assert bytes_from(nodes[leader]) > 0
 
-    # While the copy is not in sync, nobody is sent there. When it has come back and caught up, its rack is served again.
-    await_in_sync(admin, [leader, far])
+    # While the replica is outside the ISR, it is no preferred read replica. When it has come back and caught up, its rack is served again.
+    await_isr(admin, [leader, far])
     with consumer(confluent, nodes, near) as reader:
         assert read(reader, 2000) == list(range(2000))
     nodes.start(near)
-    await_in_sync(admin, [1, 2, 3])
+    await_isr(admin, [1, 2, 3])
     with consumer(confluent, nodes, near) as reader:
         assert read(reader, 2000) == list(range(2000))
     assert bytes_from(nodes[near]) > 0
@@ -92,11 +92,11 @@ def test_a_consumer_reads_from_its_rack_and_loses_nothing_when_that_copy_dies(co
 def test_our_own_client_reads_from_its_rack(confluent, nodes, admin):
     ottla = pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
     for future in admin.create_topics([confluent.admin.NewTopic("near", 1, 3)]).values():
-        future.result(PATIENCE)
-    await_in_sync(admin, [1, 2, 3])
+        future.result(TIMEOUT_SECONDS)
+    await_isr(admin, [1, 2, 3])
     leader = partition(admin).leader
     near, far = [id for id in (1, 2, 3) if id != leader]
     produce(confluent, nodes, 0, 1000)
     with ottla.connect(nodes.address, client_rack=f"rack-{near}") as kafka, kafka.topic("near").consume("g") as records:
-        assert [int(record.value) for record in next(records.batches(1000, timeout=PATIENCE))] == list(range(1000))
+        assert [int(record.value) for record in next(records.batches(1000, timeout=TIMEOUT_SECONDS))] == list(range(1000))
     assert bytes_from(nodes[near]) > 0 and bytes_from(nodes[leader]) == bytes_from(nodes[far]) == 0

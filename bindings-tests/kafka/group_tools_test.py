@@ -12,23 +12,23 @@ RECORDS = 20
 pytestmark = pytest.mark.usefixtures("jars")
 
 
-def rows(said, group):
+def rows(output, group):
     """The rows of a table about the group, as dictionaries by column."""
-    lines = [line.split() for line in said.splitlines() if line.strip()]
+    lines = [line.split() for line in output.splitlines() if line.strip()]
     [head] = [line for line in lines if line[0] == "GROUP"]
     return [dict(zip(head, line)) for line in lines if line[0] == group.name]
 
 
 @pytest.mark.parametrize("kind", ["range", "consumer"])
 def test_a_group_is_listed_described_reset_and_deleted(node, referee, topic, kind):
-    referee.ask("create", topic=topic, partitions=2, configs={})
+    referee.call("create", topic=topic, partitions=2, configs={})
     referee.produce(topic, [Record(b"%d" % i, partition=i % 2) for i in range(RECORDS)])
     group = Group(referee, topic, kind)
     group.join("one")
     group.catch_up(RECORDS)
 
-    said = run(node, TOOL, "--describe", "--group", group.name)
-    described = {int(row["PARTITION"]): row for row in rows(said, group)}
+    output = run(node, TOOL, "--describe", "--group", group.name)
+    described = {int(row["PARTITION"]): row for row in rows(output, group)}
     assert {p: (row["CURRENT-OFFSET"], row["LOG-END-OFFSET"], row["LAG"]) for p, row in described.items()} == {0: ("10", "10", "0"), 1: ("10", "10", "0")}
     assert "The group is not empty" in run(node, TOOL, "--delete", "--group", group.name)
     group.leave("one")

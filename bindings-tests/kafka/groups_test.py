@@ -17,18 +17,18 @@ class Group:
         self.members, self.read = set(), []
 
     def join(self, member):
-        self.client.ask("join", group=self.name, topic=self.topic, kind=self.kind, member=member)
+        self.client.call("join", group=self.name, topic=self.topic, kind=self.kind, member=member)
         self.members.add(member)
 
     def leave(self, member):
         self.members.remove(member)
-        self.read += self.client.ask("leave", member=member)["read"]
+        self.read += self.client.call("leave", member=member)["read"]
 
     def wait(self, what, done):
         deadline = time.monotonic() + SECONDS
         while True:
-            members = self.client.ask("look")["members"]
-            assert all(m["trouble"] is None for m in members.values()), members
+            members = self.client.call("describe_members")["members"]
+            assert all(m["error"] is None for m in members.values()), members
             if done(members):
                 return
             assert time.monotonic() < deadline, f"{what}: {members}"
@@ -51,7 +51,7 @@ def written(referee, topic):
 @needs("create")
 @each("kind", "group:range", "group:cooperative", "group:static", "group:consumer", "group:pattern")
 def test_a_group_grows_and_shrinks(client, referee, topic, kind):
-    referee.ask("create", topic=topic, partitions=PARTITIONS, configs={})
+    referee.call("create", topic=topic, partitions=PARTITIONS, configs={})
     group = Group(client, topic, kind.removeprefix("group:"))
     sent = written(referee, topic)
     began = time.monotonic()

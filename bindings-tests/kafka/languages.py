@@ -20,7 +20,7 @@ from fetching import CLIENTS, Missing, alone, run
 class Language:
     program: str
     least: tuple  # the oldest version that every client can use
-    ask: str  # how the program is asked for its version
+    version_option: str
     package: tuple  # where a newer one comes from
     unpack: object
     programs: str  # where they lie in what was unpacked
@@ -74,7 +74,7 @@ def version_of(program, *arguments):
 
 @functools.cache
 def is_on_the_machine(language):
-    return version_of(language.program, language.ask) >= language.least and (language.program != "node" or shutil.which("npm") is not None)
+    return version_of(language.program, language.version_option) >= language.least and (language.program != "node" or shutil.which("npm") is not None)
 
 
 def fetch(name):

@@ -20,9 +20,9 @@ def kcat(node, *arguments, stdin=None):
 
 def test_kcat_lists_the_cluster(node):
     kcat(node, "-P", "-t", "listed", stdin="x")
-    said = json.loads(kcat(node, "-L", "-J", "-t", "listed"))
-    assert said["brokers"] == [{"id": 7, "name": node.address}]
-    assert said["topics"] == [{"topic": "listed", "partitions": [{"partition": 0, "leader": 7, "replicas": [{"id": 7}], "isrs": [{"id": 7}]}]}]
+    output = json.loads(kcat(node, "-L", "-J", "-t", "listed"))
+    assert output["brokers"] == [{"id": 7, "name": node.address}]
+    assert output["topics"] == [{"topic": "listed", "partitions": [{"partition": 0, "leader": 7, "replicas": [{"id": 7}], "isrs": [{"id": 7}]}]}]
 
 
 def test_kcat_sends_headers(node):
@@ -130,6 +130,6 @@ def test_offsets_are_listed(confluent, admin, node):
     assert producer.flush(30) == 0
     done(admin.delete_records([confluent.TopicPartition("listed-offsets", 0, 4)]))
     spec = confluent.admin.OffsetSpec
-    for asked, offset in ((spec.earliest(), 4), (spec.latest(), 10), (spec.max_timestamp(), 6)):
-        [found] = done(admin.list_offsets({confluent.TopicPartition("listed-offsets", 0): asked})).values()
+    for request, offset in ((spec.earliest(), 4), (spec.latest(), 10), (spec.max_timestamp(), 6)):
+        [found] = done(admin.list_offsets({confluent.TopicPartition("listed-offsets", 0): request})).values()
         assert found.offset == offset

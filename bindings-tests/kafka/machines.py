@@ -26,10 +26,10 @@ class Namespaces:
         if "--mount" not in kinds:
             command.remove("--propagation"), command.remove("private")
         self.holder = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        said = self.holder.stdout.readline().strip()
-        if said != "made":
+        output = self.holder.stdout.readline().strip()
+        if output != "made":
             self.close()
-            pytest.skip(f"this machine cannot make namespaces with a network here: {said}")
+            pytest.skip(f"this machine cannot make namespaces with a network here: {output}")
 
     def run(self, script):
         done = subprocess.run(["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", "sh", "-ec", script], capture_output=True, text=True)

@@ -37,9 +37,9 @@ def apache(jars, tmp_path_factory):
         yield address
 
 
-def ask(address, api, version, **body):
+def call(address, api, version, **body):
     with contextlib.closing(Connection(address)) as connection:
-        return connection.ask(api, version, **body)
+        return connection.call(api, version, **body)
 
 
 def entries(settings):
@@ -48,13 +48,13 @@ def entries(settings):
 
 def create(address, topic, settings):
     wanted = {"name": topic, "num_partitions": 1, "replication_factor": -1, "configs": entries(settings)}
-    [created] = ask(address, "CreateTopics", 5, topics=[wanted], timeout_ms=30_000)["topics"]
+    [created] = call(address, "CreateTopics", 5, topics=[wanted], timeout_ms=30_000)["topics"]
     assert created["error_code"] == 0, created
     return {config["name"]: config for config in created["configs"]}
 
 
 def describe(address, name, kind=TOPIC):
-    [result] = ask(address, "DescribeConfigs", 4, resources=[{"resource_type": kind, "resource_name": name}])["results"]
+    [result] = call(address, "DescribeConfigs", 4, resources=[{"resource_type": kind, "resource_name": name}])["results"]
     return {config["name"]: config for config in result["configs"]}
 
 
@@ -77,11 +77,11 @@ def test_described_settings_can_be_written_back(ours, topic, kind):
     written = {name: value for name, value in before.items() if kind == TOPIC or value}
     resource = {"resource_type": kind, "resource_name": topic, "configs": entries(written)}
     for api in ("AlterConfigs", "IncrementalAlterConfigs"):
-        [altered] = ask(ours, api, 1, resources=[resource])["responses"]
+        [altered] = call(ours, api, 1, resources=[resource])["responses"]
         assert altered["error_code"] == 0, altered
     assert {name: config["value"] for name, config in describe(ours, topic, kind).items()} == before
     # It has set settings that are newer than the Kafka to which MirrorMaker would copy it.
-    ask(ours, "DeleteTopics", 5, topic_names=[topic], timeout_ms=30_000)
+    call(ours, "DeleteTopics", 5, topic_names=[topic], timeout_ms=30_000)
 
 
 def test_mirror_maker_copies_topics_with_their_settings_in_both_directions(ours, apache, confluent, tmp_path):
@@ -119,13 +119,13 @@ def test_mirror_maker_copies_topics_with_their_settings_in_both_directions(ours,
     try:
         for source, name, _, arrived in topics:
             target, copied = apache if source == "ottla" else ours, f"{source}.{name}"
-            mirror.wait_until(f"the settings of {copied}", lambda: "cleanup.policy" in own_settings(target, copied) or REFUSAL in mirror.said())
-            assert own_settings(target, copied) == arrived, mirror.said()
+            mirror.wait_until(f"the settings of {copied}", lambda: "cleanup.policy" in own_settings(target, copied) or REFUSAL in mirror.output())
+            assert own_settings(target, copied) == arrived, mirror.output()
             with contextlib.closing(confluent.Consumer({"bootstrap.servers": target, "group.id": "check"})) as consumer:
                 consumer.assign([confluent.TopicPartition(copied, 0, 0)])
                 record = mirror.wait_until(f"the record of {copied}", lambda: consumer.poll(0.2))
                 assert (record.error(), record.key(), record.value()) == (None, b"tea", name.encode())
-        assert REFUSAL not in mirror.said()
+        assert REFUSAL not in mirror.output()
     finally:
         mirror.process.kill()
         mirror.process.wait()

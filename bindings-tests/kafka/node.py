@@ -12,12 +12,12 @@ import subprocess
 import threading
 import urllib.request
 
-PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", pathlib.Path(__file__).parents[2] / "build/dev/bin/ottla")).resolve()
+PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", pathlib.Path(__file__).parents[2] / "build/release/bin/ottla")).resolve()
 READY_SECONDS = 30
 ID = 7
 
 
-def lasting_port():
+def reserved_port():
     """A free port that the system gives to nobody by itself, so that a node can come back to it."""
     while True:
         port = random.randrange(10_000, 30_000)
@@ -28,7 +28,7 @@ def lasting_port():
 class Node:
     id = ID
     protocol = "PLAINTEXT"
-    login = None  # what a driver needs to get in (secured.py)
+    credentials = None  # what a driver needs to authenticate (secured.py)
 
     def __init__(self, data, settings=None, enter=()):
         """`enter`: what its command begins with, if it runs on a machine of its own (machines.py)."""
@@ -43,12 +43,12 @@ class Node:
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        said, ready = [], threading.Event()
-        self.reader = threading.Thread(target=self.read, args=(said, ready), daemon=True)
+        output, ready = [], threading.Event()
+        self.reader = threading.Thread(target=self.read, args=(output, ready), daemon=True)
         self.reader.start()
         assert ready.wait(READY_SECONDS), "the node does not say where it listens"
-        found = re.search(rf"listens at {self.protocol}://([\d.]+:\d+)", "".join(said))
-        assert found, "".join(said)
+        found = re.search(rf"listens at {self.protocol}://([\d.]+:\d+)", "".join(output))
+        assert found, "".join(output)
         self.address = found[1]
 
     @property
@@ -66,9 +66,9 @@ class Node:
             lines = page.read().decode().splitlines()
         return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines if not line.startswith("#"))}
 
-    def read(self, said, ready):
+    def read(self, output, ready):
         for line in self.process.stdout:
-            said.append(line)
+            output.append(line)
             self.output.append(line)
             if "listens at" in line:
                 ready.set()
@@ -99,7 +99,7 @@ class Nodes:
     def __init__(self, folder, settings=None, own=lambda id: {}, machines=None):
         folder.mkdir(exist_ok=True)
         hosts = {id: machines[id].host if machines else "127.0.0.1" for id in (1, 2, 3)}
-        controllers = {id: f"{host}:{lasting_port()}" for id, host in hosts.items()}
+        controllers = {id: f"{host}:{reserved_port()}" for id, host in hosts.items()}
         shared = {
             "process.roles": "broker,controller",
             "controller.listener.names": "CONTROLLER",
@@ -107,7 +107,7 @@ class Nodes:
         }
 
         def start(id):
-            listeners = f"PLAINTEXT://{hosts[id]}:{lasting_port()},CONTROLLER://{controllers[id]}"
+            listeners = f"PLAINTEXT://{hosts[id]}:{reserved_port()},CONTROLLER://{controllers[id]}"
             special = {**shared, "node.id": id, "listeners": listeners, **(settings or {}), **own(id)}
             node = Node(folder / str(id), special, enter=machines[id].enter if machines else ())
             node.controller = controllers[id]

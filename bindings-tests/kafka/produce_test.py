@@ -16,7 +16,7 @@ MESSAGE_TOO_LARGE = 10
 
 
 def make(referee, topic, partitions=1, **configs):
-    referee.ask("create", topic=topic, partitions=partitions, configs=configs)
+    referee.call("create", topic=topic, partitions=partitions, configs=configs)
 
 
 def batches(node, topic, partition=0):
@@ -55,13 +55,13 @@ def same(read, wrote):
         assert got == want
 
 
-def check(client, referee, topic, wrote, told, partition=0):
-    for place in told:
+def check(client, referee, topic, wrote, result, partition=0):
+    for place in result:
         assert not isinstance(place, Refused), place
     wrote = [dataclasses.replace(record, partition=partition) for record in wrote]
     for reader in {referee, client} if "fetch" in client.client.offers else {referee}:
         same(reader.fetch(topic, partition, count=len(wrote)), wrote)
-    for i, (where, offset) in enumerate(told):
+    for i, (where, offset) in enumerate(result):
         assert where == partition
         assert offset == i or "offsets" not in client.client.offers
 
@@ -81,8 +81,8 @@ WHOLE = [
 def test_records_arrive_whole(client, referee, node, topic, codec):
     make(referee, topic)
     wrote = list(sent(client, WHOLE + [Record(b"%d " % i + b"abc" * 40, b"k%d" % i, (), 1_700_000_002_000 + i) for i in range(100)]))
-    told = client.produce(topic, wrote, codec=codec)
-    check(client, referee, topic, wrote, told)
+    result = client.produce(topic, wrote, codec=codec)
+    check(client, referee, topic, wrote, result)
     assert codec in {batch["compression"] for batch in batches(node, topic)}
     assert {batch["compression"] for batch in batches(node, topic)} <= {codec, "none"}  # some clients do not compress a batch that would grow
 
@@ -92,8 +92,8 @@ def test_big_records(client, referee, topic):
     make(referee, topic)
     noise = random.Random(1)
     wrote = [Record(noise.randbytes(1_000_000), b"big"), Record(b"small"), Record(noise.randbytes(999_999), b"bigger")]
-    told = [client.produce(topic, [record])[0] for record in wrote]
-    check(client, referee, topic, wrote, told)
+    result = [client.produce(topic, [record])[0] for record in wrote]
+    check(client, referee, topic, wrote, result)
 
 
 @needs("none")
@@ -107,10 +107,10 @@ def test_thousands_of_records(client, referee, topic):
 def test_several_partitions(client, referee, topic):
     make(referee, topic, partitions=4)
     wrote = [Record(b"%d" % i, b"key", partition=i * 7 % 4) for i in range(400)]
-    told = client.produce(topic, wrote)
+    result = client.produce(topic, wrote)
     for partition in range(4):
         mine = [i for i, record in enumerate(wrote) if record.partition == partition]
-        check(client, referee, topic, [wrote[i] for i in mine], [told[i] for i in mine], partition)
+        check(client, referee, topic, [wrote[i] for i in mine], [result[i] for i in mine], partition)
 
 
 @needs("partitioner")
@@ -131,24 +131,24 @@ def test_records_with_the_same_key_go_to_one_partition(client, referee, topic):
 
 
 def ends(referee, topic):
-    return referee.ask("ends", topic=topic)["ends"]
+    return referee.call("ends", topic=topic)["ends"]
 
 
-@each("asked", "acks=0", "acks=1", "acks=all")
-def test_acknowledgement(client, referee, topic, asked):
+@each("setting", "acks=0", "acks=1", "acks=all")
+def test_acknowledgement(client, referee, topic, setting):
     make(referee, topic)
-    acks = asked.removeprefix("acks=")
+    acks = setting.removeprefix("acks=")
     wrote = [Record(b"%d" % i) for i in range(50)]
-    told = client.produce(topic, wrote, acks=acks)
-    check(client, referee, topic, wrote, told if acks != "0" else [])
+    result = client.produce(topic, wrote, acks=acks)
+    check(client, referee, topic, wrote, result if acks != "0" else [])
 
 
 @needs("idempotent")
 def test_idempotent_producer(client, referee, node, topic):
     make(referee, topic)
     wrote = [Record(b"%d" % i) for i in range(500)]
-    told = [place for i in range(0, 500, 50) for place in client.produce(topic, wrote[i : i + 50], idempotent=True)]
-    check(client, referee, topic, wrote, told)
+    result = [place for i in range(0, 500, 50) for place in client.produce(topic, wrote[i : i + 50], idempotent=True)]
+    check(client, referee, topic, wrote, result)
     sequences = {}  # producer -> its next sequence number
     for batch in batches(node, topic):
         producer = batch["producerId"], batch["producerEpoch"]
@@ -160,8 +160,8 @@ def test_idempotent_producer(client, referee, node, topic):
 @needs("auto")
 def test_producing_creates_a_missing_topic(client, referee, topic):
     wrote = [Record(b"%d" % i) for i in range(10)]
-    told = client.produce(topic, wrote)
-    check(client, referee, topic, wrote, told)
+    result = client.produce(topic, wrote)
+    check(client, referee, topic, wrote, result)
 
 
 @needs("none", "refusals")

@@ -10,11 +10,11 @@ LONGEST_SECONDS = 120  # a JVM starts slowly on a busy machine
 
 
 class Program:
-    """A Java program. Its warnings go to `log`, and so does everything that `talkative` classes log."""
+    """A Java program. Its warnings go to `log`, and so does everything that `verbose` classes log."""
 
-    def __init__(self, log, main, *arguments, classpath=(), talkative=()):
+    def __init__(self, log, main, *arguments, classpath=(), verbose=()):
         self.log = log
-        logging = {"defaultLogLevel": "warn", **{f"log.{name}": "info" for name in talkative}}
+        logging = {"defaultLogLevel": "warn", **{f"log.{name}": "info" for name in verbose}}
         self.command = [*fetched.java(main, *classpath, logging=logging), *map(str, arguments)]
         self.start()
 
@@ -22,7 +22,7 @@ class Program:
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
 
-    def said(self):
+    def output(self):
         return self.log.read_text(errors="replace")
 
     def end(self, by=signal.SIGTERM):
@@ -35,15 +35,15 @@ class Program:
             self.process.kill()
 
     def restart(self, by=signal.SIGTERM):
-        assert self.process.poll() is None, self.said()
+        assert self.process.poll() is None, self.output()
         self.end(by)
         self.start()
 
     def wait_until(self, what, done):
         """Waits until `done` returns something, and returns that."""
         deadline = time.monotonic() + LONGEST_SECONDS
-        while not (told := done()):
-            assert self.process.poll() is None, f"it ended before {what}:\n{self.said()}"
-            assert time.monotonic() < deadline, f"{what} takes more than {LONGEST_SECONDS} s:\n{self.said()}"
+        while not (result := done()):
+            assert self.process.poll() is None, f"it ended before {what}:\n{self.output()}"
+            assert time.monotonic() < deadline, f"{what} takes more than {LONGEST_SECONDS} s:\n{self.output()}"
             time.sleep(0.05)
-        return told
+        return result

@@ -162,23 +162,23 @@ class Connection:
         self.socket.close()
 
     def exchange(self, frame):
-        """The answer's bytes, which are empty if the broker closes the connection."""
+        """The response's bytes, which are empty if the broker closes the connection."""
         try:
             self.socket.sendall(frame)
             return self.file.read(int.from_bytes(self.file.read(4), "big"))
         except ConnectionError:
             return b""
 
-    def ask(self, api, version, **body):
+    def call(self, api, version, **body):
         return decode(api, version, self.exchange(encode(api, version, body)))
 
-    def log_in(self, user, password):
+    def authenticate(self, user, password):
         """By SCRAM-SHA-256. Returns the error code."""
-        self.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
+        self.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
         first = f"n={user},r=nonce"
-        challenge = self.ask("SaslAuthenticate", 2, auth_bytes="n,," + first)["auth_bytes"].decode()
+        challenge = self.call("SaslAuthenticate", 2, auth_bytes="n,," + first)["auth_bytes"].decode()
         nonce, salt, iterations = (part[2:] for part in challenge.split(","))
         key = hmac.digest(salted(password, base64.b64decode(salt), int(iterations)), b"Client Key", "sha256")
         signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},c=biws,r={nonce}".encode(), "sha256")
         proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
-        return self.ask("SaslAuthenticate", 2, auth_bytes=f"c=biws,r={nonce},p={proof}")["error_code"]
+        return self.call("SaslAuthenticate", 2, auth_bytes=f"c=biws,r={nonce},p={proof}")["error_code"]

@@ -20,10 +20,10 @@ def timed(count):
 
 def written(referee, topic, records, pieces=4, **how):
     """The records in a new topic, in some batches."""
-    referee.ask("create", topic=topic, partitions=1, configs={})
+    referee.call("create", topic=topic, partitions=1, configs={})
     size = -(-len(records) // pieces)
-    told = [place for i in range(0, len(records), size) for place in referee.produce(topic, records[i : i + size], **how)]
-    assert told == [(0, i) for i in range(len(records))]
+    result = [place for i in range(0, len(records), size) for place in referee.produce(topic, records[i : i + size], **how)]
+    assert result == [(0, i) for i in range(len(records))]
     return records
 
 
@@ -74,7 +74,7 @@ def test_a_new_record_ends_the_wait(client, referee, other, topic):
 @needs("fetch")
 def test_reading_starts_after_deleted_records(client, referee, topic):
     wrote = written(referee, topic, timed(40))
-    referee.ask("trim", topic=topic, partition=0, before=13)
+    referee.call("delete_records", topic=topic, partition=0, before=13)
     read = client.fetch(topic, count=27)
     assert read == wrote[13:]
     assert read[0].offset == 13

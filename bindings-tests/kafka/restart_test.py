@@ -19,7 +19,7 @@ LONGEST_SECONDS = 60
 
 
 @dataclasses.dataclass
-class Life:
+class Workload:
     """The values that one client sent, in order, and the offset of each that was acknowledged."""
 
     driver: object
@@ -27,68 +27,68 @@ class Life:
     sent: list = dataclasses.field(default_factory=list)
     places: dict = dataclasses.field(default_factory=dict)
     whole: int = 0  # fully acknowledged commands
-    trouble: str = ""
+    error: str = ""
 
     @property
     def topic(self):
         return "restarts-" + "".join(filter(str.isalnum, self.driver.client.name))
 
-    def live(self, over):
+    def run(self, over):
         try:
             while not over.is_set():
                 values = [b"%d" % (len(self.sent) + i) for i in range(AT_ONCE)]
                 self.sent += values
                 try:
-                    told = self.driver.produce(self.topic, [Record(value) for value in values], idempotent=self.idempotent)
+                    result = self.driver.produce(self.topic, [Record(value) for value in values], idempotent=self.idempotent)
                 except Refused:
                     continue  # no record was acknowledged
-                acknowledged = {value: place for value, place in zip(values, told) if not isinstance(place, Refused)}
+                acknowledged = {value: place for value, place in zip(values, result) if not isinstance(place, Refused)}
                 self.places |= acknowledged
                 self.whole += len(acknowledged) == AT_ONCE
         except BaseException as problem:  # the test of this client reports it
-            self.trouble = repr(problem)
+            self.error = repr(problem)
 
-    def goes_on(self, from_whole, deadline):
+    def makes_progress(self, from_whole, deadline):
         """Waits for more fully acknowledged commands. Returns False if none come."""
-        while self.whole < from_whole + SETTLED and time.monotonic() < deadline and not self.trouble:
+        while self.whole < from_whole + SETTLED and time.monotonic() < deadline and not self.error:
             time.sleep(0.01)
         return self.whole >= from_whole + SETTLED
 
 
 @pytest.fixture(scope="module")
-def mortal(tmp_path_factory):
+def standalone(tmp_path_factory):
     """A node in its own process, so that it can be killed."""
     with contextlib.closing((SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("mortal") / "data")) as node:
         yield node
 
 
 @pytest.fixture(scope="module")
-def lives(mortal):
+def workloads(standalone):
     """Runs all clients at once, so that they share the restarts, and then reads all topics."""
-    with started(mortal.address, mortal.login) as drivers:
+    with started(standalone.address, standalone.credentials) as drivers:
         if drivers[REFEREE].missing:
             pytest.skip(drivers[REFEREE].missing)
-        lives = {name: Life(driver, "idempotent" in driver.client.offers) for name, driver in drivers.items() if not driver.missing and "none" in driver.client.offers}
-        for life in lives.values():
-            drivers[REFEREE].ask("create", topic=life.topic, partitions=1, configs={})
-        live(lives, mortal)
-        yield lives
+        workloads = {name: Workload(driver, "idempotent" in driver.client.offers) for name, driver in drivers.items() if not driver.missing and "none" in driver.client.offers}
+        for workload in workloads.values():
+            drivers[REFEREE].call("create", topic=workload.topic, partitions=1, configs={})
+        run(workloads, standalone)
+        yield workloads
 
 
-def live(lives, mortal):
+def run(workloads, standalone):
     over = threading.Event()
-    threads = [threading.Thread(target=life.live, args=(over,)) for life in lives.values()]
+    threads = [threading.Thread(target=workload.run, args=(over,)) for workload in workloads.values()]
     for thread in threads:
         thread.start()
     try:
         for by in (signal.SIGKILL, signal.SIGTERM, None):
-            before = {name: life.whole for name, life in lives.items()}
+            before = {name: workload.whole for name, workload in workloads.items()}
             deadline = time.monotonic() + LONGEST_SECONDS
-            for name, life in lives.items():
-                if not life.goes_on(before[name], deadline):
-                    life.trouble = life.trouble or f"nothing was acknowledged for {LONGEST_SECONDS} s"
+            for name, workload in workloads.items():
+                if not workload.makes_progress(before[name], deadline):
+                    workload.error = workload.error or f"nothing was acknowledged for {LONGEST_SECONDS} s"
             if by is not None:
-                mortal.restart(by)
+                standalone.restart(by)
     finally:
         over.set()
         for thread in threads:
@@ -96,16 +96,16 @@ def live(lives, mortal):
 
 
 @needs("none")
-def test_nothing_acknowledged_is_lost_in_restarts(client, lives):
-    life, referee = lives[client.client.name], lives[REFEREE].driver
-    assert not life.trouble
-    end = referee.ask("ends", topic=life.topic)["ends"][0]["end"]
-    read = referee.fetch(life.topic, count=end)
+def test_nothing_acknowledged_is_lost_in_restarts(client, workloads):
+    workload, referee = workloads[client.client.name], workloads[REFEREE].driver
+    assert not workload.error
+    end = referee.call("ends", topic=workload.topic)["ends"][0]["end"]
+    read = referee.fetch(workload.topic, count=end)
     values = [record.value for record in read]
     assert len(values) == end
-    assert set(values) <= set(life.sent)
-    assert set(life.places) <= set(values)
-    for value, (_, offset) in life.places.items():
+    assert set(values) <= set(workload.sent)
+    assert set(workload.places) <= set(values)
+    for value, (_, offset) in workload.places.items():
         assert offset is None or values[offset] == value
-    if life.idempotent:  # each record once, in the order of sending
+    if workload.idempotent:  # each record once, in the order of sending
         assert values == sorted(set(values), key=int)

@@ -1,4 +1,4 @@
-"""A node that strangers can reach: clients speak TLS and log in, and access rules say what each may do."""
+"""A node on an untrusted network: clients use TLS and SASL, and ACLs say what each may do."""
 
 import contextlib
 import ctypes
@@ -16,7 +16,7 @@ from node import PROGRAM, Node
 from tools_test import TOOLS, TOPICS
 
 PEM = pathlib.Path(__file__).parents[2] / "cluster/net/tests/testdata/localhost.pem"
-PATIENCE = 30
+TIMEOUT_SECONDS = 30
 SETTINGS = {
     "listeners": "PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0",
     "ssl.keystore.type": "PEM",
@@ -28,13 +28,13 @@ SETTINGS = {
 
 class SecureNode(Node):
     def ottla(self, *words, code=0):
-        """The administrator, on the node's own machine. Returns what it said."""
-        done = subprocess.run([PROGRAM, *words, "--bootstrap", self.address], capture_output=True, text=True, timeout=PATIENCE)
+        """The administrator, on the node's own machine. Returns its output."""
+        done = subprocess.run([PROGRAM, *words, "--bootstrap", self.address], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
         assert done.returncode == code, done.stdout + done.stderr
         return done.stdout + done.stderr
 
     @property
-    def entrance(self):
+    def sasl_address(self):
         return re.search(r"SASL_SSL://[\d.]+:\d+", "".join(self.output))[0]
 
 
@@ -50,7 +50,7 @@ def secure(tmp_path_factory):
 def alice(secure, tmp_path):
     """The file of a user who may read and write orders."""
     file = tmp_path / "alice.properties"
-    secure.ottla("user", "add", "alice", "--read", "orders.*", "--write", "orders.*", "--group", "alice.*", "--at", secure.entrance, "--trust", PEM, "--file", file)
+    secure.ottla("user", "add", "alice", "--read", "orders.*", "--write", "orders.*", "--group", "alice.*", "--at", secure.sasl_address, "--trust", PEM, "--file", file)
     assert file.stat().st_mode & 0o777 == 0o600
     return file
 
@@ -71,65 +71,65 @@ def librdkafka(file, **others):
 
 def produce(confluent, settings, topic, value="1"):
     """Returns the error's name, or None."""
-    told = []
+    result = []
     producer = confluent.Producer({**settings, "message.timeout.ms": 10_000})
-    producer.produce(topic, value, on_delivery=lambda error, _: told.append(error and error.name()))
-    assert producer.flush(PATIENCE) == 0
-    return told[0]
+    producer.produce(topic, value, on_delivery=lambda error, _: result.append(error and error.name()))
+    assert producer.flush(TIMEOUT_SECONDS) == 0
+    return result[0]
 
 
-def test_a_user_does_what_the_rules_allow(confluent, secure, alice):
+def test_a_user_does_what_the_acls_allow(confluent, secure, alice):
     settings = librdkafka(alice)
     assert produce(confluent, settings, "orders.eu", "first") is None
     assert produce(confluent, settings, "salaries") == "TOPIC_AUTHORIZATION_FAILED"
     reader = confluent.Consumer({**settings, "group.id": "alice.1", "auto.offset.reset": "earliest"})
     reader.subscribe(["orders.eu"])
-    message = reader.poll(PATIENCE)
+    message = reader.poll(TIMEOUT_SECONDS)
     assert (message.error(), message.value()) == (None, b"first")
     reader.close()
-    topics = confluent.admin.AdminClient(settings).list_topics(timeout=PATIENCE).topics
+    topics = confluent.admin.AdminClient(settings).list_topics(timeout=TIMEOUT_SECONDS).topics
     assert "orders.eu" in topics
     assert "salaries" not in topics
 
 
-def test_a_stranger_gets_in_by_no_door(confluent, secure, alice):
+def test_a_client_without_valid_credentials_is_refused(confluent, secure, alice):
     def failure(**others):
-        heard = []
-        client = confluent.Producer({**librdkafka(alice), **others, "error_cb": lambda error: heard.append(error)})
-        deadline = time.monotonic() + PATIENCE
-        while not heard and time.monotonic() < deadline:
+        errors = []
+        client = confluent.Producer({**librdkafka(alice), **others, "error_cb": lambda error: errors.append(error)})
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while not errors and time.monotonic() < deadline:
             client.poll(0.1)
-        return heard[0].name()
+        return errors[0].name()
 
     assert failure(**{"sasl.password": "guess"}) == "_AUTHENTICATION"
     assert failure(**{"sasl.username": "mallory"}) == "_AUTHENTICATION"
     assert failure(**{"security.protocol": "SASL_PLAINTEXT"}) in ("_TRANSPORT", "_AUTHENTICATION", "_ALL_BROKERS_DOWN")
 
 
-def test_a_changed_rule_holds_for_connections_that_are_open(confluent, secure, alice):
-    told = []
+def test_a_changed_acl_applies_to_open_connections(confluent, secure, alice):
+    result = []
     producer = confluent.Producer(librdkafka(alice))
 
     def send():
-        producer.produce("orders.eu", "x", on_delivery=lambda error, _: told.append(error and error.name()))
-        assert producer.flush(PATIENCE) == 0
-        return told[-1]
+        producer.produce("orders.eu", "x", on_delivery=lambda error, _: result.append(error and error.name()))
+        assert producer.flush(TIMEOUT_SECONDS) == 0
+        return result[-1]
 
     assert send() is None
     secure.ottla("acl", "deny", "alice", "write", "topic", "orders.eu")
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while send() is None:
         assert time.monotonic() < deadline
-    assert told[-1] == "TOPIC_AUTHORIZATION_FAILED"
+    assert result[-1] == "TOPIC_AUTHORIZATION_FAILED"
     assert "alice may not write topic orders.eu" in secure.ottla("acl", "why", "alice", "write", "topic", "orders.eu")
     secure.ottla("acl", "remove", "alice", "write", "topic", "orders.eu")  # the one that denies; orders.* is another
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while produce(confluent, librdkafka(alice), "orders.eu") is not None:
         assert time.monotonic() < deadline
 
 
-def test_java_s_tools_log_in_with_the_file_of_ottla_user(jars, secure, alice):
-    address = secure.entrance.split("//")[1]
+def test_kafkas_tools_authenticate_with_the_file_of_ottla_user(jars, secure, alice):
+    address = secure.sasl_address.split("//")[1]
     command = [*fetched.java(TOPICS), "--bootstrap-server", address, "--command-config", alice, "--list"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
@@ -139,9 +139,9 @@ def test_java_s_tools_log_in_with_the_file_of_ottla_user(jars, secure, alice):
     assert "resourceType=TOPIC, name=orders., patternType=PREFIXED" in done.stdout, done.stdout + done.stderr
 
 
-def test_our_own_client_logs_in_with_it_too(secure, alice):
+def test_our_own_client_authenticates_with_it_too(secure, alice):
     def run(*words):
-        return subprocess.run([PROGRAM, *words, "--config", alice], capture_output=True, text=True, timeout=PATIENCE)
+        return subprocess.run([PROGRAM, *words, "--config", alice], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
 
     listed = run("topic", "list")
     assert listed.returncode == 0, listed.stderr
@@ -156,13 +156,13 @@ def test_our_own_client_logs_in_with_it_too(secure, alice):
     assert "wrong user or password" in gone.stderr
 
 
-def test_a_stranger_cannot_keep_a_node_busy_with_new_keys(secure):
+def test_an_unauthenticated_client_cannot_keep_a_node_busy_with_key_updates(secure):
     """TLS 1.3 allows any number of messages that only change the key."""
     ssl = ctypes.CDLL("libssl.so.3")
     for name in ("TLS_client_method", "SSL_CTX_new", "SSL_new"):
         getattr(ssl, name).restype = ctypes.c_void_p
-    host, port = secure.entrance.split("//")[1].split(":")
-    with socket.create_connection((host, int(port)), timeout=PATIENCE) as plain:
+    host, port = secure.sasl_address.split("//")[1].split(":")
+    with socket.create_connection((host, int(port)), timeout=TIMEOUT_SECONDS) as plain:
         plain.settimeout(None)  # OpenSSL needs a blocking socket
         context = ctypes.c_void_p(ssl.SSL_CTX_new(ctypes.c_void_p(ssl.TLS_client_method())))
         session = ctypes.c_void_p(ssl.SSL_new(context))
@@ -175,7 +175,7 @@ def test_a_stranger_cannot_keep_a_node_busy_with_new_keys(secure):
                 assert ssl.SSL_do_handshake(session) == 1
         finally:
             secure.process.send_signal(signal.SIGCONT)
-        plain.settimeout(PATIENCE)
+        plain.settimeout(TIMEOUT_SECONDS)
         with contextlib.suppress(ConnectionResetError):
             while plain.recv(10_000):
                 pass

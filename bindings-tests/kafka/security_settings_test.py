@@ -11,7 +11,7 @@ import pytest
 from keys import TokenKey, token_settings, write_key_set
 from node import Node
 from protocol import ERRORS, Connection, decode, encode
-from secured import PATIENCE, Login, SecuredNode, ottla, refused_start, topics_seen
+from secured import TIMEOUT_SECONDS, Credentials, SecuredNode, ottla, refused_start, topics_seen
 
 OF_1_3, OTHER_OF_1_3 = "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
 OF_1_2, OTHER_OF_1_2 = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"
@@ -40,7 +40,7 @@ def negotiated(node, listener, version):
     context = ssl.create_default_context(cafile=node.trust)
     context.minimum_version = context.maximum_version = ssl.TLSVersion[version]
     host, port = node.listener(listener).split(":")
-    with socket.create_connection((host, int(port)), PATIENCE) as plain:
+    with socket.create_connection((host, int(port)), TIMEOUT_SECONDS) as plain:
         with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain, server_hostname=host) as link:
             return link.cipher()[0]
     return None
@@ -65,7 +65,7 @@ def test_a_listener_uses_only_its_cipher_suites_and_versions(secure, listener, s
     ],
 )
 def test_our_client_uses_only_its_cipher_suites_and_versions(secure, listener, name, fitting, unfitting):
-    fits, does_not = (ottla(secure.listener(listener), secure.login.settings() | {name: value}, "topic", "list") for value in (fitting, unfitting))
+    fits, does_not = (ottla(secure.listener(listener), secure.credentials.settings() | {name: value}, "topic", "list") for value in (fitting, unfitting))
     assert fits.returncode == 0, fits.stderr
     assert does_not.returncode == 1 and "TLS: " in does_not.stderr
 
@@ -74,7 +74,7 @@ def test_our_client_uses_only_its_cipher_suites_and_versions(secure, listener, n
 def test_an_unknown_cipher_suite_is_an_error_that_names_it(secure, tmp_path, suite):
     settings = {"ssl.cipher.suites": f"{OF_1_3},{suite}"}
     error = f'ssl.cipher.suites: "{suite}" is no cipher suite'
-    assert error in ottla(secure.address, secure.login.settings() | settings, "topic", "list").stderr
+    assert error in ottla(secure.address, secure.credentials.settings() | settings, "topic", "list").stderr
     assert error in refused_start(tmp_path / "data", settings)
 
 
@@ -102,30 +102,30 @@ def delaying(tmp_path_factory):
 def test_a_failed_authentication_is_answered_after_the_delay(delaying):
     with contextlib.closing(Connection(delaying.address)) as connection:
         began = time.monotonic()
-        assert ERRORS[connection.log_in("nobody", "guess")] == "SASL_AUTHENTICATION_FAILED"
+        assert ERRORS[connection.authenticate("nobody", "guess")] == "SASL_AUTHENTICATION_FAILED"
         assert DELAY_SECONDS <= time.monotonic() - began < 5 * DELAY_SECONDS
         assert connection.file.read() == b""
 
 
 def test_during_the_delay_only_other_connections_are_served(delaying):
     with contextlib.closing(Connection(delaying.address)) as failed, contextlib.closing(Connection(delaying.address)) as other:
-        failed.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
+        failed.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
         guess = encode("SaslAuthenticate", 2, {"auth_bytes": "malformed"})
         failed.socket.sendall(guess + guess + encode("Metadata", 12, {}))
-        assert other.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")["error_code"] == 0
+        assert other.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")["error_code"] == 0
         failed.socket.settimeout(DELAY_SECONDS / 10)
         with pytest.raises(socket.timeout):
             failed.socket.recv(1)
-        failed.socket.settimeout(PATIENCE)
-        answers = b"".join(iter(lambda: failed.socket.recv(4096), b""))
-        assert struct.unpack_from(">i", answers) == (len(answers) - 4,), "there is one answer"
-        assert ERRORS[decode("SaslAuthenticate", 2, answers[4:])["error_code"]] == "SASL_AUTHENTICATION_FAILED"
+        failed.socket.settimeout(TIMEOUT_SECONDS)
+        responses = b"".join(iter(lambda: failed.socket.recv(4096), b""))
+        assert struct.unpack_from(">i", responses) == (len(responses) - 4,), "there is one answer"
+        assert ERRORS[decode("SaslAuthenticate", 2, responses[4:])["error_code"]] == "SASL_AUTHENTICATION_FAILED"
 
 
-@pytest.mark.parametrize(("size", "is_answered"), [(900, True), (1100, False)])
-def test_a_request_before_the_authentication_has_a_largest_size(delaying, size, is_answered):
+@pytest.mark.parametrize(("size", "is_served"), [(900, True), (1100, False)])
+def test_a_request_before_the_authentication_has_a_largest_size(delaying, size, is_served):
     with contextlib.closing(Connection(delaying.address)) as connection:
-        assert bool(connection.exchange(encode("SaslAuthenticate", 2, {"auth_bytes": "x" * size}))) == is_answered
+        assert bool(connection.exchange(encode("SaslAuthenticate", 2, {"auth_bytes": "x" * size}))) == is_served
 
 
 def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
@@ -133,7 +133,7 @@ def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
     write_key_set(tmp_path / "keys.json", key)
     own = {"listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience": "inner", "listener.name.sasl_ssl.sasl.oauthbearer.expected.audience": "kafka"}
     with contextlib.closing(SecuredNode(tmp_path / "data", token_settings(tmp_path / "keys.json") | own)) as node:
-        inner, outer = (Login("OAUTHBEARER", "robot", key.token(aud=audience), node.trust).settings() for audience in ("inner", "kafka"))
+        inner, outer = (Credentials("OAUTHBEARER", "robot", key.token(aud=audience), node.trust).settings() for audience in ("inner", "kafka"))
         assert "refuses the login" in ottla(node.address, outer, "topic", "list").stderr
         assert topics_seen(node.address, inner) == set()
 
@@ -144,5 +144,5 @@ def test_a_setting_that_would_apply_to_no_listener_is_refused(tmp_path, listener
 
 
 def test_a_setting_that_would_be_ignored_for_a_mechanism_is_refused(tmp_path):
-    said = refused_start(tmp_path / "data", {"listener.name.sasl_ssl.plain.sasl.enabled.mechanisms": "PLAIN"})
-    assert "sasl.enabled.mechanisms cannot be set for the mechanism plain" in said
+    output = refused_start(tmp_path / "data", {"listener.name.sasl_ssl.plain.sasl.enabled.mechanisms": "PLAIN"})
+    assert "sasl.enabled.mechanisms cannot be set for the mechanism plain" in output

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from keys import AUDIENCE, ISSUER, KINDS, TokenKey, base64url, make_token, replace, token_settings, write_key_set
-from secured import Login, SecuredNode, ottla, refused_start, topics_seen
+from secured import Credentials, SecuredNode, ottla, refused_start, topics_seen
 
 UNKNOWN_KEY = "not signed by a known key"
 
@@ -40,14 +40,14 @@ def secure(tmp_path_factory, keys):
 
 
 def seen(node, token):
-    return topics_seen(node.address, Login("OAUTHBEARER", "", token, node.trust).settings())
+    return topics_seen(node.address, Credentials("OAUTHBEARER", "", token, node.trust).settings())
 
 
 def refusal(node, token):
     """Returns the line of the node's log, because a client is not told the reason."""
     time.sleep(0.15)  # a node logs at most ten refusals in a second
     since = len(node.output)
-    done = ottla(node.address, Login("OAUTHBEARER", "", token, node.trust).settings(), "topic", "list")
+    done = ottla(node.address, Credentials("OAUTHBEARER", "", token, node.trust).settings(), "topic", "list")
     assert done.returncode > 0, done.stdout
     assert "the token is refused" in done.stderr
     line = node.wait_for_line("refused a login", since=since)

@@ -21,13 +21,13 @@ OFFSETS = f"{TOOLS}.GetOffsetShell"
 pytestmark = pytest.mark.usefixtures("jars")
 
 
-def run(node, tool, *arguments, verb=(), at=None, stdin=None, code=0):
-    """Runs a tool and returns its output. `verb` goes before the server's address, which is `at` or the node's."""
-    command = [*fetched.java(tool), *verb, *(at or ("--bootstrap-server", node.address)), *arguments]
+def run(node, tool, *arguments, subcommand=(), at=None, stdin=None, code=0):
+    """Runs a tool and returns its output. `subcommand` goes before the server's address, which is `at` or the node's."""
+    command = [*fetched.java(tool), *subcommand, *(at or ("--bootstrap-server", node.address)), *arguments]
     done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=120)
-    said = done.stdout + done.stderr
-    assert done.returncode == code, said
-    return said
+    output = done.stdout + done.stderr
+    assert done.returncode == code, output
+    return output
 
 
 def create(node, topic, *arguments):
@@ -40,8 +40,8 @@ def offsets(node, topic, time="latest"):
 
 
 def consume(node, topic, partition, count, *arguments):
-    said = run(node, CONSUMER, "--topic", topic, "--partition", str(partition), "--offset", "earliest", "--max-messages", str(count), "--timeout-ms", "30000", *arguments)
-    lines = said.splitlines()
+    output = run(node, CONSUMER, "--topic", topic, "--partition", str(partition), "--offset", "earliest", "--max-messages", str(count), "--timeout-ms", "30000", *arguments)
+    lines = output.splitlines()
     assert lines[-1] == f"Processed a total of {count} messages"
     return lines[:-1]
 
@@ -50,16 +50,16 @@ def consume(node, topic, partition, count, *arguments):
 
 
 def test_topics_are_created_described_altered_and_deleted(node):
-    create(node, "life", "--partitions", "2", "--config", "retention.ms=3600000")
-    described = run(node, TOPICS, "--describe", "--topic", "life")
+    create(node, "cycle", "--partitions", "2", "--config", "retention.ms=3600000")
+    described = run(node, TOPICS, "--describe", "--topic", "cycle")
     assert "PartitionCount: 2\tReplicationFactor: 1\tConfigs: retention.ms=3600000" in described
     assert described.count("Leader: 7\tReplicas: 7\tIsr: 7") == 2
-    run(node, TOPICS, "--alter", "--topic", "life", "--partitions", "4")
-    assert run(node, TOPICS, "--describe", "--topic", "life").count("Leader: 7") == 4
-    assert "life" in run(node, TOPICS, "--list").split()
-    run(node, TOPICS, "--delete", "--topic", "life")
-    assert "life" not in run(node, TOPICS, "--list").split()
-    assert "does not exist" in run(node, TOPICS, "--describe", "--topic", "life", code=1)
+    run(node, TOPICS, "--alter", "--topic", "cycle", "--partitions", "4")
+    assert run(node, TOPICS, "--describe", "--topic", "cycle").count("Leader: 7") == 4
+    assert "cycle" in run(node, TOPICS, "--list").split()
+    run(node, TOPICS, "--delete", "--topic", "cycle")
+    assert "cycle" not in run(node, TOPICS, "--list").split()
+    assert "does not exist" in run(node, TOPICS, "--describe", "--topic", "cycle", code=1)
 
 
 def test_impossible_topics_are_refused_with_a_reason(node):
@@ -139,8 +139,8 @@ def test_offsets_are_found_and_records_deleted(node, tmp_path):
     assert offsets(node, "cut", "-3")[partition] == 49  # the record with the largest timestamp
     wanted = tmp_path / "delete.json"
     wanted.write_text(json.dumps({"version": 1, "partitions": [{"topic": "cut", "partition": partition, "offset": 10}]}))
-    said = run(node, f"{TOOLS}.DeleteRecordsCommand", "--offset-json-file", str(wanted))
-    assert f"partition: cut-{partition}\tlow_watermark: 10" in said
+    output = run(node, f"{TOOLS}.DeleteRecordsCommand", "--offset-json-file", str(wanted))
+    assert f"partition: cut-{partition}\tlow_watermark: 10" in output
     assert offsets(node, "cut", "earliest")[partition] == 10
     assert consume(node, "cut", partition, 40) == [str(i) for i in range(10, 49)] + ["last"]
 
@@ -151,8 +151,8 @@ def test_offsets_are_found_and_records_deleted(node, tmp_path):
 def test_log_directories_are_described_with_sizes(node):
     create(node, "sized")
     run(node, PRODUCER, "--topic", "sized", stdin="x" * 5000)
-    said = json.loads(run(node, f"{TOOLS}.LogDirsCommand", "--describe", "--topic-list", "sized").splitlines()[-1])
-    [broker] = said["brokers"]
+    output = json.loads(run(node, f"{TOOLS}.LogDirsCommand", "--describe", "--topic-list", "sized").splitlines()[-1])
+    [broker] = output["brokers"]
     [directory] = broker["logDirs"]
     assert broker["broker"] == 7
     assert directory["logDir"] == str(node.data)
@@ -161,11 +161,11 @@ def test_log_directories_are_described_with_sizes(node):
     assert partition["size"] == (node.data / "sized-0" / "00000000000000000000.log").stat().st_size > 5000
 
 
-def test_the_cluster_tells_its_id_and_endpoints(node):
+def test_the_cluster_reports_its_id_and_endpoints(node):
     properties = dict(line.split("=", 1) for line in (node.data / "meta.properties").read_text().splitlines() if "=" in line)
-    assert f"Cluster ID: {properties['cluster.id']}" in run(node, f"{TOOLS}.ClusterTool", verb=["cluster-id"])
+    assert f"Cluster ID: {properties['cluster.id']}" in run(node, f"{TOOLS}.ClusterTool", subcommand=["cluster-id"])
     host, port = node.address.split(":")
-    endpoints = run(node, f"{TOOLS}.ClusterTool", verb=["list-endpoints"]).splitlines()[-1]
+    endpoints = run(node, f"{TOOLS}.ClusterTool", subcommand=["list-endpoints"]).splitlines()[-1]
     assert endpoints.split() == ["7", host, port, "null", "unfenced", "broker"]
 
 
@@ -182,24 +182,24 @@ def test_the_quorum_is_described(node):
 
 
 def test_kafkas_tool_understands_every_listed_version(node):
-    said = run(node, f"{TOOLS}.BrokerApiVersionsCommand")
-    assert "Produce(0): 0 to 13 [usable: 13]" in said
-    assert "Fetch(1): 4 to 18 [usable: 18]" in said
-    assert "UNKNOWN" not in said
+    output = run(node, f"{TOOLS}.BrokerApiVersionsCommand")
+    assert "Produce(0): 0 to 13 [usable: 13]" in output
+    assert "Fetch(1): 4 to 18 [usable: 18]" in output
+    assert "UNKNOWN" not in output
 
 
-def test_copies_are_moved_and_a_preferred_leader_is_elected(confluent, tmp_path):
+def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, tmp_path):
     with contextlib.closing(Nodes(tmp_path / "data", {"auto.leader.rebalance.enable": "false"})) as nodes:
-        Topic(confluent, nodes, leader=1).await_in_sync()
+        Topic(confluent, nodes, leader=1).await_isr()
         run(nodes, PRODUCER, "--topic", "t", stdin="one\ntwo\n")
         plan = tmp_path / "plan.json"
-        moves = [{"topic": "t", "partition": index, "replicas": replicas} for index, replicas in enumerate([[3, 2], [2, 1, 3]])]
-        plan.write_text(json.dumps({"version": 1, "partitions": moves}))
+        reassignments = [{"topic": "t", "partition": index, "replicas": replicas} for index, replicas in enumerate([[3, 2], [2, 1, 3]])]
+        plan.write_text(json.dumps({"version": 1, "partitions": reassignments}))
         reassign = (f"{TOOLS}.reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan)
         assert "Successfully started partition reassignments" in run(nodes, *reassign, "--execute")
-        await_true("the moves do not end", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2)
-        said = run(nodes, f"{TOOLS}.LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
-        assert "Successfully completed leader election (PREFERRED)" in said and "t-1" in said
+        await_true("the reassignments do not complete", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2)
+        output = run(nodes, f"{TOOLS}.LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
+        assert "Successfully completed leader election (PREFERRED)" in output and "t-1" in output
         described = run(nodes, TOPICS, "--describe", "--topic", "t")
         assert re.findall(r"Leader: (\d)\tReplicas: ([\d,]+)", described) == [("3", "3,2"), ("2", "2,1,3"), ("1", "1,2,3")]
         assert sum(offsets(nodes, "t").values()) == 2

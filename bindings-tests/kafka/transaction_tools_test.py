@@ -15,63 +15,63 @@ pytestmark = pytest.mark.usefixtures("jars")
 
 
 @pytest.fixture
-def clerk(node):
+def txn_client(node):
     with contextlib.closing(transactor("confluent-kafka", node.address)) as driver:
         yield driver
 
 
-def begun(clerk, topic, *values):
+def begun(txn_client, topic, *values):
     """Opens a transaction whose transactional id is the topic's name."""
-    clerk.ask("init", name=topic, id=topic, timeout_ms=60_000)
-    clerk.ask("begin", name=topic)
-    clerk.ask("send", name=topic, topic=topic, partition=0, values=values)
+    txn_client.call("init", name=topic, id=topic, timeout_ms=60_000)
+    txn_client.call("begin", name=topic)
+    txn_client.call("send", name=topic, topic=topic, partition=0, values=values)
 
 
-def table(said):
+def table(output):
     """Rows of a tool's table, as dictionaries by the names in its first line."""
-    lines = [re.split(r"\t+", line.strip()) for line in said.splitlines() if line.strip()]
+    lines = [re.split(r"\t+", line.strip()) for line in output.splitlines() if line.strip()]
     names = [name.strip() for name in lines[0]]
     return [dict(zip(names, map(str.strip, line))) for line in lines[1:]]
 
 
-def test_open_transactions_are_listed_and_described(node, clerk):
-    begun(clerk, "told", "x")
-    [listed] = [row for row in table(run(node, TRANSACTIONS, "list")) if row["TransactionalId"] == "told"]
+def test_open_transactions_are_listed_and_described(node, txn_client):
+    begun(txn_client, "listed", "x")
+    [listed] = [row for row in table(run(node, TRANSACTIONS, "list")) if row["TransactionalId"] == "listed"]
     assert listed["Coordinator"] == "7"
     assert listed["TransactionState"] == "Ongoing"
-    [described] = table(run(node, TRANSACTIONS, "describe", "--transactional-id", "told"))
+    [described] = table(run(node, TRANSACTIONS, "describe", "--transactional-id", "listed"))
     assert described["TransactionState"] == "Ongoing"
     assert described["TransactionTimeoutMs"] == "60000"
-    assert described["TopicPartitions"] == "told-0"
-    [producer] = table(run(node, TRANSACTIONS, "describe-producers", "--topic", "told", "--partition", "0"))
+    assert described["TopicPartitions"] == "listed-0"
+    [producer] = table(run(node, TRANSACTIONS, "describe-producers", "--topic", "listed", "--partition", "0"))
     assert producer["ProducerId"] == described["ProducerId"] == listed["ProducerId"]
     assert producer["CurrentTransactionStartOffset"] == "0"
-    clerk.ask("end", name="told", commit=True)
-    [described] = table(run(node, TRANSACTIONS, "describe", "--transactional-id", "told"))
+    txn_client.call("end", name="listed", commit=True)
+    [described] = table(run(node, TRANSACTIONS, "describe", "--transactional-id", "listed"))
     assert described["TransactionState"] in ("PrepareCommit", "CompleteCommit")
 
 
-def test_a_transaction_is_aborted_by_topic_and_offset(node, clerk):
-    begun(clerk, "stuck", "of the stuck")
-    begun(clerk, "stuck-behind", "elsewhere")
-    clerk.ask("send", name="stuck-behind", topic="stuck", partition=0, values=["behind"])
-    clerk.ask("end", name="stuck-behind", commit=True)
+def test_a_transaction_is_aborted_by_topic_and_offset(node, txn_client):
+    begun(txn_client, "stuck", "of the stuck")
+    begun(txn_client, "stuck-behind", "elsewhere")
+    txn_client.call("send", name="stuck-behind", topic="stuck", partition=0, values=["behind"])
+    txn_client.call("end", name="stuck-behind", commit=True)
     run(node, TRANSACTIONS, "abort", "--topic", "stuck", "--partition", "0", "--start-offset", "0")
-    read = clerk.ask("read", topic="stuck", partition=0, count=1, committed=True, timeout_ms=10_000)
+    read = txn_client.call("read", topic="stuck", partition=0, count=1, committed=True, timeout_ms=10_000)
     assert read["values"] == ["behind"]
 
 
-def test_no_transaction_hangs(node, clerk):
-    begun(clerk, "open", "x")
+def test_no_transaction_hangs(node, txn_client):
+    begun(txn_client, "open", "x")
     assert table(run(node, TRANSACTIONS, "find-hanging", "--broker-id", "7")) == []
 
 
 def test_the_verifiable_consumer_reads_from_the_verifiable_producer(node):
-    said = run(node, f"{TOOLS}.VerifiableProducer", "--topic", "verified", "--max-messages", "500", "--acks", "-1")
-    sent = [json.loads(line) for line in said.splitlines() if line.startswith("{")]
+    output = run(node, f"{TOOLS}.VerifiableProducer", "--topic", "verified", "--max-messages", "500", "--acks", "-1")
+    sent = [json.loads(line) for line in output.splitlines() if line.startswith("{")]
     assert sum(line["name"] == "producer_send_success" for line in sent) == 500
     assert sent[-1]["acked"] == 500
-    said = run(node, f"{TOOLS}.VerifiableConsumer", "--topic", "verified", "--group-id", "verified", "--max-messages", "500")
-    read = [json.loads(line) for line in said.splitlines() if line.startswith("{")]
+    output = run(node, f"{TOOLS}.VerifiableConsumer", "--topic", "verified", "--group-id", "verified", "--max-messages", "500")
+    read = [json.loads(line) for line in output.splitlines() if line.startswith("{")]
     assert sum(line["count"] for line in read if line["name"] == "records_consumed") == 500
     assert [line for line in read if line["name"] == "offsets_committed"][-1]["offsets"][0]["offset"] == 500

@@ -11,8 +11,8 @@ TRANSACTORS = {
 }
 
 
-def transactor(name, address, login=None):
-    driver = Driver(TRANSACTORS[name], address, login)
+def transactor(name, address, credentials=None):
+    driver = Driver(TRANSACTORS[name], address, credentials)
     driver.start()
     if driver.missing:
         pytest.skip(driver.missing)

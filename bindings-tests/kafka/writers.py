@@ -1,4 +1,4 @@
-"""Foreign clients that write while accidents happen, each to a partition of the topic "t".
+"""Foreign clients that write while nodes have faults, each to a partition of the topic "t".
 
 `stop()` ends the writing. `check()` expects all that was acknowledged, once and in order, and says how much that is.
 """
@@ -12,15 +12,15 @@ import pytest
 import fetched
 from programs import Program
 
-PATIENCE = 120
-IMPATIENT = {
+TIMEOUT_SECONDS = 120
+FAST_RECONNECT = {
     "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
     "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
     # When all nodes are gone, librdkafka 2.16 would drop its brokers, and then wait for ever for the dropped one of a group.
     "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
-HASTY = {
+FAST_FAILOVER = {
     "acks": "all",
     "enable.idempotence": True,
     # If its only connection ends, librdkafka 2.16 opens another one at once, but may not ask for the leader until its next scan.
@@ -38,7 +38,7 @@ HASTY = {
 
 
 def await_true(what, condition):
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while not condition():
         assert time.monotonic() < deadline, what
         time.sleep(0.1)
@@ -49,23 +49,23 @@ def others(leader):
 
 
 class Topic:
-    """With a partition for each writer. Each has three copies, two of which must be in sync, and all prefer the same leader."""
+    """With a partition for each writer. Each has three replicas, two of which must be in sync, and all prefer the same leader."""
 
     def __init__(self, confluent, nodes, leader=1):
-        self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **IMPATIENT})
+        self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **FAST_RECONNECT})
         topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"})
         for future in self.admin.create_topics([topic]).values():
-            future.result(PATIENCE)
+            future.result(TIMEOUT_SECONDS)
 
-    def await_in_sync(self):
+    def await_isr(self):
         """The leader, as soon as Metadata shows full ISRs for all topics."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
                 topics = self.admin.list_topics(timeout=1).topics
                 if all(one.leader > 0 and len(one.isrs) == len(one.replicas) for topic in topics.values() for one in topic.partitions.values()):
                     return topics["t"].partitions[0].leader
-            assert time.monotonic() < deadline, "a copy does not come back into sync"
+            assert time.monotonic() < deadline, "a replica does not rejoin the ISR"
             time.sleep(0.05)
 
 
@@ -75,7 +75,7 @@ class Writer(threading.Thread):
     def __init__(self, confluent, address, partition):
         super().__init__(daemon=True)
         self.confluent, self.partition = confluent, partition
-        self.settings = {"bootstrap.servers": address, **IMPATIENT}
+        self.settings = {"bootstrap.servers": address, **FAST_RECONNECT}
         self.stopping = threading.Event()
         self.failures = []
 
@@ -94,7 +94,7 @@ class Writer(threading.Thread):
         """The committed records of the partition."""
         reader = self.confluent.Consumer({**self.settings, "group.id": "unused", "enable.partition.eof": True, "fetch.queue.backoff.ms": 10})
         reader.assign([self.confluent.TopicPartition("t", self.partition, 0)])
-        deadline = time.monotonic() + PATIENCE  # for the next records, since there may be millions
+        deadline = time.monotonic() + TIMEOUT_SECONDS  # for the next records, since there may be millions
         while time.monotonic() < deadline:
             records = reader.consume(10_000, timeout=0.2)
             for record in records:
@@ -103,12 +103,12 @@ class Writer(threading.Thread):
                     return reader.close()
                 yield record
             if records:
-                deadline = time.monotonic() + PATIENCE
+                deadline = time.monotonic() + TIMEOUT_SECONDS
         pytest.fail("the reader does not reach the end")
 
 
 class Counter(Writer):
-    """Writes 0, 1, 2 and so on, with five requests under way. Each number belongs at the offset of the same number."""
+    """Writes 0, 1, 2 and so on, with five requests in flight. Each number belongs at the offset of the same number."""
 
     def __init__(self, *arguments, rest_seconds=0):
         super().__init__(*arguments)
@@ -143,7 +143,7 @@ class Counter(Writer):
             self.producer.poll(0.01)
 
     def check(self):
-        assert self.producer.flush(PATIENCE) == 0
+        assert self.producer.flush(TIMEOUT_SECONDS) == 0
         assert not self.failures[:5]
         count = 0
         for count, record in enumerate(self.read_all(), 1):
@@ -157,7 +157,7 @@ class Ticker(Writer):
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.producer = self.confluent.Producer(self.settings | HASTY)
+        self.producer = self.confluent.Producer(self.settings | FAST_FAILOVER)
         self.sent, self.times = 0, []
         self.start()
 
@@ -174,13 +174,13 @@ class Ticker(Writer):
             self.producer.poll(max(left, 0.001))
 
     def await_more(self, count):
-        wanted, deadline = self.sent + count, time.monotonic() + PATIENCE
+        wanted, deadline = self.sent + count, time.monotonic() + TIMEOUT_SECONDS
         while len(self.times) < wanted:
             assert time.monotonic() < deadline, "nothing is acknowledged any more"
             time.sleep(0.05)
 
-    def longest_gap_ms(self):
-        assert self.producer.flush(PATIENCE) == 0 and not self.failures
+    def longest_pause_ms(self):
+        assert self.producer.flush(TIMEOUT_SECONDS) == 0 and not self.failures
         assert [int(record.value()) for record in self.read_all()] == list(range(self.sent))
         return 1000 * max(later - earlier for earlier, later in zip(self.times, self.times[1:]))
 
@@ -190,9 +190,9 @@ class Transactor(Writer):
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.producer = self.confluent.Producer({**self.settings, "transactional.id": "counter", "transaction.timeout.ms": PATIENCE * 1000})
+        self.producer = self.confluent.Producer({**self.settings, "transactional.id": "counter", "transaction.timeout.ms": TIMEOUT_SECONDS * 1000})
         self.group = self.confluent.Consumer({**self.settings, "group.id": "counter"})
-        self.insist(self.producer.init_transactions)
+        self.retry(self.producer.init_transactions)
         self.number = 0
         self.committed = []
         self.start()
@@ -201,8 +201,8 @@ class Transactor(Writer):
     def stored(self):
         return len(self.committed)
 
-    def insist(self, call, *arguments, passes=lambda error: error.retriable()):
-        deadline = time.monotonic() + PATIENCE
+    def retry(self, call, *arguments, passes=lambda error: error.retriable()):
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             try:
                 return call(*arguments, 5)
@@ -219,31 +219,31 @@ class Transactor(Writer):
         try:
             for _ in range(2):
                 self.producer.produce("t", b"%d" % self.number, partition=self.partition)
-            self.insist(self.producer.send_offsets_to_transaction, place, self.group.consumer_group_metadata())
-            assert self.producer.flush(PATIENCE) == 0
+            self.retry(self.producer.send_offsets_to_transaction, place, self.group.consumer_group_metadata())
+            assert self.producer.flush(TIMEOUT_SECONDS) == 0
             if commits:
-                self.insist(self.producer.commit_transaction)
+                self.retry(self.producer.commit_transaction)
                 self.committed.append(self.number)
         except self.confluent.KafkaException as problem:
             if not problem.args[0].txn_requires_abort():
                 raise
             commits = False
         if not commits:
-            self.insist(self.producer.abort_transaction)
+            self.retry(self.producer.abort_transaction)
         if self.committed:
-            assert self.insist(self.offset, place, passes=lambda error: not error.fatal()) == self.committed[-1], "the group's offset is another"
+            assert self.retry(self.offset, place, passes=lambda error: not error.fatal()) == self.committed[-1], "the group's offset is another"
 
     def offset(self, place, seconds):
-        [told] = self.group.committed(place, seconds)
-        if told.error:
-            raise self.confluent.KafkaException(told.error)
-        return told.offset
+        [result] = self.group.committed(place, seconds)
+        if result.error:
+            raise self.confluent.KafkaException(result.error)
+        return result.offset
 
     def check(self):
         self.group.close()
         assert not self.failures
         expected = [number for number in self.committed for _ in range(2)]
-        deadline = time.monotonic() + 10  # the last marker follows the commit's answer
+        deadline = time.monotonic() + 10  # the last marker follows the commit's response
         while (found := [int(record.value()) for record in self.read_all()]) == expected[:-2] and time.monotonic() < deadline:
             pass
         assert found == expected
@@ -260,11 +260,11 @@ class JavaCounter(Program):
         except fetched.Missing as missing:
             pytest.skip(str(missing))
         super().__init__(log, "Counter", address, "t", partition, classpath=[classes])
-        self.wait_until("its first record", lambda: "writes" in self.said())
+        self.wait_until("its first record", lambda: "writes" in self.output())
 
     def stop(self):
         self.process.stdin.close()
 
     def check(self):
-        assert self.process.wait(5 * PATIENCE) == 0, self.said()[-3000:]
-        return self.said().splitlines()[-1]
+        assert self.process.wait(5 * TIMEOUT_SECONDS) == 0, self.output()[-3000:]
+        return self.output().splitlines()[-1]

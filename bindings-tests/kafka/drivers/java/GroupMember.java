@@ -22,21 +22,21 @@ class GroupMember extends Thread {
     volatile boolean leaving;
     volatile int assigned;
     volatile int count;
-    volatile String trouble;
+    volatile String lastError;
 
-    GroupMember(Map<String, Object> servers, JsonNode words) {
-        String kind = words.get("kind").asText();
-        topic = words.get("topic").asText();
+    GroupMember(Map<String, Object> servers, JsonNode fields) {
+        String kind = fields.get("kind").asText();
+        topic = fields.get("topic").asText();
         byPattern = kind.equals("pattern");
         settings = new HashMap<>(servers);
-        settings.putAll(Map.of("group.id", words.get("group").asText(), "enable.auto.commit", false, "auto.offset.reset", "earliest", "fetch.max.wait.ms", 50, "metadata.max.age.ms", 1000));
+        settings.putAll(Map.of("group.id", fields.get("group").asText(), "enable.auto.commit", false, "auto.offset.reset", "earliest", "fetch.max.wait.ms", 50, "metadata.max.age.ms", 1000));
         if (kind.equals("consumer") || byPattern) {
             settings.put("group.protocol", "consumer");
         } else {
             Class<?> assignor = kind.equals("cooperative") ? CooperativeStickyAssignor.class : RangeAssignor.class;
             settings.putAll(Map.of("session.timeout.ms", 6000, "heartbeat.interval.ms", 300, "partition.assignment.strategy", assignor.getName()));
         }
-        if (kind.equals("static")) settings.put("group.instance.id", words.get("member").asText());
+        if (kind.equals("static")) settings.put("group.instance.id", fields.get("member").asText());
         setDaemon(true);
     }
 
@@ -54,7 +54,7 @@ class GroupMember extends Thread {
                 if (!records.isEmpty()) note(records, committed(consumer));
             }
         } catch (RuntimeException problem) {
-            trouble = problem.toString();
+            lastError = problem.toString();
         }
     }
 

@@ -1,7 +1,7 @@
 // The Java client: Kafka's own.
 //
 // client: java
-// offers: cluster create topics describe peek widen configs alter delete trim auto
+// offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static group:consumer group:pattern
@@ -80,22 +80,22 @@ public class KafkaClients {
         return answer;
     }
 
-    ObjectNode answer(JsonNode words) throws Exception {
+    ObjectNode answer(JsonNode fields) throws Exception {
         ObjectNode answer = JSON.createObjectNode();
-        String topic = words.path("topic").asText();
+        String topic = fields.path("topic").asText();
         ConfigResource resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
-        switch (words.get("do").asText()) {
+        switch (fields.get("do").asText()) {
             case "cluster" -> {
-                var said = admin.describeCluster();
-                answer.put("cluster", said.clusterId().get()).put("controller", said.controller().get().id());
+                var response = admin.describeCluster();
+                answer.put("cluster", response.clusterId().get()).put("controller", response.controller().get().id());
                 ArrayNode nodes = answer.putArray("nodes");
-                for (Node node : said.nodes().get()) {
+                for (Node node : response.nodes().get()) {
                     nodes.addObject().put("id", node.id()).put("address", node.host() + ":" + node.port());
                 }
             }
             case "create" -> {
-                Map<String, String> configs = JSON.convertValue(words.get("configs"), JSON.getTypeFactory().constructMapType(Map.class, String.class, String.class));
-                NewTopic wanted = new NewTopic(topic, Optional.of(words.get("partitions").asInt()), Optional.empty()).configs(configs);
+                Map<String, String> configs = JSON.convertValue(fields.get("configs"), JSON.getTypeFactory().constructMapType(Map.class, String.class, String.class));
+                NewTopic wanted = new NewTopic(topic, Optional.of(fields.get("partitions").asInt()), Optional.empty()).configs(configs);
                 admin.createTopics(List.of(wanted)).all().get();
             }
             case "topics" -> {
@@ -105,44 +105,44 @@ public class KafkaClients {
             case "describe" -> {
                 ArrayNode partitions = answer.putArray("partitions");
                 for (var p : admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions()) {
-                    ObjectNode said = partitions.addObject().put("partition", p.partition()).put("leader", p.leader().id());
-                    ArrayNode replicas = said.putArray("replicas");
+                    ObjectNode response = partitions.addObject().put("partition", p.partition()).put("leader", p.leader().id());
+                    ArrayNode replicas = response.putArray("replicas");
                     p.replicas().forEach(node -> replicas.add(node.id()));
-                    ArrayNode inSync = said.putArray("in_sync");
+                    ArrayNode inSync = response.putArray("isr");
                     p.isr().forEach(node -> inSync.add(node.id()));
                 }
             }
-            case "widen" -> admin.createPartitions(Map.of(topic, NewPartitions.increaseTo(words.get("partitions").asInt()))).all().get();
+            case "create_partitions" -> admin.createPartitions(Map.of(topic, NewPartitions.increaseTo(fields.get("partitions").asInt()))).all().get();
             case "configs" -> {
                 ObjectNode configs = answer.putObject("configs");
                 admin.describeConfigs(List.of(resource)).all().get().get(resource).entries().forEach(entry -> configs.put(entry.name(), entry.value()));
             }
             case "alter" -> {
                 List<AlterConfigOp> changes = new ArrayList<>();
-                words.get("configs").fields().forEachRemaining(
+                fields.get("configs").fields().forEachRemaining(
                     field -> changes.add(new AlterConfigOp(new ConfigEntry(field.getKey(), field.getValue().asText()), AlterConfigOp.OpType.SET)));
                 admin.incrementalAlterConfigs(Map.of(resource, changes)).all().get();
             }
             case "delete" -> admin.deleteTopics(List.of(topic)).all().get();
-            case "trim" -> {
-                TopicPartition place = new TopicPartition(topic, words.get("partition").asInt());
-                var before = RecordsToDelete.beforeOffset(words.get("before").asLong());
+            case "delete_records" -> {
+                TopicPartition place = new TopicPartition(topic, fields.get("partition").asInt());
+                var before = RecordsToDelete.beforeOffset(fields.get("before").asLong());
                 KafkaFuture<?> done = admin.deleteRecords(Map.of(place, before)).lowWatermarks().get(place);
                 answer.put("low_watermark", ((org.apache.kafka.clients.admin.DeletedRecords) done.get()).lowWatermark());
             }
-            case "produce" -> produce(words, answer.putArray("records"));
-            case "fetch" -> fetch(words, answer.putArray("records"));
+            case "produce" -> produce(fields, answer.putArray("records"));
+            case "fetch" -> fetch(fields, answer.putArray("records"));
             case "join" -> {
-                GroupMember member = new GroupMember(servers, words);
-                members.put(words.get("member").asText(), member);
+                GroupMember member = new GroupMember(servers, fields);
+                members.put(fields.get("member").asText(), member);
                 member.start();
             }
-            case "look" -> {
-                ObjectNode said = answer.putObject("members");
-                members.forEach((name, member) -> said.putObject(name).put("assigned", member.assigned).put("read", member.count).put("trouble", member.trouble));
+            case "describe_members" -> {
+                ObjectNode response = answer.putObject("members");
+                members.forEach((name, member) -> response.putObject(name).put("assigned", member.assigned).put("read", member.count).put("error", member.lastError));
             }
             case "leave" -> {
-                GroupMember member = members.remove(words.get("member").asText());
+                GroupMember member = members.remove(fields.get("member").asText());
                 member.leaving = true;
                 member.join(30_000);
                 answer.set("read", member.read);
@@ -152,38 +152,38 @@ public class KafkaClients {
         return answer;
     }
 
-    KafkaProducer<byte[], byte[]> producer(JsonNode words) {
+    KafkaProducer<byte[], byte[]> producer(JsonNode fields) {
         Map<String, Object> settings = new HashMap<>(servers);
-        settings.putAll(Map.of("compression.type", words.get("codec").asText(), "acks", words.get("acks").asText(), "enable.idempotence", words.get("idempotent").asBoolean(),
+        settings.putAll(Map.of("compression.type", fields.get("codec").asText(), "acks", fields.get("acks").asText(), "enable.idempotence", fields.get("idempotent").asBoolean(),
             "linger.ms", 5, "max.request.size", 2_000_000, "delivery.timeout.ms", 50_000, "request.timeout.ms", 20_000));
         return producers.computeIfAbsent(settings.toString(), key -> new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
     }
 
-    void produce(JsonNode words, ArrayNode told) {
-        KafkaProducer<byte[], byte[]> producer = producer(words);
+    void produce(JsonNode fields, ArrayNode results) {
+        KafkaProducer<byte[], byte[]> producer = producer(fields);
         List<Future<RecordMetadata>> sent = new ArrayList<>();
-        for (JsonNode r : words.get("records")) {
+        for (JsonNode r : fields.get("records")) {
             List<Header> headers = new ArrayList<>();
             r.get("headers").forEach(header -> headers.add(new RecordHeader(header.get(0).asText(), bytes(header.get(1)))));
             Integer partition = r.get("partition").isNull() ? null : r.get("partition").asInt();
             Long timestamp = r.has("timestamp") ? r.get("timestamp").asLong() : null;
-            sent.add(producer.send(new ProducerRecord<>(words.get("topic").asText(), partition, timestamp, bytes(r.get("key")), bytes(r.get("value")), headers)));
+            sent.add(producer.send(new ProducerRecord<>(fields.get("topic").asText(), partition, timestamp, bytes(r.get("key")), bytes(r.get("value")), headers)));
         }
         producer.flush();
         for (Future<RecordMetadata> future : sent) {
             try {
                 RecordMetadata place = future.get();
-                told.addObject().put("partition", place.partition()).put("offset", place.offset());
+                results.addObject().put("partition", place.partition()).put("offset", place.offset());
             } catch (InterruptedException | ExecutionException problem) {
-                told.add(error(problem));
+                results.add(error(problem));
             }
         }
     }
 
-    void fetch(JsonNode words, ArrayNode records) {
-        TopicPartition place = new TopicPartition(words.get("topic").asText(), words.get("partition").asInt());
-        int count = words.get("count").asInt();
-        JsonNode from = words.get("from");
+    void fetch(JsonNode fields, ArrayNode records) {
+        TopicPartition place = new TopicPartition(fields.get("topic").asText(), fields.get("partition").asInt());
+        int count = fields.get("count").asInt();
+        JsonNode from = fields.get("from");
         consumer.assign(List.of(place));
         if (from.isObject()) {
             consumer.seek(place, consumer.offsetsForTimes(Map.of(place, from.get("time").asLong())).get(place).offset());
@@ -194,12 +194,12 @@ public class KafkaClients {
         } else {
             consumer.seekToBeginning(List.of(place));
         }
-        long deadline = System.nanoTime() + words.get("timeout_ms").asLong() * 1_000_000;
+        long deadline = System.nanoTime() + fields.get("timeout_ms").asLong() * 1_000_000;
         while (records.size() < count && System.nanoTime() < deadline) {
             for (ConsumerRecord<byte[], byte[]> r : consumer.poll(Duration.ofNanos(Math.max(0, deadline - System.nanoTime()))).records(place)) {
                 if (records.size() == count) break;
-                ObjectNode said = records.addObject().put("offset", r.offset()).put("timestamp", r.timestamp()).put("key", text(r.key())).put("value", text(r.value()));
-                ArrayNode headers = said.putArray("headers");
+                ObjectNode response = records.addObject().put("offset", r.offset()).put("timestamp", r.timestamp()).put("key", text(r.key())).put("value", text(r.value()));
+                ArrayNode headers = response.putArray("headers");
                 r.headers().forEach(header -> headers.addArray().add(header.key()).add(text(header.value())));
             }
         }

@@ -99,37 +99,37 @@ public class KafkaTransactions {
         }
     }
 
-    ObjectNode answer(JsonNode words) throws Exception {
+    ObjectNode answer(JsonNode fields) throws Exception {
         ObjectNode answer = JSON.createObjectNode();
-        String name = words.path("name").asText();
-        String topic = words.path("topic").asText();
-        int partition = words.path("partition").asInt();
+        String name = fields.path("name").asText();
+        String topic = fields.path("topic").asText();
+        int partition = fields.path("partition").asInt();
         TopicPartition place = new TopicPartition(topic, partition);
         KafkaProducer<String, String> producer = producers.get(name);
-        switch (words.get("do").asText()) {
-            case "init" -> init(name, words.get("id").asText(), words.get("timeout_ms").asInt());
+        switch (fields.get("do").asText()) {
+            case "init" -> init(name, fields.get("id").asText(), fields.get("timeout_ms").asInt());
             case "begin" -> producer.beginTransaction();
-            case "send" -> send(producer, topic, partition, words.get("values"));
+            case "send" -> send(producer, topic, partition, fields.get("values"));
             case "offsets" -> {
-                try (KafkaConsumer<String, String> source = consumer(words.get("group").asText(), Map.of())) {
-                    producer.sendOffsetsToTransaction(Map.of(place, new OffsetAndMetadata(words.get("offset").asLong())), source.groupMetadata());
+                try (KafkaConsumer<String, String> source = consumer(fields.get("group").asText(), Map.of())) {
+                    producer.sendOffsetsToTransaction(Map.of(place, new OffsetAndMetadata(fields.get("offset").asLong())), source.groupMetadata());
                 }
             }
             case "end" -> {
-                if (words.get("commit").asBoolean()) {
+                if (fields.get("commit").asBoolean()) {
                     producer.commitTransaction();
                 } else {
                     producer.abortTransaction();
                 }
             }
-            case "read" -> read(place, words.get("count").asInt(), words.get("committed").asBoolean(), words.get("timeout_ms").asInt(), answer.putArray("values"));
+            case "read" -> read(place, fields.get("count").asInt(), fields.get("committed").asBoolean(), fields.get("timeout_ms").asInt(), answer.putArray("values"));
             case "committed" -> {
-                try (KafkaConsumer<String, String> source = consumer(words.get("group").asText(), Map.of())) {
-                    OffsetAndMetadata told = source.committed(Set.of(place)).get(place);
-                    answer.put("offset", told == null ? null : told.offset());
+                try (KafkaConsumer<String, String> source = consumer(fields.get("group").asText(), Map.of())) {
+                    OffsetAndMetadata results = source.committed(Set.of(place)).get(place);
+                    answer.put("offset", results == null ? null : results.offset());
                 }
             }
-            case "work" -> work(words.get("source").asText(), words.get("target").asText(), words.get("group").asText(), words.get("id").asText());
+            case "work" -> work(fields.get("source").asText(), fields.get("target").asText(), fields.get("group").asText(), fields.get("id").asText());
             default -> throw new IllegalArgumentException("no such command");
         }
         return answer;

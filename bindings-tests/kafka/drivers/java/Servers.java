@@ -1,4 +1,4 @@
-// The settings with which Java's drivers reach the node and log in (../README.md, "Logins").
+// The settings with which Java's drivers reach the node and authenticate (../README.md, "Authentication").
 
 import java.util.HashMap;
 import java.util.Map;
@@ -9,10 +9,10 @@ import org.apache.kafka.common.security.plain.PlainLoginModule;
 import org.apache.kafka.common.security.scram.ScramLoginModule;
 
 public class Servers {
-    static final String MECHANISM = System.getenv("LOGIN_MECHANISM");
-    static final String USER = System.getenv("LOGIN_USER");
-    static final String SECRET = System.getenv("LOGIN_SECRET");
-    static final String TRUST = System.getenv("LOGIN_TRUST");
+    static final String MECHANISM = System.getenv("SASL_MECHANISM");
+    static final String USER = System.getenv("SASL_USER");
+    static final String SECRET = System.getenv("SASL_SECRET");
+    static final String TRUST = System.getenv("SASL_TRUST");
 
     public static class Tokens implements JwtRetriever {
         @Override

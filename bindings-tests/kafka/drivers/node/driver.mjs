@@ -5,9 +5,9 @@ import { createInterface } from 'node:readline'
 
 export const address = process.argv[2]
 
-// How the driver logs in, if it does (../README.md, "Logins").
-const { LOGIN_MECHANISM: mechanism, LOGIN_USER: username, LOGIN_SECRET: password, LOGIN_TRUST: trust } = process.env
-export const login = mechanism && { tls: { ca: readFileSync(trust) }, sasl: { mechanism, username, password }, token: password }
+// How the driver authenticates, if it does (../README.md, "Authentication").
+const { SASL_MECHANISM: mechanism, SASL_USER: username, SASL_SECRET: password, SASL_TRUST: trust } = process.env
+export const credentials = mechanism && { tls: { ca: readFileSync(trust) }, sasl: { mechanism, username, password }, token: password }
 
 export const bytesOf = text => (text === null ? null : Buffer.from(text, 'base64'))
 
@@ -34,16 +34,16 @@ export function placesOf (records, firstOffsets) {
 }
 
 // The commands about members of groups. They use the driver's class Member: join() starts a member, leave() ends it, and
-// `assigned`, `read` and `trouble` say what became of it.
+// `assigned`, `read` and `lastError` say what became of it.
 export function membersOf (Member) {
   const members = new Map()
   return {
-    async join (words) {
-      members.set(words.member, new Member())
-      await members.get(words.member).join(words)
+    async join (fields) {
+      members.set(fields.member, new Member())
+      await members.get(fields.member).join(fields)
     },
-    look () {
-      return { members: Object.fromEntries([...members].map(([name, m]) => [name, { assigned: m.assigned, read: m.read.length, trouble: m.trouble }])) }
+    describe_members () {
+      return { members: Object.fromEntries([...members].map(([name, m]) => [name, { assigned: m.assigned, read: m.read.length, error: m.lastError }])) }
     },
     async leave ({ member }) {
       const leaving = members.get(member)
@@ -57,10 +57,10 @@ export function membersOf (Member) {
 // Answers commands until its input ends. codeOf finds Kafka's code in an error.
 export async function serve (commands, codeOf) {
   for await (const line of createInterface({ input: process.stdin })) {
-    const words = JSON.parse(line)
+    const fields = JSON.parse(line)
     let answer
     try {
-      answer = (await commands[words.do](words)) ?? {}
+      answer = (await commands[fields.do](fields)) ?? {}
     } catch (error) {
       answer = failure(error.kafkas ?? codeOf(error), error.stack)
     }

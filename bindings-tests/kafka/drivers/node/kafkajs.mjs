@@ -1,17 +1,17 @@
 // kafkajs: reads by groups only, so each reading of a partition is a group of its own. It compresses with gzip alone.
 //
 // client: kafkajs
-// offers: cluster create topics describe peek widen configs alter delete trim auto
+// offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 // offers: partitioner refusals none gzip acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
 // offers: fetch times group:range
 // offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
 import kafkajs from 'kafkajs'
-import { Refused, address, bytesOf, failure, login, membersOf, placesOf, serve, textOf } from './driver.mjs'
+import { Refused, address, bytesOf, failure, credentials, membersOf, placesOf, serve, textOf } from './driver.mjs'
 
 const { CompressionTypes, ConfigResourceTypes, Kafka, Partitioners, logLevel } = kafkajs
 const TOPIC_ALREADY_EXISTS = 36
-const secure = login && { ssl: login.tls, sasl: { ...login.sasl, oauthBearerProvider: async () => ({ value: login.token }) } }
+const secure = credentials && { ssl: credentials.tls, sasl: { ...credentials.sasl, oauthBearerProvider: async () => ({ value: credentials.token }) } }
 const settings = { ...secure, brokers: [address], logLevel: logLevel.NOTHING, enforceRequestTimeout: true, requestTimeout: 10_000 }
 const admin = new Kafka({ ...settings, retry: { retries: 2, initialRetryTime: 50 } }).admin()
 const producing = new Kafka({ ...settings, retry: { retries: 100, initialRetryTime: 50, maxRetryTime: 300 } })
@@ -42,20 +42,20 @@ function headersOf (pairs) {
   return headers
 }
 
-async function produce (words) {
-  const messages = words.records.map(r => ({
+async function produce (fields) {
+  const messages = fields.records.map(r => ({
     key: bytesOf(r.key),
     value: bytesOf(r.value),
     headers: headersOf(r.headers),
     ...(r.partition === null ? {} : { partition: r.partition }),
     ...(r.timestamp === undefined ? {} : { timestamp: String(r.timestamp) })
   }))
-  const compression = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP }[words.codec]
+  const compression = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP }[fields.codec]
   try {
-    const told = await (await producer(words)).send({ topic: words.topic, messages, compression, acks: { 0: 0, 1: 1, all: -1 }[words.acks] })
-    return { records: placesOf(words.records, (told ?? []).map(t => [t.partition, Number(t.baseOffset)])) }
+    const results = await (await producer(fields)).send({ topic: fields.topic, messages, compression, acks: { 0: 0, 1: 1, all: -1 }[fields.acks] })
+    return { records: placesOf(fields.records, (results ?? []).map(t => [t.partition, Number(t.baseOffset)])) }
   } catch (error) {
-    return { records: words.records.map(() => failure(codeOf(error), error)) }
+    return { records: fields.records.map(() => failure(codeOf(error), error)) }
   }
 }
 
@@ -64,8 +64,8 @@ const pairsOf = headers => Object.entries(headers).flatMap(([name, values]) => [
 
 async function startOf ({ topic, partition, from, count }) {
   if (from === 'start' || from === 'end') {
-    const said = (await admin.fetchTopicOffsets(topic)).find(p => p.partition === partition)
-    return from === 'start' ? Number(said.low) : Math.max(0, Number(said.high) - count)
+    const response = (await admin.fetchTopicOffsets(topic)).find(p => p.partition === partition)
+    return from === 'start' ? Number(response.low) : Math.max(0, Number(response.high) - count)
   }
   if (typeof from === 'number') return from
   return Number((await admin.fetchTopicOffsetsByTimestamp(topic, from.time)).find(p => p.partition === partition).offset)
@@ -73,15 +73,15 @@ async function startOf ({ topic, partition, from, count }) {
 
 let groups = 0
 
-async function fetch (words) {
-  const { topic, partition, count } = words
+async function fetch (fields) {
+  const { topic, partition, count } = fields
   const consumer = reading.consumer({ groupId: `fetch-${process.pid}-${groups++}`, maxWaitTimeInMs: 50 })
   const records = []
-  const first = await startOf(words)
+  const first = await startOf(fields)
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   await new Promise((resolve, reject) => {
-    setTimeout(resolve, words.timeout_ms)
+    setTimeout(resolve, fields.timeout_ms)
     consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error))
     consumer.run({
       autoCommit: false,
@@ -100,7 +100,7 @@ async function fetch (words) {
 class Member {
   read = []
   assigned = 0
-  trouble = null
+  lastError = null
 
   async join ({ group, topic }) {
     this.consumer = reading.consumer({ groupId: group, maxWaitTimeInMs: 50, sessionTimeout: 6000, heartbeatInterval: 300, rebalanceTimeout: 10_000, metadataMaxAge: 1000 })
@@ -108,7 +108,7 @@ class Member {
     await this.consumer.subscribe({ topic, fromBeginning: true })
     const { GROUP_JOIN, CRASH } = this.consumer.events
     this.consumer.on(GROUP_JOIN, ({ payload }) => { this.assigned = payload.memberAssignment[topic]?.length ?? 0 })
-    this.consumer.on(CRASH, ({ payload }) => { if (!payload.restart) this.trouble = String(payload.error) })
+    this.consumer.on(CRASH, ({ payload }) => { if (!payload.restart) this.lastError = String(payload.error) })
     await this.consumer.run({ autoCommit: false, eachBatch: batch => this.take(batch) })
   }
 
@@ -134,8 +134,8 @@ const entries = configs => Object.entries(configs).map(([name, value]) => ({ nam
 
 const commands = {
   async cluster () {
-    const said = await admin.describeCluster()
-    return { cluster: said.clusterId, controller: said.controller, nodes: said.brokers.map(n => ({ id: n.nodeId, address: `${n.host}:${n.port}` })) }
+    const response = await admin.describeCluster()
+    return { cluster: response.clusterId, controller: response.controller, nodes: response.brokers.map(n => ({ id: n.nodeId, address: `${n.host}:${n.port}` })) }
   },
   async create ({ topic, partitions, configs }) {
     const made = await admin.createTopics({ topics: [{ topic, numPartitions: partitions, replicationFactor: 1, configEntries: entries(configs) }] })
@@ -145,15 +145,15 @@ const commands = {
     return { topics: await admin.listTopics() }
   },
   async describe ({ topic }) {
-    const { topics: [said] } = await admin.fetchTopicMetadata({ topics: [topic] })
-    return { partitions: said.partitions.map(p => ({ partition: p.partitionId, leader: p.leader, replicas: p.replicas, in_sync: p.isr })) }
+    const { topics: [response] } = await admin.fetchTopicMetadata({ topics: [topic] })
+    return { partitions: response.partitions.map(p => ({ partition: p.partitionId, leader: p.leader, replicas: p.replicas, isr: p.isr })) }
   },
-  async widen ({ topic, partitions }) {
+  async create_partitions ({ topic, partitions }) {
     await admin.createPartitions({ topicPartitions: [{ topic, count: partitions }] })
   },
   async configs ({ topic }) {
-    const { resources: [said] } = await admin.describeConfigs({ resources: [resource(topic)] })
-    return { configs: Object.fromEntries(said.configEntries.map(entry => [entry.configName, entry.configValue])) }
+    const { resources: [response] } = await admin.describeConfigs({ resources: [resource(topic)] })
+    return { configs: Object.fromEntries(response.configEntries.map(entry => [entry.configName, entry.configValue])) }
   },
   async alter ({ topic, configs }) {
     await admin.alterConfigs({ resources: [{ ...resource(topic), configEntries: entries(configs) }] })
@@ -161,7 +161,7 @@ const commands = {
   async delete ({ topic }) {
     await admin.deleteTopics({ topics: [topic] })
   },
-  async trim ({ topic, partition, before }) {
+  async delete_records ({ topic, partition, before }) {
     await admin.fetchTopicOffsets(topic) // the next call finds the leaders only in metadata that it has already
     await admin.deleteTopicRecords({ topic, partitions: [{ partition, offset: String(before) }] })
   },

@@ -1,7 +1,7 @@
 """aiokafka, Python on asyncio.
 
 client: aiokafka
-offers: cluster create topics describe widen configs alter delete trim auto
+offers: cluster create topics describe create_partitions configs alter delete delete_records auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:static
@@ -19,16 +19,16 @@ from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 
 import driver
-import login
+import sasl
 from members import Members
 
 
 class Tokens(AbstractTokenProvider):
     async def token(self):
-        return login.SECRET
+        return sasl.SECRET
 
 
-SERVERS = {"bootstrap_servers": sys.argv[1]} | login.for_pure_python(Tokens())
+SERVERS = {"bootstrap_servers": sys.argv[1]} | sasl.for_pure_python(Tokens())
 made = {}  # what is started once
 
 
@@ -48,21 +48,21 @@ def code_of(problem):
     return getattr(problem, "errno", None)
 
 
-def answered(code, message):
+def check_code(code, message):
     """Raises an error for a code in an answer, because the admin client does not."""
     if code:
         raise driver.Refused(code, message)
 
 
 async def cluster():
-    said = await (await admin()).describe_cluster()
-    return {"cluster": said["cluster_id"], "controller": said["controller_id"], "nodes": [{"id": n["node_id"], "address": f"{n['host']}:{n['port']}"} for n in said["brokers"]]}
+    response = await (await admin()).describe_cluster()
+    return {"cluster": response["cluster_id"], "controller": response["controller_id"], "nodes": [{"id": n["node_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]]}
 
 
 async def create(topic, partitions, configs):
-    said = await (await admin()).create_topics([NewTopic(topic, partitions, 1, topic_configs=configs)])
-    for _, code, message in said.topic_errors:
-        answered(code, message)
+    response = await (await admin()).create_topics([NewTopic(topic, partitions, 1, topic_configs=configs)])
+    for _, code, message in response.topic_errors:
+        check_code(code, message)
 
 
 async def topics():
@@ -70,34 +70,34 @@ async def topics():
 
 
 async def describe(topic):
-    [said] = await (await admin()).describe_topics([topic])
-    answered(said["error_code"], "described")
-    return {"partitions": [{"partition": p["partition"], "leader": p["leader"], "replicas": p["replicas"], "in_sync": p["isr"]} for p in said["partitions"]]}
+    [response] = await (await admin()).describe_topics([topic])
+    check_code(response["error_code"], "described")
+    return {"partitions": [{"partition": p["partition"], "leader": p["leader"], "replicas": p["replicas"], "isr": p["isr"]} for p in response["partitions"]]}
 
 
-async def widen(topic, partitions):
+async def create_partitions(topic, partitions):
     await (await admin()).create_partitions({topic: NewPartitions(partitions)})
 
 
 async def configs(topic):
-    [said] = await (await admin()).describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic)])
-    [resource] = said.to_object()["resources"]
-    answered(resource["error_code"], resource["error_message"])
+    [response] = await (await admin()).describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic)])
+    [resource] = response.to_object()["resources"]
+    check_code(resource["error_code"], resource["error_message"])
     return {"configs": {entry["config_names"]: entry["config_value"] for entry in resource["config_entries"]}}
 
 
 async def alter(topic, configs):
-    said = await (await admin()).alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, configs)])
-    for resource in said[0].to_object()["resources"]:
-        answered(resource["error_code"], resource["error_message"])
+    response = await (await admin()).alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, configs)])
+    for resource in response[0].to_object()["resources"]:
+        check_code(resource["error_code"], resource["error_message"])
 
 
 async def delete(topic):
     for _, code in (await (await admin()).delete_topics([topic])).topic_error_codes:
-        answered(code, "deleted")
+        check_code(code, "deleted")
 
 
-async def trim(topic, partition, before):
+async def delete_records(topic, partition, before):
     place = TopicPartition(topic, partition)
     return {"low_watermark": (await (await admin()).delete_records({place: RecordsToDelete(before)}))[place]}
 
@@ -109,8 +109,8 @@ async def produce(topic, records, codec, acks, idempotent):
     for record in records:
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
         futures.append(await sender.send(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), record["partition"], record.get("timestamp"), headers))
-    told = await asyncio.wait_for(asyncio.gather(*futures, return_exceptions=True), 55)
-    return {"records": [driver.error(code_of(t), repr(t)) if isinstance(t, Exception) else {"partition": t.partition, "offset": t.offset} if t else {"partition": r["partition"]} for t, r in zip(told, records)]}
+    results = await asyncio.wait_for(asyncio.gather(*futures, return_exceptions=True), 55)
+    return {"records": [driver.error(code_of(t), repr(t)) if isinstance(t, Exception) else {"partition": t.partition, "offset": t.offset} if t else {"partition": r["partition"]} for t, r in zip(results, records)]}
 
 
 async def fetch(topic, partition, start, count, timeout_ms):
@@ -136,7 +136,7 @@ loop = asyncio.new_event_loop()
 
 
 def waited_for(function):
-    return lambda **words: loop.run_until_complete(function(**words))
+    return lambda **fields: loop.run_until_complete(function(**fields))
 
 
 class GroupMember:
@@ -173,5 +173,5 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-commands = {f.__name__: waited_for(f) for f in (cluster, create, topics, describe, widen, configs, alter, delete, trim, produce, fetch)}
-driver.serve(commands | {f.__name__: f for f in (members.join, members.look, members.leave)}, code_of)
+commands = {f.__name__: waited_for(f) for f in (cluster, create, topics, describe, create_partitions, configs, alter, delete, delete_records, produce, fetch)}
+driver.serve(commands | {f.__name__: f for f in (members.join, members.describe_members, members.leave)}, code_of)

@@ -1,7 +1,7 @@
 """Confluent's Python client over librdkafka.
 
 client: confluent-kafka
-offers: cluster create topics describe peek widen configs alter delete trim auto
+offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:cooperative group:static group:consumer group:pattern
@@ -16,10 +16,10 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicCollection,
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 
 import driver
-import login
+import sasl
 from members import Members
 
-SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0} | login.for_librdkafka()
+SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0} | sasl.for_librdkafka()
 SECONDS = 30
 admin = AdminClient(SERVERS)
 
@@ -39,8 +39,8 @@ def only(futures):
 
 
 def cluster():
-    said = admin.describe_cluster().result(SECONDS)
-    return {"cluster": said.cluster_id, "controller": said.controller.id, "nodes": [{"id": n.id, "address": f"{n.host}:{n.port}"} for n in said.nodes]}
+    response = admin.describe_cluster().result(SECONDS)
+    return {"cluster": response.cluster_id, "controller": response.controller.id, "nodes": [{"id": n.id, "address": f"{n.host}:{n.port}"} for n in response.nodes]}
 
 
 def create(topic, partitions, configs):
@@ -52,22 +52,22 @@ def topics():
 
 
 def describe(topic):
-    said = only(admin.describe_topics(TopicCollection([topic])))
-    return {"partitions": [{"partition": p.id, "leader": p.leader.id, "replicas": [n.id for n in p.replicas], "in_sync": [n.id for n in p.isr]} for p in said.partitions]}
+    response = only(admin.describe_topics(TopicCollection([topic])))
+    return {"partitions": [{"partition": p.id, "leader": p.leader.id, "replicas": [n.id for n in p.replicas], "isr": [n.id for n in p.isr]} for p in response.partitions]}
 
 
 def ends(topic):
-    [said] = admin.list_topics(topic, timeout=SECONDS).topics.values()
-    return {"ends": [{"partition": p, "end": consumer().get_watermark_offsets(TopicPartition(topic, p), SECONDS)[1]} for p in said.partitions]}
+    [response] = admin.list_topics(topic, timeout=SECONDS).topics.values()
+    return {"ends": [{"partition": p, "end": consumer().get_watermark_offsets(TopicPartition(topic, p), SECONDS)[1]} for p in response.partitions]}
 
 
-def widen(topic, partitions):
+def create_partitions(topic, partitions):
     only(admin.create_partitions([NewPartitions(topic, partitions)]))
 
 
 def configs(topic):
-    said = only(admin.describe_configs([ConfigResource(ConfigResource.Type.TOPIC, topic)]))
-    return {"configs": {name: entry.value for name, entry in said.items()}}
+    response = only(admin.describe_configs([ConfigResource(ConfigResource.Type.TOPIC, topic)]))
+    return {"configs": {name: entry.value for name, entry in response.items()}}
 
 
 def alter(topic, configs):
@@ -81,7 +81,7 @@ def delete(topic):
     only(admin.delete_topics([topic]))
 
 
-def trim(topic, partition, before):
+def delete_records(topic, partition, before):
     return {"low_watermark": only(admin.delete_records([TopicPartition(topic, partition, before)])).low_watermark}
 
 
@@ -91,10 +91,10 @@ def producer(codec, acks, idempotent):
 
 
 def produce(topic, records, codec, acks, idempotent):
-    told = [None] * len(records)
+    results = [None] * len(records)
 
     def delivered(i, error, message):
-        told[i] = driver.error(kafkas(error.code()), error.str()) if error else {"partition": message.partition(), "offset": message.offset()}
+        results[i] = driver.error(kafkas(error.code()), error.str()) if error else {"partition": message.partition(), "offset": message.offset()}
 
     sender = producer(codec, acks, idempotent)
     for i, record in enumerate(records):
@@ -103,7 +103,7 @@ def produce(topic, records, codec, acks, idempotent):
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
         sender.produce(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), headers=headers, on_delivery=functools.partial(delivered, i), **place, **when)
     assert sender.flush(55) == 0, "not everything is answered"
-    return {"records": told}
+    return {"records": results}
 
 
 @functools.lru_cache(None)
@@ -170,5 +170,5 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-functions = (cluster, create, topics, describe, ends, widen, configs, alter, delete, trim, produce, fetch, members.join, members.look, members.leave)
+functions = (cluster, create, topics, describe, ends, create_partitions, configs, alter, delete, delete_records, produce, fetch, members.join, members.describe_members, members.leave)
 driver.serve({f.__name__: f for f in functions}, code_of)

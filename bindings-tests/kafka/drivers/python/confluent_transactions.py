@@ -7,10 +7,10 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import driver
-import login
+import sasl
 
 # Without the last setting, librdkafka 2.16 forgets the only broker when that goes away for a moment, and never finds it again.
-SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0, "metadata.recovery.strategy": "none"} | login.for_librdkafka()
+SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0, "metadata.recovery.strategy": "none"} | sasl.for_librdkafka()
 SECONDS = 30
 producers = {}  # by the name that the test gives them
 

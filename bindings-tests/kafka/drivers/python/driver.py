@@ -22,7 +22,7 @@ def text_of(data):
 
 
 def record(offset, timestamp, key, value, headers):
-    """A record that was read, in the words of an answer."""
+    """A record that was read, as the fields of a response."""
     return {"offset": offset, "timestamp": timestamp, "key": text_of(key), "value": text_of(value), "headers": [[name, text_of(data)] for name, data in headers]}
 
 
@@ -33,9 +33,9 @@ def error(code, message):
 def serve(commands, code_of):
     """Answers commands until the input ends. `commands` has a function for each; `code_of` finds Kafka's code in an exception."""
     for line in sys.stdin:
-        words = json.loads(line)
+        fields = json.loads(line)
         try:
-            answer = commands[words.pop("do")](**{name.replace("from", "start"): value for name, value in words.items()}) or {}
+            answer = commands[fields.pop("do")](**{name.replace("from", "start"): value for name, value in fields.items()}) or {}
         except Refused as refused:
             answer = error(refused.code, refused)
         except Exception as problem:  # the answer reports any exception of the client

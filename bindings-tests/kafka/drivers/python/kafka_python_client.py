@@ -1,7 +1,7 @@
 """kafka-python, pure Python but for its codecs.
 
 client: kafka-python
-offers: cluster create topics describe peek widen configs alter delete trim auto
+offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
 offers: fetch times ranges
 offers: group:range group:cooperative group:static
@@ -20,16 +20,16 @@ from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import driver
-import login
+import sasl
 from members import Members
 
 
 class Tokens(AbstractTokenProvider):
     def token(self):
-        return login.SECRET
+        return sasl.SECRET
 
 
-SERVERS = {"bootstrap_servers": sys.argv[1]} | login.for_pure_python(Tokens())
+SERVERS = {"bootstrap_servers": sys.argv[1]} | sasl.for_pure_python(Tokens())
 SECONDS = 30
 admin = KafkaAdminClient(**SERVERS)
 
@@ -39,8 +39,8 @@ def code_of(problem):
 
 
 def cluster():
-    said = admin.describe_cluster()
-    return {"cluster": said["cluster_id"], "controller": said["controller_id"], "nodes": [{"id": n["broker_id"], "address": f"{n['host']}:{n['port']}"} for n in said["brokers"]]}
+    response = admin.describe_cluster()
+    return {"cluster": response["cluster_id"], "controller": response["controller_id"], "nodes": [{"id": n["broker_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]]}
 
 
 def create(topic, partitions, configs):
@@ -52,34 +52,34 @@ def topics():
 
 
 def describe(topic):
-    [said] = admin.describe_topics([topic])
-    if said["error_code"]:
-        raise driver.Refused(said["error_code"], "described")
-    return {"partitions": [{"partition": p["partition_index"], "leader": p["leader_id"], "replicas": p["replica_nodes"], "in_sync": p["isr_nodes"]} for p in said["partitions"]]}
+    [response] = admin.describe_topics([topic])
+    if response["error_code"]:
+        raise driver.Refused(response["error_code"], "described")
+    return {"partitions": [{"partition": p["partition_index"], "leader": p["leader_id"], "replicas": p["replica_nodes"], "isr": p["isr_nodes"]} for p in response["partitions"]]}
 
 
-def widen(topic, partitions):
+def create_partitions(topic, partitions):
     admin.create_partitions({topic: NewPartitions(partitions)})
 
 
 def configs(topic):
-    said = admin.describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic)], config_filter="all")
-    return {"configs": {name: entry["value"] for name, entry in said["topic"][topic].items()}}
+    response = admin.describe_configs([ConfigResource(ConfigResourceType.TOPIC, topic)], config_filter="all")
+    return {"configs": {name: entry["value"] for name, entry in response["topic"][topic].items()}}
 
 
 def alter(topic, configs):
-    said = admin.alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, configs)])["topic"][topic]
-    if refused := re.match(r"\[Error (\d+)\]", said):
-        raise driver.Refused(int(refused[1]), said)
+    response = admin.alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, configs)])["topic"][topic]
+    if refused := re.match(r"\[Error (\d+)\]", response):
+        raise driver.Refused(int(refused[1]), response)
 
 
 def delete(topic):
     admin.delete_topics([topic])
 
 
-def trim(topic, partition, before):
-    [said] = admin.delete_records({TopicPartition(topic, partition): before}).values()
-    return {"low_watermark": said["low_watermark"]}
+def delete_records(topic, partition, before):
+    [response] = admin.delete_records({TopicPartition(topic, partition): before}).values()
+    return {"low_watermark": response["low_watermark"]}
 
 
 @functools.lru_cache(None)
@@ -95,7 +95,7 @@ def produce(topic, records, codec, acks, idempotent):
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
         return sender.send(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), headers, record["partition"], record.get("timestamp"))
 
-    def told(future):
+    def results(future):
         try:
             place = future.get(55)
         except Exception as problem:
@@ -105,7 +105,7 @@ def produce(topic, records, codec, acks, idempotent):
     sender = producer(codec, acks, idempotent)
     futures = [send(record) for record in records]
     sender.flush(55)
-    return {"records": [told(future) for future in futures]}
+    return {"records": [results(future) for future in futures]}
 
 
 @functools.lru_cache(None)
@@ -155,5 +155,5 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-functions = (cluster, create, topics, describe, widen, configs, alter, delete, trim, produce, fetch, members.join, members.look, members.leave)
+functions = (cluster, create, topics, describe, create_partitions, configs, alter, delete, delete_records, produce, fetch, members.join, members.describe_members, members.leave)
 driver.serve({f.__name__: f for f in functions}, code_of)

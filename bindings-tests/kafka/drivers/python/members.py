@@ -11,7 +11,7 @@ class Member(threading.Thread):
     def __init__(self, consumer):
         super().__init__(daemon=True)
         self.consumer, self.leaving = consumer, threading.Event()
-        self.read, self.assigned, self.trouble = [], 0, None
+        self.read, self.assigned, self.last_error = [], 0, None
 
     def run(self):
         try:
@@ -20,8 +20,8 @@ class Member(threading.Thread):
                 self.assigned = self.consumer.assigned()
                 if places:
                     self.note(places)
-        except Exception as problem:  # the next `look` reports it
-            self.trouble = repr(problem)
+        except Exception as problem:  # the next `describe_members` reports it
+            self.last_error = repr(problem)
         finally:
             self.consumer.close()
 
@@ -42,8 +42,8 @@ class Members:
         self.members[member] = Member(self.make(group, topic, kind, member))
         self.members[member].start()
 
-    def look(self):
-        return {"members": {name: {"assigned": m.assigned, "read": len(m.read), "trouble": m.trouble} for name, m in self.members.items()}}
+    def describe_members(self):
+        return {"members": {name: {"assigned": m.assigned, "read": len(m.read), "error": m.last_error} for name, m in self.members.items()}}
 
     def leave(self, member):
         leaving = self.members.pop(member)

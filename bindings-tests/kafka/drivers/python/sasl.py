@@ -1,10 +1,10 @@
-"""The settings with which Python's drivers log in (../README.md, "Logins"). They are empty without a login."""
+"""The settings with which Python's drivers authenticate (../README.md, "Authentication"). They are empty without a sasl."""
 
 import os
 import ssl
 import time
 
-MECHANISM, USER, SECRET, TRUST = (os.environ.get(f"LOGIN_{word}") for word in ("MECHANISM", "USER", "SECRET", "TRUST"))
+MECHANISM, USER, SECRET, TRUST = (os.environ.get(f"SASL_{word}") for word in ("MECHANISM", "USER", "SECRET", "TRUST"))
 
 
 def for_librdkafka():

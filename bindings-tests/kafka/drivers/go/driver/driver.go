@@ -65,24 +65,24 @@ type Command struct {
 	TimeoutMs  int64 `json:"timeout_ms"`
 }
 
-// Words are an answer.
-type Words map[string]any
+// Fields are a response.
+type Fields map[string]any
 
-// Told is the answer about one produced record.
-func Told(partition int32, offset int64, err error, codeOf func(error) any) Words {
+// ProduceResult is the response about one produced record.
+func ProduceResult(partition int32, offset int64, err error, codeOf func(error) any) Fields {
 	if err != nil {
 		return failure(err, codeOf)
 	}
-	return Words{"partition": partition, "offset": offset}
+	return Fields{"partition": partition, "offset": offset}
 }
 
-func failure(err error, codeOf func(error) any) Words {
-	return Words{"error": Words{"code": codeOf(err), "message": fmt.Sprintf("%T: %v", err, err)}}
+func failure(err error, codeOf func(error) any) Fields {
+	return Fields{"error": Fields{"code": codeOf(err), "message": fmt.Sprintf("%T: %v", err, err)}}
 }
 
-// Serve answers commands until its input ends. It answers "look" and "leave" itself, and calls answer for the others. codeOf
+// Serve answers commands until its input ends. It handles "describe_members" and "leave" itself, and calls answer for the others. codeOf
 // finds Kafka's code in an error, or nil.
-func Serve(answer func(Command) (Words, error), codeOf func(error) any) {
+func Serve(answer func(Command) (Fields, error), codeOf func(error) any) {
 	in, out := bufio.NewReader(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		line, err := in.ReadBytes('\n')
@@ -91,20 +91,20 @@ func Serve(answer func(Command) (Words, error), codeOf func(error) any) {
 		}
 		var command Command
 		if err = json.Unmarshal(line, &command); err == nil {
-			var words Words
+			var fields Fields
 			switch command.Do {
-			case "look":
-				words, err = look(), nil
+			case "describe_members":
+				fields, err = describeMembers(), nil
 			case "leave":
-				words, err = leave(command.Member), nil
+				fields, err = leave(command.Member), nil
 			default:
-				words, err = answer(command)
+				fields, err = answer(command)
 			}
 			if err == nil {
-				if words == nil {
-					words = Words{}
+				if fields == nil {
+					fields = Fields{}
 				}
-				err = out.Encode(words)
+				err = out.Encode(fields)
 			} else {
 				err = out.Encode(failure(err, codeOf))
 			}

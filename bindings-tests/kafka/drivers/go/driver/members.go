@@ -7,12 +7,12 @@ import (
 
 // Member notes what a member of a group reads and commits, for the tests that look at it.
 type Member struct {
-	Leave    context.CancelFunc // asks the member to leave its group
-	Left     chan struct{}      // closed once it has left
-	lock     sync.Mutex
-	assigned int
-	read     [][3]any
-	trouble  any
+	Leave     context.CancelFunc // asks the member to leave its group
+	Left      chan struct{}      // closed once it has left
+	lock      sync.Mutex
+	assigned  int
+	read      [][3]any
+	lastError any
 }
 
 var members = map[string]*Member{}
@@ -43,23 +43,23 @@ func (m *Member) Read(records ...[3]any) {
 func (m *Member) Fail(err error) {
 	m.lock.Lock()
 	defer m.lock.Unlock()
-	m.trouble = err.Error()
+	m.lastError = err.Error()
 }
 
-func look() Words {
-	said := Words{}
+func describeMembers() Fields {
+	response := Fields{}
 	for name, m := range members {
 		m.lock.Lock()
-		said[name] = Words{"assigned": m.assigned, "read": len(m.read), "trouble": m.trouble}
+		response[name] = Fields{"assigned": m.assigned, "read": len(m.read), "error": m.lastError}
 		m.lock.Unlock()
 	}
-	return Words{"members": said}
+	return Fields{"members": response}
 }
 
-func leave(name string) Words {
+func leave(name string) Fields {
 	m := members[name]
 	delete(members, name)
 	m.Leave()
 	<-m.Left
-	return Words{"read": append([][3]any{}, m.read...)}
+	return Fields{"read": append([][3]any{}, m.read...)}
 }

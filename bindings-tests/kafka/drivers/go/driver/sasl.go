@@ -6,16 +6,16 @@ import (
 	"os"
 )
 
-// These say how a driver logs in. Without a login, the mechanism is empty.
+// These say how a driver authenticates. Without SASL, the mechanism is empty.
 var (
-	Mechanism = os.Getenv("LOGIN_MECHANISM")
-	User      = os.Getenv("LOGIN_USER")
-	Secret    = os.Getenv("LOGIN_SECRET")
+	Mechanism = os.Getenv("SASL_MECHANISM")
+	User      = os.Getenv("SASL_USER")
+	Secret    = os.Getenv("SASL_SECRET")
 )
 
-// TLS returns settings that trust only the authority of the login.
+// TLS returns settings that trust only the given certificate authority.
 func TLS() *tls.Config {
-	pem, err := os.ReadFile(os.Getenv("LOGIN_TRUST"))
+	pem, err := os.ReadFile(os.Getenv("SASL_TRUST"))
 	if err != nil {
 		panic(err)
 	}

@@ -1,7 +1,7 @@
 // franz-go, with its admin package.
 //
 // client: franz-go
-// offers: cluster create topics describe peek widen configs alter delete trim auto
+// offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static
@@ -30,7 +30,7 @@ var (
 )
 
 func made(options ...kgo.Opt) *kgo.Client {
-	options = append(options, login()...)
+	options = append(options, saslOptions()...)
 	client, err := kgo.NewClient(append(options, servers, kgo.MetadataMinAge(50*time.Millisecond))...)
 	if err != nil {
 		panic(err)
@@ -48,37 +48,37 @@ func codeOf(err error) any {
 	return nil
 }
 
-func cluster() (driver.Words, error) {
-	said, err := admin.BrokerMetadata(ctx)
-	nodes := []driver.Words{}
-	for _, node := range said.Brokers {
-		nodes = append(nodes, driver.Words{"id": node.NodeID, "address": fmt.Sprintf("%s:%d", node.Host, node.Port)})
+func cluster() (driver.Fields, error) {
+	response, err := admin.BrokerMetadata(ctx)
+	nodes := []driver.Fields{}
+	for _, node := range response.Brokers {
+		nodes = append(nodes, driver.Fields{"id": node.NodeID, "address": fmt.Sprintf("%s:%d", node.Host, node.Port)})
 	}
-	return driver.Words{"cluster": said.Cluster, "controller": said.Controller, "nodes": nodes}, err
+	return driver.Fields{"cluster": response.Cluster, "controller": response.Controller, "nodes": nodes}, err
 }
 
-func describe(topic string) (driver.Words, error) {
-	said, err := admin.ListTopics(ctx, topic)
+func describe(topic string) (driver.Fields, error) {
+	response, err := admin.ListTopics(ctx, topic)
 	if err == nil {
-		err = said.Error()
+		err = response.Error()
 	}
-	partitions := []driver.Words{}
-	for _, p := range said[topic].Partitions.Sorted() {
-		partitions = append(partitions, driver.Words{"partition": p.Partition, "leader": p.Leader, "replicas": p.Replicas, "in_sync": p.ISR})
+	partitions := []driver.Fields{}
+	for _, p := range response[topic].Partitions.Sorted() {
+		partitions = append(partitions, driver.Fields{"partition": p.Partition, "leader": p.Leader, "replicas": p.Replicas, "isr": p.ISR})
 	}
-	return driver.Words{"partitions": partitions}, err
+	return driver.Fields{"partitions": partitions}, err
 }
 
-func settings(topic string) (driver.Words, error) {
-	said, err := admin.DescribeTopicConfigs(ctx, topic)
+func settings(topic string) (driver.Fields, error) {
+	response, err := admin.DescribeTopicConfigs(ctx, topic)
 	configs := map[string]*string{}
-	for _, resource := range said {
+	for _, resource := range response {
 		err = errors.Join(err, resource.Err)
 		for _, config := range resource.Configs {
 			configs[config.Key] = config.Value
 		}
 	}
-	return driver.Words{"configs": configs}, err
+	return driver.Fields{"configs": configs}, err
 }
 
 func pointers(configs map[string]string) map[string]*string {
@@ -94,21 +94,21 @@ func alter(topic string, configs map[string]string) error {
 	for name, value := range pointers(configs) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: value})
 	}
-	said, err := admin.AlterTopicConfigs(ctx, changes, topic)
-	for _, resource := range said {
+	response, err := admin.AlterTopicConfigs(ctx, changes, topic)
+	for _, resource := range response {
 		err = errors.Join(err, resource.Err)
 	}
 	return err
 }
 
-func trim(command driver.Command) (driver.Words, error) {
+func deleteRecords(command driver.Command) (driver.Fields, error) {
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: command.Topic, Partition: command.Partition, At: command.Before})
-	said, err := admin.DeleteRecords(ctx, offsets)
+	response, err := admin.DeleteRecords(ctx, offsets)
 	if err == nil {
-		err = said.Error()
+		err = response.Error()
 	}
-	return driver.Words{"low_watermark": said[command.Topic][command.Partition].LowWatermark}, err
+	return driver.Fields{"low_watermark": response[command.Topic][command.Partition].LowWatermark}, err
 }
 
 // placed sends a record to the partition that it names, or else to the one that its key chooses.
@@ -139,8 +139,8 @@ func producer(command driver.Command) *kgo.Client {
 	return producers[key]
 }
 
-func produce(command driver.Command) (driver.Words, error) {
-	told := make([]driver.Words, len(command.Records))
+func produce(command driver.Command) (driver.Fields, error) {
+	results := make([]driver.Fields, len(command.Records))
 	var delivered sync.WaitGroup
 	client := producer(command)
 	timed, cancel := context.WithTimeout(ctx, 50*time.Second)
@@ -158,12 +158,12 @@ func produce(command driver.Command) (driver.Words, error) {
 		}
 		delivered.Add(1)
 		client.Produce(timed, record, func(sent *kgo.Record, err error) {
-			told[i] = driver.Told(sent.Partition, sent.Offset, err, codeOf)
+			results[i] = driver.ProduceResult(sent.Partition, sent.Offset, err, codeOf)
 			delivered.Done()
 		})
 	}
 	delivered.Wait()
-	return driver.Words{"records": told}, nil
+	return driver.Fields{"records": results}, nil
 }
 
 func start(command driver.Command) (kgo.Offset, error) {
@@ -179,7 +179,7 @@ func start(command driver.Command) (kgo.Offset, error) {
 	return kgo.NewOffset().AtStart(), nil
 }
 
-func fetch(command driver.Command) (driver.Words, error) {
+func fetch(command driver.Command) (driver.Fields, error) {
 	at, err := start(command)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func fetch(command driver.Command) (driver.Words, error) {
 			records = append(records, driver.Record{Offset: r.Offset, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: &when})
 		}
 	}
-	return driver.Words{"records": records}, nil
+	return driver.Fields{"records": records}, nil
 }
 
 // changed keeps count of a member's partitions: by is 1 for those that it gets, -1 for those that it gives up.
@@ -251,7 +251,7 @@ func run(member context.Context, m *driver.Member, client *kgo.Client) {
 	client.Close()
 }
 
-func answer(command driver.Command) (driver.Words, error) {
+func answer(command driver.Command) (driver.Fields, error) {
 	topic := command.Topic
 	switch command.Do {
 	case "cluster":
@@ -260,16 +260,16 @@ func answer(command driver.Command) (driver.Words, error) {
 		_, err := admin.CreateTopic(ctx, command.Partitions, 1, pointers(command.Configs), topic)
 		return nil, err
 	case "topics":
-		said, err := admin.ListTopics(ctx)
-		return driver.Words{"topics": said.Names()}, err
+		response, err := admin.ListTopics(ctx)
+		return driver.Fields{"topics": response.Names()}, err
 	case "describe":
 		return describe(topic)
 	case "join":
 		join(command)
 		return nil, nil
-	case "widen":
-		said, err := admin.UpdatePartitions(ctx, int(command.Partitions), topic)
-		return nil, errors.Join(err, said.Error())
+	case "create_partitions":
+		response, err := admin.UpdatePartitions(ctx, int(command.Partitions), topic)
+		return nil, errors.Join(err, response.Error())
 	case "configs":
 		return settings(topic)
 	case "alter":
@@ -277,8 +277,8 @@ func answer(command driver.Command) (driver.Words, error) {
 	case "delete":
 		_, err := admin.DeleteTopic(ctx, topic)
 		return nil, err
-	case "trim":
-		return trim(command)
+	case "delete_records":
+		return deleteRecords(command)
 	case "produce":
 		return produce(command)
 	case "fetch":

@@ -10,7 +10,7 @@ import (
 	"ottla.test/drivers/driver"
 )
 
-func login() []kgo.Opt {
+func saslOptions() []kgo.Opt {
 	if driver.Mechanism == "" {
 		return nil
 	}

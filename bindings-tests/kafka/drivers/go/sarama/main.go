@@ -1,7 +1,7 @@
 // sarama, an older Go client.
 //
 // client: sarama
-// offers: cluster create topics describe peek widen configs alter delete trim auto
+// offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:static
@@ -33,7 +33,7 @@ func settings() *sarama.Config {
 	config.Version = sarama.MaxVersion
 	config.Consumer.MaxWaitTime = 50 * time.Millisecond // a fetch that waits holds up the next one on its connection
 	config.Metadata.Retry.Max = 10
-	addLogin(config)
+	addSasl(config)
 	return config
 }
 
@@ -67,28 +67,28 @@ func codeOf(err error) any {
 	return nil
 }
 
-func cluster() (driver.Words, error) {
+func cluster() (driver.Fields, error) {
 	brokers, controller, err := admin.DescribeCluster()
-	nodes := []driver.Words{}
+	nodes := []driver.Fields{}
 	for _, node := range brokers {
-		nodes = append(nodes, driver.Words{"id": node.ID(), "address": node.Addr()})
+		nodes = append(nodes, driver.Fields{"id": node.ID(), "address": node.Addr()})
 	}
-	return driver.Words{"controller": controller, "nodes": nodes}, err
+	return driver.Fields{"controller": controller, "nodes": nodes}, err
 }
 
-func describe(topic string) (driver.Words, error) {
-	said, err := admin.DescribeTopics([]string{topic})
+func describe(topic string) (driver.Fields, error) {
+	response, err := admin.DescribeTopics([]string{topic})
 	if err != nil {
 		return nil, err
 	}
-	if said[0].Err != sarama.ErrNoError {
-		return nil, said[0].Err
+	if response[0].Err != sarama.ErrNoError {
+		return nil, response[0].Err
 	}
-	partitions := []driver.Words{}
-	for _, p := range said[0].Partitions {
-		partitions = append(partitions, driver.Words{"partition": p.ID, "leader": p.Leader, "replicas": p.Replicas, "in_sync": p.Isr})
+	partitions := []driver.Fields{}
+	for _, p := range response[0].Partitions {
+		partitions = append(partitions, driver.Fields{"partition": p.ID, "leader": p.Leader, "replicas": p.Replicas, "isr": p.Isr})
 	}
-	return driver.Words{"partitions": partitions}, nil
+	return driver.Fields{"partitions": partitions}, nil
 }
 
 func create(command driver.Command) error {
@@ -99,13 +99,13 @@ func create(command driver.Command) error {
 	return admin.CreateTopic(command.Topic, &sarama.TopicDetail{NumPartitions: command.Partitions, ReplicationFactor: 1, ConfigEntries: configs}, false)
 }
 
-func described(topic string) (driver.Words, error) {
-	said, err := admin.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: topic})
+func described(topic string) (driver.Fields, error) {
+	response, err := admin.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: topic})
 	configs := map[string]string{}
-	for _, entry := range said {
+	for _, entry := range response {
 		configs[entry.Name] = entry.Value
 	}
-	return driver.Words{"configs": configs}, err
+	return driver.Fields{"configs": configs}, err
 }
 
 func alter(topic string, configs map[string]string) error {
@@ -159,7 +159,7 @@ func encoded(data []byte) sarama.Encoder {
 	return sarama.ByteEncoder(data)
 }
 
-func produce(command driver.Command) (driver.Words, error) {
+func produce(command driver.Command) (driver.Fields, error) {
 	sender, err := producer(command)
 	if err != nil {
 		return nil, err
@@ -184,11 +184,11 @@ func produce(command driver.Command) (driver.Words, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	told := []driver.Words{}
+	results := []driver.Fields{}
 	for _, message := range messages {
-		told = append(told, driver.Told(message.Partition, message.Offset, failed[message], codeOf))
+		results = append(results, driver.ProduceResult(message.Partition, message.Offset, failed[message], codeOf))
 	}
-	return driver.Words{"records": told}, nil
+	return driver.Fields{"records": results}, nil
 }
 
 func start(command driver.Command) (int64, error) {
@@ -205,7 +205,7 @@ func start(command driver.Command) (int64, error) {
 	return sarama.OffsetOldest, nil
 }
 
-func fetch(command driver.Command) (driver.Words, error) {
+func fetch(command driver.Command) (driver.Fields, error) {
 	at, err := start(command)
 	if err != nil {
 		return nil, err
@@ -227,10 +227,10 @@ func fetch(command driver.Command) (driver.Words, error) {
 			when := r.Timestamp.UnixMilli()
 			records = append(records, driver.Record{Offset: r.Offset, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: &when})
 		case <-late:
-			return driver.Words{"records": records}, nil
+			return driver.Fields{"records": records}, nil
 		}
 	}
-	return driver.Words{"records": records}, nil
+	return driver.Fields{"records": records}, nil
 }
 
 func join(command driver.Command) error {
@@ -305,7 +305,7 @@ func (h handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 	return nil
 }
 
-func answer(command driver.Command) (driver.Words, error) {
+func answer(command driver.Command) (driver.Fields, error) {
 	topic := command.Topic
 	switch command.Do {
 	case "cluster":
@@ -313,15 +313,15 @@ func answer(command driver.Command) (driver.Words, error) {
 	case "create":
 		return nil, create(command)
 	case "topics":
-		said, err := admin.ListTopics()
+		response, err := admin.ListTopics()
 		names := []string{}
-		for name := range said {
+		for name := range response {
 			names = append(names, name)
 		}
-		return driver.Words{"topics": names}, err
+		return driver.Fields{"topics": names}, err
 	case "describe":
 		return describe(topic)
-	case "widen":
+	case "create_partitions":
 		return nil, admin.CreatePartitions(topic, command.Partitions, nil, false)
 	case "configs":
 		return described(topic)
@@ -329,7 +329,7 @@ func answer(command driver.Command) (driver.Words, error) {
 		return nil, alter(topic, command.Configs)
 	case "delete":
 		return nil, admin.DeleteTopic(topic)
-	case "trim":
+	case "delete_records":
 		return nil, admin.DeleteRecords(topic, map[int32]int64{command.Partition: command.Before})
 	case "produce":
 		return produce(command)

@@ -25,7 +25,7 @@ func (tokens) Token() (*sarama.AccessToken, error) {
 	return &sarama.AccessToken{Token: driver.Secret}, nil
 }
 
-func addLogin(config *sarama.Config) {
+func addSasl(config *sarama.Config) {
 	if driver.Mechanism == "" {
 		return
 	}

@@ -1,12 +1,12 @@
 //! rskafka: by partition, always with acks=all, never idempotent; its headers are a map.
 //!
 //! client: rskafka
-//! offers: create topics delete trim
+//! offers: create topics delete delete_records
 //! offers: refusals none gzip snappy lz4 zstd timestamps header-map null-values offsets
 //! offers: fetch times ranges
 //! offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
-mod login;
+mod sasl;
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{BufRead, Write};
@@ -54,11 +54,11 @@ fn time(ms: i64) -> DateTime<Utc> {
     DateTime::from_timestamp_millis(ms).expect("a time")
 }
 
-fn record(words: &Value) -> Record {
-    let headers = words["headers"].as_array().expect("headers").iter();
+fn record(fields: &Value) -> Record {
+    let headers = fields["headers"].as_array().expect("headers").iter();
     Record {
-        key: bytes(&words["key"]),
-        value: bytes(&words["value"]),
+        key: bytes(&fields["key"]),
+        value: bytes(&fields["value"]),
         headers: headers
             .map(|h| {
                 (
@@ -67,7 +67,7 @@ fn record(words: &Value) -> Record {
                 )
             })
             .collect(),
-        timestamp: time(words["timestamp"].as_i64().unwrap_or_else(now_ms)),
+        timestamp: time(fields["timestamp"].as_i64().unwrap_or_else(now_ms)),
     }
 }
 
@@ -90,20 +90,20 @@ impl Driver {
         Ok(&self.partitions[&place])
     }
 
-    async fn produce(&mut self, topic: &str, words: &Value) -> Result<Value, Error> {
-        let codec = match words["codec"].as_str() {
+    async fn produce(&mut self, topic: &str, fields: &Value) -> Result<Value, Error> {
+        let codec = match fields["codec"].as_str() {
             Some("gzip") => Compression::Gzip,
             Some("snappy") => Compression::Snappy,
             Some("lz4") => Compression::Lz4,
             Some("zstd") => Compression::Zstd,
             _ => Compression::NoCompression,
         };
-        let records = words["records"].as_array().expect("records");
-        let mut told = vec![Value::Null; records.len()];
+        let records = fields["records"].as_array().expect("records");
+        let mut results = vec![Value::Null; records.len()];
         let mut of_partition: BTreeMap<i64, Vec<usize>> = BTreeMap::new();
-        for (i, words) in records.iter().enumerate() {
+        for (i, fields) in records.iter().enumerate() {
             of_partition
-                .entry(words["partition"].as_i64().expect("a partition"))
+                .entry(fields["partition"].as_i64().expect("a partition"))
                 .or_default()
                 .push(i);
         }
@@ -114,22 +114,22 @@ impl Driver {
             match answer.unwrap_or(Err(Error::Timeout)) {
                 Ok(offsets) => {
                     for (&i, offset) in indexes.iter().zip(offsets) {
-                        told[i] = json!({"partition": partition, "offset": offset});
+                        results[i] = json!({"partition": partition, "offset": offset});
                     }
                 }
-                Err(error) => indexes.iter().for_each(|&i| told[i] = failure(&error)),
+                Err(error) => indexes.iter().for_each(|&i| results[i] = failure(&error)),
             }
         }
-        Ok(json!({"records": told}))
+        Ok(json!({"records": results}))
     }
 
-    async fn fetch(&mut self, topic: &str, words: &Value) -> Result<Value, Error> {
-        let count = words["count"].as_u64().expect("a count") as usize;
-        let deadline = Instant::now() + Duration::from_millis(words["timeout_ms"].as_u64().expect("a time"));
+    async fn fetch(&mut self, topic: &str, fields: &Value) -> Result<Value, Error> {
+        let count = fields["count"].as_u64().expect("a count") as usize;
+        let deadline = Instant::now() + Duration::from_millis(fields["timeout_ms"].as_u64().expect("a time"));
         let client = self
-            .partition(topic, words["partition"].as_i64().expect("a partition") as i32)
+            .partition(topic, fields["partition"].as_i64().expect("a partition") as i32)
             .await?;
-        let from = &words["from"];
+        let from = &fields["from"];
         let mut at = if let Some(ms) = from["time"].as_i64() {
             client.get_offset(OffsetAt::Timestamp(time(ms))).await?
         } else if let Some(offset) = from.as_i64() {
@@ -159,11 +159,11 @@ impl Driver {
         Ok(json!({"records": records}))
     }
 
-    async fn answer(&mut self, words: &Value) -> Result<Value, Error> {
-        let topic = words["topic"].as_str().unwrap_or_default();
-        match words["do"].as_str().expect("a command") {
+    async fn answer(&mut self, fields: &Value) -> Result<Value, Error> {
+        let topic = fields["topic"].as_str().unwrap_or_default();
+        match fields["do"].as_str().expect("a command") {
             "create" => {
-                let partitions = words["partitions"].as_i64().expect("a count") as i32;
+                let partitions = fields["partitions"].as_i64().expect("a count") as i32;
                 self.client
                     .controller_client()?
                     .create_topic(topic, partitions, 1, TIMEOUT_MS)
@@ -174,16 +174,16 @@ impl Driver {
                 let topics = self.client.list_topics().await?;
                 return Ok(json!({"topics": topics.into_iter().map(|topic| topic.name).collect::<Vec<_>>()}));
             }
-            "trim" => {
+            "delete_records" => {
                 let client = self
-                    .partition(topic, words["partition"].as_i64().expect("a partition") as i32)
+                    .partition(topic, fields["partition"].as_i64().expect("a partition") as i32)
                     .await?;
                 client
-                    .delete_records(words["before"].as_i64().expect("an offset"), TIMEOUT_MS)
+                    .delete_records(fields["before"].as_i64().expect("an offset"), TIMEOUT_MS)
                     .await?;
             }
-            "produce" => return self.produce(topic, words).await,
-            "fetch" => return self.fetch(topic, words).await,
+            "produce" => return self.produce(topic, fields).await,
+            "fetch" => return self.fetch(topic, fields).await,
             other => panic!("no command {other}"),
         }
         Ok(json!({}))
@@ -203,7 +203,7 @@ fn main() {
             base: 2.0,
             deadline: Some(Duration::from_secs(40)),
         };
-        let client = login::add_to(ClientBuilder::new(vec![address]))
+        let client = sasl::add_to(ClientBuilder::new(vec![address]))
             .backoff_config(backoff)
             .build()
             .await
@@ -213,8 +213,8 @@ fn main() {
             partitions: HashMap::new(),
         };
         for line in std::io::stdin().lock().lines() {
-            let words: Value = serde_json::from_str(&line.expect("a line")).expect("JSON");
-            let answer = match driver.answer(&words).await {
+            let fields: Value = serde_json::from_str(&line.expect("a line")).expect("JSON");
+            let answer = match driver.answer(&fields).await {
                 Ok(answer) => answer,
                 Err(error) => {
                     driver.partitions.clear();
