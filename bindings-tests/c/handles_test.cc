@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "bindings-tests/c/client.h"
-#include "bindings-tests/c/door.h"
+#include "bindings-tests/c/handles.h"
 #include "bindings-tests/c/process.h"
 
 namespace {

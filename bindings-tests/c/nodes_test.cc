@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "bindings-tests/c/door.h"
+#include "bindings-tests/c/handles.h"
 
 namespace {
 

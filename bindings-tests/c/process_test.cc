@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "bindings-tests/c/client.h"
-#include "bindings-tests/c/door.h"
+#include "bindings-tests/c/handles.h"
 #include "bindings-tests/c/process.h"
 
 namespace {

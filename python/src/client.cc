@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "python/src/log_target.h"
-#include "python/src/others_run.h"
+#include "python/src/gil_release.h"
 #include "python/src/record.h"
-#include "python/src/waiting.h"
+#include "python/src/interruptible_call.h"
 
 namespace py = pybind11;
 

@@ -1,4 +1,4 @@
-// The client of the module: requests, and reading. writer.h has the writing.
+// The client of the module: requests, and reading. producer.h has the writing.
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "python/src/others_run.h"
+#include "python/src/gil_release.h"
 
 namespace ottla::python {
 

@@ -19,7 +19,7 @@ struct DeliveryObject {
   PyObject* topic;
   PyObject* callbacks;  // a list, once there are some
   long long offset;
-  uint64_t generation;  // see under_way.h
+  uint64_t generation;  // see in_flight.h
   int32_t partition;
   int32_t code;
   char is_seen;  // somebody has looked at the result, so a failure need not be reported

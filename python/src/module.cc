@@ -3,15 +3,15 @@
 #include <pybind11/pybind11.h>
 #include <ottla/ottla.hpp>
 
-#include "python/src/answers.h"
+#include "python/src/completion_queue.h"
 #include "python/src/client.h"
 #include "python/src/cluster.h"
 #include "python/src/errors.h"
 #include "python/src/record.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
-#include "python/src/waiting.h"
-#include "python/src/writer.h"
+#include "python/src/interruptible_call.h"
+#include "python/src/producer.h"
 
 PYBIND11_MODULE(_native, module) {
   ottla::python::add_errors(module);

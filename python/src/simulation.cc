@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "python/src/others_run.h"
+#include "python/src/gil_release.h"
 #include "python/src/table.h"
-#include "python/src/waiting.h"
+#include "python/src/interruptible_call.h"
 
 namespace py = pybind11;
 

@@ -1,11 +1,11 @@
-#include "python/src/answers.h"
+#include "python/src/completion_queue.h"
 
 #include <cstdint>
 #include <ottla/ottla.hpp>
 #include <string>
 
 #include "python/src/client.h"
-#include "python/src/writer.h"
+#include "python/src/producer.h"
 
 namespace py = pybind11;
 

@@ -1,4 +1,4 @@
-#include "python/src/waiting.h"
+#include "python/src/interruptible_call.h"
 
 #include <pybind11/pybind11.h>
 
@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "python/src/log_target.h"
-#include "python/src/others_run.h"
+#include "python/src/gil_release.h"
 
 namespace py = pybind11;
 

@@ -1,4 +1,4 @@
-#include "python/src/writer.h"
+#include "python/src/producer.h"
 
 #include <pybind11/stl.h>
 
@@ -18,8 +18,8 @@
 #include "python/src/delivery.h"
 #include "python/src/encoded.h"
 #include "python/src/errors.h"
-#include "python/src/others_run.h"
-#include "python/src/under_way.h"
+#include "python/src/gil_release.h"
+#include "python/src/in_flight.h"
 
 namespace py = pybind11;
 
