@@ -15,11 +15,12 @@ std::string authenticate_alice(const std::string& header, const std::string& bef
   sasl_testing::NoEntropy entropy;
   ScramServer server(ScramMechanism::sha256, password, "secret", entropy);
   const std::string first = header + "n=alice,r=abc";
-  const std::string challenge = server.take(first).answer;
+  const std::string challenge = server.evaluate(first).response;
   if (challenge.empty()) return std::string();
   const std::string nonce = before_nonce + challenge.substr(2, challenge.find(',') - 2) + after_nonce;
   const std::string last = "c=" + base64_encode(BytesView::of(header)) + ",r=" + nonce;
-  return server.take(password.prove(first, challenge, last)).outcome == SaslStep::Outcome::done ? server.user() : "";
+  return server.evaluate(password.prove(first, challenge, last)).outcome == SaslStep::Outcome::done ? server.user()
+                                                                                                    : "";
 }
 
 TEST(ScramAttack, final_message_with_another_nonce_is_rejected) {

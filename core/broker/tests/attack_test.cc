@@ -42,12 +42,12 @@ class Attacker {
       wire::InitProducerIdRequest begin;
       begin.transactional_id = "billing";
       begin.transaction_timeout_ms = 60'000;
-      const auto& producer = host_.ask<wire::InitProducerIdResponse>(root_, begin, 4);
+      const auto& producer = host_.call<wire::InitProducerIdResponse>(root_, begin, 4);
       wire::EndTxnRequest end;
       end.transactional_id = "billing";
       end.producer_id = producer.producer_id;
       end.producer_epoch = producer.producer_epoch;
-      return host_.ask<wire::EndTxnResponse>(client, end, 5).error_code == 0;
+      return host_.call<wire::EndTxnResponse>(client, end, 5).error_code == 0;
     };
     EXPECT_TRUE(aborts(root_));
     return aborts(mallory_);
@@ -66,7 +66,7 @@ class Attacker {
     filter.host_filter = wire::null;
     wire::DeleteAclsRequest request;
     request.filters = std::span(&filter, 1);
-    EXPECT_FALSE(host_.ask<wire::DeleteAclsResponse>(root_, request, 3).filter_results[0].matching_acls.empty());
+    EXPECT_FALSE(host_.call<wire::DeleteAclsResponse>(root_, request, 3).filter_results[0].matching_acls.empty());
     return reads(mallory_);
   }
 
@@ -119,12 +119,12 @@ class Attacker {
  private:
   bool writes(ConnectionId client, const TestBatch& batch) {
     const ProduceOne one("orders", 0, make_batch(batch));
-    return only(host_.ask<wire::ProduceResponse>(client, one.request, 9)).error_code == 0;
+    return only(host_.call<wire::ProduceResponse>(client, one.request, 9)).error_code == 0;
   }
   bool reads(ConnectionId client, int32_t replica_id = -1) {
     FetchOne one("orders", 0, 0);
     one.request.replica_id = replica_id;
-    return !only(host_.ask<wire::FetchResponse>(client, one.request, 11)).records.or_empty().view().empty();
+    return !only(host_.call<wire::FetchResponse>(client, one.request, 11)).records.or_empty().view().empty();
   }
   void add_acl(std::string_view principal, AclPermission permission) {
     wire::CreateAclsRequest::Creation acl;
@@ -136,7 +136,7 @@ class Attacker {
     acl.permission_type = static_cast<int8_t>(permission);
     wire::CreateAclsRequest request;
     request.creations = std::span(&acl, 1);
-    EXPECT_EQ(host_.ask<wire::CreateAclsResponse>(root_, request, 3).results[0].error_code, 0);
+    EXPECT_EQ(host_.call<wire::CreateAclsResponse>(root_, request, 3).results[0].error_code, 0);
   }
 
   BrokerHost host_{{{"node.id", "1"},

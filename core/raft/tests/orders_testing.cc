@@ -238,13 +238,13 @@ std::string text(const Node& me) {
 
 }  // namespace
 
-explore_testing::Found try_orders(const Orders& orders) {
+explore_testing::SearchResult try_orders(const Orders& orders) {
   constexpr uint64_t kStatesMax = 10'000'000;  // 1.6 GB
   const auto next = [&](const State& s, auto emit) { steps(s, orders, emit); };
-  explore_testing::Found found = explore_testing::explore(
+  explore_testing::SearchResult found = explore_testing::explore(
       start(orders), next, [&](const State& s) { return broken(s, orders); }, kStatesMax);
   State s = start(orders);
-  for (std::string& label : found.way) {
+  for (std::string& label : found.trace) {
     State after = s;
     steps(s, orders, [&](const std::string& what, const State& then) { after = what == label ? then : after; });
     s = after;
@@ -253,27 +253,6 @@ explore_testing::Found try_orders(const Orders& orders) {
     label.erase(label.find_last_not_of(' ') + 1);
   }
   return found;
-}
-
-const std::vector<Tried>& orders_that_show_bugs() {
-  static const std::vector<Tried> kAll = {
-      {"needs_own_log", {}},
-      {"second_node_votes", {.founders = 1, .joiners = 1, .disks = 1}},
-      {"founds_after_loss", {.founders = 1, .joiners = 2, .disks = 1}},
-      {"asks_once", {.disks = 2, .any_disk = true}},
-      {"founds_by_majority", {.disks = 1, .any_disk = true}},
-      {"leader_leaves", {.founded = true, .removals = true}},
-      {"swaps_directory", {.founded = true, .disks = 1}},
-      {"sends_unsynced_voters", {.founders = 1, .joiners = 2, .syncs_late = true}},
-      {"counts_unsynced_voters", {.founders = 1, .joiners = 2, .appends = true, .syncs_late = true}},
-      {"late_answer_cuts", {.founded = true, .entries = 3, .appends = true, .late = true}},
-      {"counts_old_epochs", {.founded = true, .epochs = 4, .appends = true}},
-      {"changes_too_early", {.founders = 4, .founded = true, .entries = 3, .removals = true}},
-      {"votes_twice", {.founded = true}},
-      {"ignores_directory", {.founded = true, .disks = 1}},
-      {"changes_blindly", {.founded = true, .disks = 1, .removals = true}},
-  };
-  return kAll;
 }
 
 }  // namespace ottla::raft_testing

@@ -46,9 +46,6 @@ struct Tried {
 // Stops at the first broken promise. `way` also shows the nodes after each step. "B' leads 3: 1(ABC) 3" says: B, with
 // its second disk, leads in epoch 3; its log has an entry of epoch 1, from which on A, B and C vote, and one of epoch
 // 3.
-explore_testing::Found try_orders(const Orders& orders);
-
-// The orders that show each planted bug of the rules; without the bug, every promise holds in them.
-const std::vector<Tried>& orders_that_show_bugs();
+explore_testing::SearchResult try_orders(const Orders& orders);
 
 }  // namespace ottla::raft_testing

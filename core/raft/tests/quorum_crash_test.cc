@@ -34,6 +34,22 @@ TEST(QuorumCrash, at_random_points_loses_nothing_that_was_committed) {
   std::printf("%zu values promised\n", promised);
 }
 
+// The older snapshot is needed only when the newest is corrupt, and no crash causes that.
+TEST(QuorumCrash, keeps_the_log_that_the_older_snapshot_needs) {
+  QuorumWorld world(1, raft_testing::small_segments());
+  raft_testing::run_story(world);
+  const auto newest = world.consumer().applied;
+  world.restart();
+  const auto entries = world.disk.list("__cluster_metadata-0");
+  for (const DirectoryEntry& entry : *entries) {
+    const auto id = parse_snapshot_file_name(entry.name);
+    if (id.has_value() && id->end == newest) world.disk.flip_bit("__cluster_metadata-0/" + entry.name, 100, 1);
+  }
+  world.disk.drop_cache();
+  ASSERT_TRUE(world.lead()) << "does not lead with its older snapshot";
+  EXPECT_EQ(world.check(), "");
+}
+
 // Each kind of change on disk fails once, at every point. The quorum reports the failure or tries again. Once the disk
 // works, so does the quorum.
 TEST(QuorumCrash, survives_one_failure_of_the_disk_at_every_point) {

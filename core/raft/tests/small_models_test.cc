@@ -1,17 +1,56 @@
-// Checks that the room's tests notice a broken quorum: this file is built with each bug of planted_bugs.h, and without
-// any.
+// Model checking of the Raft rules within small bounds. Each model is the smallest in which some rule matters, so a
+// mistake in that rule gives a short counterexample.
 #include <gtest/gtest.h>
 
-#include "core/base/tests/planted_testing.h"
-#include "core/raft/tests/notice_testing.h"
+#include "core/raft/tests/orders_testing.h"
 
 namespace ottla {
 namespace {
 
-TEST(PlantedBug, is_noticed) {
-  const std::string noticed = raft_testing::notice(kPlantedBug);
-  EXPECT_EQ(!noticed.empty(), !kPlantedBug.empty()) << noticed;
-  std::puts(noticed.c_str());
+void expect_small_model_holds(const raft_testing::Orders& options) {
+  const auto result = raft_testing::try_orders(options);
+  ASSERT_TRUE(result.invariant.empty()) << describe("counterexample after", result);
+  EXPECT_TRUE(result.holds()) << "the search is incomplete";
+}
+
+TEST(SmallModel, three_bootstrap) { expect_small_model_holds({}); }
+
+TEST(SmallModel, one_joins_a_single_voter) { expect_small_model_holds({.founders = 1, .joiners = 1, .disks = 1}); }
+
+TEST(SmallModel, two_join_a_single_voter) { expect_small_model_holds({.founders = 1, .joiners = 2, .disks = 1}); }
+
+TEST(SmallModel, three_bootstrap_and_lose_two_disks) { expect_small_model_holds({.disks = 2, .any_disk = true}); }
+
+TEST(SmallModel, three_bootstrap_and_lose_one_disk) { expect_small_model_holds({.disks = 1, .any_disk = true}); }
+
+TEST(SmallModel, voters_are_removed) { expect_small_model_holds({.founded = true, .removals = true}); }
+
+TEST(SmallModel, a_voter_loses_its_disk) { expect_small_model_holds({.founded = true, .disks = 1}); }
+
+TEST(SmallModel, two_join_a_leader_that_syncs_late) {
+  expect_small_model_holds({.founders = 1, .joiners = 2, .syncs_late = true});
+}
+
+TEST(SmallModel, two_join_a_leader_that_appends_and_syncs_late) {
+  expect_small_model_holds({.founders = 1, .joiners = 2, .appends = true, .syncs_late = true});
+}
+
+TEST(SmallModel, a_response_is_delayed) {
+  expect_small_model_holds({.founded = true, .entries = 3, .appends = true, .late = true});
+}
+
+TEST(SmallModel, leaders_of_four_epochs_append) {
+  expect_small_model_holds({.founded = true, .epochs = 4, .appends = true});
+}
+
+TEST(SmallModel, one_of_four_voters_is_removed) {
+  expect_small_model_holds({.founders = 4, .founded = true, .entries = 3, .removals = true});
+}
+
+TEST(SmallModel, three_voters_elect_leaders) { expect_small_model_holds({.founded = true}); }
+
+TEST(SmallModel, voters_are_removed_and_lose_a_disk) {
+  expect_small_model_holds({.founded = true, .disks = 1, .removals = true});
 }
 
 }  // namespace
