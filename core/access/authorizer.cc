@@ -11,18 +11,18 @@
 namespace ottla {
 namespace {
 
-constexpr std::string_view kEverywhere = "*";
+constexpr std::string_view kAnyHost = "*";
 
-bool applies(const StandardAcl& rule, const Authorizer::Asker& asker) {
-  const bool is_meant = rule.principal == asker.principal || rule.principal == Principal::everyone();
-  return is_meant && (rule.host == kEverywhere || rule.host == asker.host);
+bool applies(const StandardAcl& acl, const Authorizer::Client& client) {
+  const bool matches_principal = acl.principal == client.principal || acl.principal == Principal::everyone();
+  return matches_principal && (acl.host == kAnyHost || acl.host == client.host);
 }
 
-bool denies(const StandardAcl& rule, AclOperation operation) {
-  return rule.permission == AclPermission::deny && (rule.operation == operation || rule.operation == AclOperation::all);
+bool denies(const StandardAcl& acl, AclOperation operation) {
+  return acl.permission == AclPermission::deny && (acl.operation == operation || acl.operation == AclOperation::all);
 }
-bool allows(const StandardAcl& rule, AclOperation operation) {
-  return rule.permission == AclPermission::allow && operation_allows(rule.operation, operation);
+bool allows(const StandardAcl& acl, AclOperation operation) {
+  return acl.permission == AclPermission::allow && operation_allows(acl.operation, operation);
 }
 
 }  // namespace
@@ -38,20 +38,20 @@ bool StandardAcl::is_equivalent(const StandardAcl& other) const {
          operation == other.operation && permission == other.permission;
 }
 
-bool StandardAclFilter::matches(const StandardAcl& rule) const {
-  return resource.matches(rule.resource) && (!principal || *principal == rule.principal.text()) &&
-         (!host || *host == rule.host) && (operation == AclOperation::any || operation == rule.operation) &&
-         (permission == AclPermission::any || permission == rule.permission);
+bool StandardAclFilter::matches(const StandardAcl& acl) const {
+  return resource.matches(acl.resource) && (!principal || *principal == acl.principal.text()) &&
+         (!host || *host == acl.host) && (operation == AclOperation::any || operation == acl.operation) &&
+         (permission == AclPermission::any || permission == acl.permission);
 }
 
 std::vector<StandardAcl> read_acls(const MetadataImage& image) {
-  std::vector<StandardAcl> rules;
+  std::vector<StandardAcl> acls;
   wire::Arena arena;
   image.for_each_opaque_record(
       [&](BytesView bytes) {
-        const auto record = read_carried<wire::AccessControlEntryRecord>(bytes, arena);
+        const auto record = read_opaque_record<wire::AccessControlEntryRecord>(bytes, arena);
         // A principal that cannot be read is nobody's.
-        rules.push_back(
+        acls.push_back(
             {.id = record.id,
              .resource = {static_cast<ResourceType>(record.resource_type),
                           static_cast<PatternType>(record.pattern_type), std::string(record.resource_name.view())},
@@ -62,18 +62,18 @@ std::vector<StandardAcl> read_acls(const MetadataImage& image) {
         arena.reset();
       },
       kAclKeys);
-  return rules;
+  return acls;
 }
 
-bool Authorizer::are_wanted(const MetadataImage& image, const SettingValues& node) {
+bool Authorizer::is_enabled(const MetadataImage& image, const SettingValues& node) {
   return image.feature(kSecure) != 0 || !node.get(settings::kAuthorizerClassName).empty();
 }
 
-Authorizer::Authorizer(const std::vector<StandardAcl>& rules) {
-  for (const StandardAcl& rule : rules) {
-    const bool is_prefix = rule.resource.pattern == PatternType::prefixed;
-    if (is_prefix) prefix_sizes_.insert(rule.resource.name.size());
-    (is_prefix ? prefixed_ : exact_)[{rule.resource.type, rule.resource.name}].push_back(rule);
+Authorizer::Authorizer(const std::vector<StandardAcl>& acls) {
+  for (const StandardAcl& acl : acls) {
+    const bool is_prefix = acl.resource.pattern == PatternType::prefixed;
+    if (is_prefix) prefix_sizes_.insert(acl.resource.name.size());
+    (is_prefix ? prefixed_ : exact_)[{acl.resource.type, acl.resource.name}].push_back(acl);
   }
 }
 
@@ -82,7 +82,7 @@ Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : 
     super_users_.insert({"User", std::string(kAdmin)});
     return;
   }
-  allows_without_rules_ = node.get(settings::kAllowEveryoneIfNoAclFound);
+  allow_if_no_acl_ = node.get(settings::kAllowEveryoneIfNoAclFound);
   // Kafka separates them by semicolons, because names may have commas.
   std::string_view rest = node.get(settings::kSuperUsers);
   while (!rest.empty()) {
@@ -94,9 +94,9 @@ Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : 
 
 template <class Visit>
 void Authorizer::for_each_of(ResourceType type, std::string_view name, Visit&& visit) const {
-  const auto visit_all = [&](const RuleMap& rules, std::string_view key) {
-    const auto found = rules.find(std::pair(type, key));
-    return found == rules.end() || std::ranges::all_of(found->second, visit);
+  const auto visit_all = [&](const AclMap& acls, std::string_view key) {
+    const auto found = acls.find(std::pair(type, key));
+    return found == acls.end() || std::ranges::all_of(found->second, visit);
   };
   if (!visit_all(exact_, name) || (name != kAnyResourceName && !visit_all(exact_, kAnyResourceName))) return;
   for (const size_t size : prefix_sizes_) {
@@ -104,44 +104,44 @@ void Authorizer::for_each_of(ResourceType type, std::string_view name, Visit&& v
   }
 }
 
-Authorizer::Verdict Authorizer::judge(const Asker& asker, AclOperation operation, ResourceType type,
-                                        std::string_view name) const {
-  if (super_users_.contains(asker.principal)) return {.allowed = true};
+Authorizer::Decision Authorizer::authorize(const Client& client, AclOperation operation, ResourceType type,
+                                           std::string_view name) const {
+  if (super_users_.contains(client.principal)) return {.allowed = true};
   const StandardAcl* allowing = nullptr;
   const StandardAcl* denying = nullptr;
-  bool has_rules = false;
-  for_each_of(type, name, [&](const StandardAcl& rule) {
-    has_rules = true;
-    if (!applies(rule, asker)) return true;
-    if (denies(rule, operation)) denying = &rule;
-    if (allowing == nullptr && allows(rule, operation)) allowing = &rule;
+  bool has_acls = false;
+  for_each_of(type, name, [&](const StandardAcl& acl) {
+    has_acls = true;
+    if (!applies(acl, client)) return true;
+    if (denies(acl, operation)) denying = &acl;
+    if (allowing == nullptr && allows(acl, operation)) allowing = &acl;
     return denying == nullptr;
   });
   if (denying != nullptr) return {.allowed = false, .by = denying};
   if (allowing != nullptr) return {.allowed = true, .by = allowing};
-  return {.allowed = !has_rules && allows_without_rules_};
+  return {.allowed = !has_acls && allow_if_no_acl_};
 }
 
-bool Authorizer::authorize_by_resource_type(const Asker& asker, AclOperation operation, ResourceType type) const {
-  if (super_users_.contains(asker.principal)) return true;
+bool Authorizer::authorize_by_resource_type(const Client& client, AclOperation operation, ResourceType type) const {
+  if (super_users_.contains(client.principal)) return true;
   // There is always a name without rules, unless one denies them all.
-  if (allows_without_rules_) {
-    const Verdict verdict = judge(asker, operation, type, kAnyResourceName);
-    return verdict.allowed || verdict.by == nullptr;
+  if (allow_if_no_acl_) {
+    const Decision decision = authorize(client, operation, type, kAnyResourceName);
+    return decision.allowed || decision.by == nullptr;
   }
   // An allowed name counts unless a rule denies it, too. With a prefix, a denial counts that covers all of it.
-  const auto is_open = [&](const RuleMap& rules) {
-    return std::ranges::any_of(rules, [&](const auto& entry) {
+  const auto is_open = [&](const AclMap& acls) {
+    return std::ranges::any_of(acls, [&](const auto& entry) {
       if (entry.first.first != type) return false;
       const bool is_allowed = std::ranges::any_of(
-          entry.second, [&](const StandardAcl& rule) { return applies(rule, asker) && allows(rule, operation); });
+          entry.second, [&](const StandardAcl& acl) { return applies(acl, client) && allows(acl, operation); });
       if (!is_allowed) return false;
       const auto& name = entry.first.second;
-      if (&rules == &exact_ && name != kAnyResourceName) return judge(asker, operation, type, name).allowed;
+      if (&acls == &exact_ && name != kAnyResourceName) return authorize(client, operation, type, name).allowed;
       bool is_denied = false;
-      const auto look = [&](const StandardAcl& rule) {
-        const bool covers = rule.resource.pattern == PatternType::prefixed || rule.resource.name == kAnyResourceName;
-        is_denied |= covers && applies(rule, asker) && denies(rule, operation);
+      const auto look = [&](const StandardAcl& acl) {
+        const bool covers = acl.resource.pattern == PatternType::prefixed || acl.resource.name == kAnyResourceName;
+        is_denied |= covers && applies(acl, client) && denies(acl, operation);
         return !is_denied;
       };
       for_each_of(type, name == kAnyResourceName ? std::string_view() : std::string_view(name), look);
@@ -151,10 +151,10 @@ bool Authorizer::authorize_by_resource_type(const Asker& asker, AclOperation ope
   return is_open(exact_) || is_open(prefixed_);
 }
 
-int32_t Authorizer::authorized_operations(const Asker& asker, ResourceType type, std::string_view name) const {
+int32_t Authorizer::authorized_operations(const Client& client, ResourceType type, std::string_view name) const {
   int32_t bits = 0;
   for (const AclOperation operation : operations_on(type)) {
-    if (judge(asker, operation, type, name).allowed) bits |= 1 << static_cast<int>(operation);
+    if (authorize(client, operation, type, name).allowed) bits |= 1 << static_cast<int>(operation);
   }
   return bits;
 }

@@ -47,21 +47,21 @@ struct StandardAclFilter {
   std::optional<std::string> host;
   AclOperation operation = AclOperation::any;
   AclPermission permission = AclPermission::any;
-  [[nodiscard]] bool matches(const StandardAcl& rule) const;
+  [[nodiscard]] bool matches(const StandardAcl& acl) const;
 };
 
 // Reads the filter of DescribeAcls or DeleteAcls, which have the same members.
-template <class Asked>
-StandardAclFilter read_filter(const Asked& asked) {
+template <class Request>
+StandardAclFilter read_filter(const Request& request) {
   const auto text = [](const wire::Nullable<wire::String>& part) {
     return part.is_null() ? std::nullopt : std::optional(std::string(part->view()));
   };
-  return {.resource = {static_cast<ResourceType>(asked.resource_type_filter),
-                       static_cast<PatternType>(asked.pattern_type_filter), text(asked.resource_name_filter)},
-          .principal = text(asked.principal_filter),
-          .host = text(asked.host_filter),
-          .operation = static_cast<AclOperation>(asked.operation),
-          .permission = static_cast<AclPermission>(asked.permission_type)};
+  return {.resource = {static_cast<ResourceType>(request.resource_type_filter),
+                       static_cast<PatternType>(request.pattern_type_filter), text(request.resource_name_filter)},
+          .principal = text(request.principal_filter),
+          .host = text(request.host_filter),
+          .operation = static_cast<AclOperation>(request.operation),
+          .permission = static_cast<AclPermission>(request.permission_type)};
 }
 
 std::vector<StandardAcl> read_acls(const MetadataImage& image);
@@ -69,29 +69,29 @@ std::vector<StandardAcl> read_acls(const MetadataImage& image);
 class Authorizer {
  public:
   // The user who wants to do something, and its address.
-  struct Asker {
+  struct Client {
     const Principal& principal;
     std::string_view host;
   };
-  struct Verdict {
+  struct Decision {
     bool allowed = false;
     const StandardAcl* by = nullptr;  // the rule that decides; null: a super user, or there is none
   };
 
   // Only these rules: nobody is a super user.
-  explicit Authorizer(const std::vector<StandardAcl>& rules);
+  explicit Authorizer(const std::vector<StandardAcl>& acls);
   // The rules of the image. Unless the cluster is secure (core/metadata/features.h), super.users and
   // allow.everyone.if.no.acl.found are the node's.
   Authorizer(const MetadataImage& image, const SettingValues& node);
   // Whether there are rules at all: in a secure cluster, and where the settings ask for them (authorizer.class.name).
-  static bool are_wanted(const MetadataImage& image, const SettingValues& node);
+  static bool is_enabled(const MetadataImage& image, const SettingValues& node);
 
-  [[nodiscard]] Verdict judge(const Asker& asker, AclOperation operation, ResourceType type,
-                              std::string_view name) const;
+  [[nodiscard]] Decision authorize(const Client& client, AclOperation operation, ResourceType type,
+                                   std::string_view name) const;
   // Whether there may be some resource of this type with which it may do that. A producer needs no more to begin.
-  [[nodiscard]] bool authorize_by_resource_type(const Asker& asker, AclOperation operation, ResourceType type) const;
+  [[nodiscard]] bool authorize_by_resource_type(const Client& client, AclOperation operation, ResourceType type) const;
   // The operations that it may do with a resource, as a bit for each.
-  [[nodiscard]] int32_t authorized_operations(const Asker& asker, ResourceType type, std::string_view name) const;
+  [[nodiscard]] int32_t authorized_operations(const Client& client, ResourceType type, std::string_view name) const;
 
  private:
   using Key = std::pair<ResourceType, std::string>;
@@ -102,17 +102,17 @@ class Authorizer {
       return std::pair(a.first, std::string_view(a.second)) < std::pair(b.first, std::string_view(b.second));
     }
   };
-  using RuleMap = std::map<Key, std::vector<StandardAcl>, KeyLess>;
+  using AclMap = std::map<Key, std::vector<StandardAcl>, KeyLess>;
 
   // Calls visit(rule) for the rules of a resource until it returns false.
   template <class Visit>
   void for_each_of(ResourceType type, std::string_view name, Visit&& visit) const;
 
-  RuleMap exact_;
-  RuleMap prefixed_;
+  AclMap exact_;
+  AclMap prefixed_;
   std::set<size_t> prefix_sizes_;
   std::set<Principal> super_users_;
-  bool allows_without_rules_ = false;
+  bool allow_if_no_acl_ = false;
 };
 
 // The operations that make sense for a resource of this type, as Kafka lists them.

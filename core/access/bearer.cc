@@ -15,19 +15,19 @@ std::string bearer_message(std::string_view token) {
 }
 
 // Other pairs than `auth` are extensions, and nothing here reads them.
-SaslStep BearerServer::take(std::string_view said) {
-  const size_t at = said.find(kBeforeToken);
-  if (at == said.npos || !said.ends_with("\1\1")) return SaslStep::refuse("a malformed message");
-  std::string_view token = said.substr(at + kBeforeToken.size());
+SaslStep BearerServer::evaluate(std::string_view message) {
+  const size_t at = message.find(kBeforeToken);
+  if (at == message.npos || !message.ends_with("\1\1")) return SaslStep::refuse("a malformed message");
+  std::string_view token = message.substr(at + kBeforeToken.size());
   token = token.substr(0, token.find('\1'));
   if (token.size() > limits::kTokenSizeMax) return SaslStep::refuse("the token is too large");
   const auto subject = check_.subject_of(token, now_);
   if (!subject.ok()) return SaslStep::refuse(subject.error());
   if (subject->empty() || subject->size() > kUserNameSizeMax) return SaslStep::refuse("the token names no user");
   user_ = *subject;
-  const std::string_view header = said.substr(0, said.find('\1'));
+  const std::string_view header = message.substr(0, message.find('\1'));
   if (header != "n,," && header != "n,a=" + user_ + ",") return SaslStep::refuse("wants to act for another user");
-  if (is_ours_(user_)) return SaslStep::refuse("the token names a user that logs in by password or certificate");
+  if (is_local_user_(user_)) return SaslStep::refuse("the token names a user that logs in by password or certificate");
   return {SaslStep::Outcome::done, {}, {}};
 }
 

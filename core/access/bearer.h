@@ -29,18 +29,18 @@ class TokenCheck {
 class BearerServer final : public SaslServer {
  public:
   // An issuer must not speak for users that have a password here: it could make anybody the admin.
-  using IsOurs = std::function<bool(std::string_view user)>;
+  using IsLocalUser = std::function<bool(std::string_view user)>;
   // The check outlives this object.
-  BearerServer(const TokenCheck& check, Timestamp now, IsOurs is_ours)
-      : check_(check), now_(now), is_ours_(std::move(is_ours)) {}
+  BearerServer(const TokenCheck& check, Timestamp now, IsLocalUser is_local_user)
+      : check_(check), now_(now), is_local_user_(std::move(is_local_user)) {}
 
-  SaslStep take(std::string_view said) override;
+  SaslStep evaluate(std::string_view message) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
   const TokenCheck& check_;
   Timestamp now_;
-  IsOurs is_ours_;
+  IsLocalUser is_local_user_;
   std::string user_;
 };
 

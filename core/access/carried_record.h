@@ -10,7 +10,7 @@ namespace ottla {
 
 // The image has taken only records that can be read.
 template <class Record>
-Record read_carried(BytesView bytes, wire::Arena& arena) {
+Record read_opaque_record(BytesView bytes, wire::Arena& arena) {
   const auto open = wire::open_record(wire::RecordFamily::metadata, bytes);
   Record record;
   const bool is_read = open.ok() && wire::decode(open->body, open->version, arena, record).ok();

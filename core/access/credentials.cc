@@ -9,7 +9,7 @@ std::optional<ScramCredential> find_credential(const MetadataImage& image, Scram
   const BytesView found = image.opaque_record(credential_key(static_cast<int8_t>(mechanism), user));
   if (found.empty()) return std::nullopt;
   wire::Arena arena;
-  const auto record = read_carried<wire::UserScramCredentialRecord>(found, arena);
+  const auto record = read_opaque_record<wire::UserScramCredentialRecord>(found, arena);
   return ScramCredential{.salt = std::string(record.salt.view().text()),
                          .stored_key = std::string(record.stored_key.view().text()),
                          .server_key = std::string(record.server_key.view().text()),
@@ -33,7 +33,7 @@ void for_each_credential(const MetadataImage& image,
   wire::Arena arena;
   image.for_each_opaque_record(
       [&](BytesView bytes) {
-        const auto record = read_carried<wire::UserScramCredentialRecord>(bytes, arena);
+        const auto record = read_opaque_record<wire::UserScramCredentialRecord>(bytes, arena);
         visit(record.name.view(), static_cast<ScramMechanism>(record.mechanism), record.iterations);
         arena.reset();
       },

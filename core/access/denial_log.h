@@ -5,16 +5,16 @@
 #include <string_view>
 
 #include "core/access/authorizer.h"
-#include "core/base/log_sink.h"
 #include "core/base/log_rate_limiter.h"
+#include "core/base/log_sink.h"
 #include "core/model/limits.h"
 
 namespace ottla {
 
 // A right that a client lacks. It points into the rules.
 struct DeniedAction {
-  DeniedAction(AclOperation wanted, ResourceType on, std::string_view named, const Authorizer::Verdict& verdict)
-      : operation(wanted), type(on), name(named.substr(0, limits::kTopicNameSizeMax)), denied_by(verdict.by) {}
+  DeniedAction(AclOperation denied, ResourceType on, std::string_view named, const Authorizer::Decision& decision)
+      : operation(denied), type(on), name(named.substr(0, limits::kTopicNameSizeMax)), denied_by(decision.by) {}
 
   AclOperation operation;
   ResourceType type;
@@ -24,15 +24,15 @@ struct DeniedAction {
 
 class DenialLog {
  public:
-  void tell(LogSink& sink, Instant now, const Authorizer::Asker& asker, const DeniedAction& right) {
+  void log(LogSink& sink, Instant now, const Authorizer::Client& client, const DeniedAction& action) {
     if (!lines_.may_log(now)) return;
     sink.warn("refused a request",
-              {{"user", asker.principal.text()},
-               {"client", asker.host},
-               {"operation", acl_operation_name(right.operation)},
-               {"on", resource_type_name(right.type)},
-               {"name", right.name},
-               {"rule", right.denied_by == nullptr ? std::string("none allows it") : right.denied_by->text()},
+              {{"user", client.principal.text()},
+               {"client", client.host},
+               {"operation", acl_operation_name(action.operation)},
+               {"on", resource_type_name(action.type)},
+               {"name", action.name},
+               {"rule", action.denied_by == nullptr ? std::string("none allows it") : action.denied_by->text()},
                {"untold", lines_.take_suppressed_count()}});
   }
 

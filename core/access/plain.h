@@ -29,11 +29,11 @@ class PlainServer final : public SaslServer {
   PlainServer(Find find, std::string_view secret, KnownPasswords& known)
       : find_(std::move(find)), secret_(secret), known_(known) {}
 
-  SaslStep take(std::string_view said) override;
+  SaslStep evaluate(std::string_view message) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
-  SaslStep begin(std::string_view said);
+  SaslStep begin(std::string_view message);
   SaslStep check(std::string_view stored_key);
 
   Find find_;
@@ -42,7 +42,7 @@ class PlainServer final : public SaslServer {
   std::string user_;
   std::optional<ScramCredential> credential_;
   Digest hash_;  // for known_
-  bool works_ = false;
+  bool awaits_work_ = false;
 };
 
 }  // namespace ottla

@@ -19,7 +19,7 @@ std::string sign(Sha2 hash, std::string_view key, std::string_view text) {
 }
 std::string digest_of(Sha2 hash, std::string_view text) { return text_of(sha2(hash, BytesView::of(text))); }
 
-std::string both(std::string a, std::string_view b) {
+std::string xor_bytes(std::string a, std::string_view b) {
   for (size_t i = 0; i < a.size(); ++i) a[i] = static_cast<char>(a[i] ^ b[i]);
   return a;
 }
@@ -95,20 +95,20 @@ ScramCredential make_credential(ScramMechanism mechanism, std::string_view salte
 ScramServer::ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy)
     : hash_(hash_of(mechanism)), find_(std::move(find)), secret_(secret), nonce_(make_nonce(entropy)) {}
 
-SaslStep ScramServer::take(std::string_view said) {
-  return std::exchange(has_begun_, true) ? check(said) : begin(said);
+SaslStep ScramServer::evaluate(std::string_view message) {
+  return std::exchange(has_begun_, true) ? check(message) : begin(message);
 }
 
-SaslStep ScramServer::begin(std::string_view said) {
+SaslStep ScramServer::begin(std::string_view message) {
   // The header says whether the login is bound to a TLS channel ("p=..."), which nobody offers here, and may name a
   // user to act for.
-  const size_t flag_end = said.find(',');
-  const size_t header_end = flag_end == said.npos ? said.npos : said.find(',', flag_end + 1);
-  if (header_end == said.npos || (!said.starts_with("n,") && !said.starts_with("y,")))
+  const size_t flag_end = message.find(',');
+  const size_t header_end = flag_end == message.npos ? message.npos : message.find(',', flag_end + 1);
+  if (header_end == message.npos || (!message.starts_with("n,") && !message.starts_with("y,")))
     return SaslStep::refuse("a malformed first message");
-  const std::string_view acts_for = said.substr(flag_end + 1, header_end - flag_end - 1);
-  header_ = said.substr(0, header_end + 1);
-  const std::string_view bare = said.substr(header_end + 1);
+  const std::string_view authzid = message.substr(flag_end + 1, header_end - flag_end - 1);
+  header_ = message.substr(0, header_end + 1);
+  const std::string_view bare = message.substr(header_end + 1);
   std::string_view rest = bare;
   const auto name = take_attribute(rest, 'n');
   const auto nonce = take_attribute(rest, 'r');
@@ -116,7 +116,7 @@ SaslStep ScramServer::begin(std::string_view said) {
   if (!user || user->empty() || user->size() > kUserNameSizeMax || !nonce || nonce->empty())
     return SaslStep::refuse("a malformed first message");
   user_ = *user;
-  if (!acts_for.empty() && acts_for != "a=" + std::string(*name))
+  if (!authzid.empty() && authzid != "a=" + std::string(*name))
     return SaslStep::refuse("wants to act for another user");
   if (rest.find("tokenauth=true") != rest.npos) return SaslStep::refuse("delegation tokens are not supported");
 
@@ -125,20 +125,21 @@ SaslStep ScramServer::begin(std::string_view said) {
   const int32_t iterations = credential_ ? credential_->iterations : kScramIterationsMin;
   client_nonce_ = *nonce;
   nonce_ = client_nonce_ + nonce_;
-  const std::string answer =
+  const std::string response =
       "r=" + nonce_ + ",s=" + base64_encode(BytesView::of(salt)) + ",i=" + std::to_string(iterations);
-  messages_ = std::string(bare) + "," + answer + ",";
-  return {SaslStep::Outcome::goes_on, answer, {}};
+  messages_ = std::string(bare) + "," + response + ",";
+  return {SaslStep::Outcome::in_progress, response, {}};
 }
 
-SaslStep ScramServer::check(std::string_view said) {
-  const size_t proof_at = said.rfind(",p=");
-  if (nonce_.empty() || messages_.empty() || proof_at == said.npos) return SaslStep::refuse("a malformed last message");
-  const std::string_view without_proof = said.substr(0, proof_at);
+SaslStep ScramServer::check(std::string_view message) {
+  const size_t proof_at = message.rfind(",p=");
+  if (nonce_.empty() || messages_.empty() || proof_at == message.npos)
+    return SaslStep::refuse("a malformed last message");
+  const std::string_view without_proof = message.substr(0, proof_at);
   std::string_view rest = without_proof;
   const auto header = take_attribute(rest, 'c');
   const auto nonce = take_attribute(rest, 'r');
-  const auto proof = decode(said.substr(proof_at + 3));
+  const auto proof = decode(message.substr(proof_at + 3));
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return SaslStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
@@ -148,10 +149,11 @@ SaslStep ScramServer::check(std::string_view said) {
   const ScramCredential known = credential_.value_or(
       ScramCredential{.salt = {}, .stored_key = std::string(size_of(hash_), '\0'), .server_key = "-"});
   const std::string signed_text = std::exchange(messages_, {}) + std::string(without_proof);
-  const std::string client_key = both(*proof, sign(hash_, known.stored_key, signed_text));
-  const bool fits = constant_time_equal(BytesView::of(digest_of(hash_, client_key)), BytesView::of(known.stored_key));
+  const std::string client_key = xor_bytes(*proof, sign(hash_, known.stored_key, signed_text));
+  const bool is_valid =
+      constant_time_equal(BytesView::of(digest_of(hash_, client_key)), BytesView::of(known.stored_key));
   const std::string signature = sign(hash_, known.server_key, signed_text);
-  if (!fits || !credential_) return SaslStep::refuse(std::string(kRefused));
+  if (!is_valid || !credential_) return SaslStep::refuse(std::string(kRefused));
   return {SaslStep::Outcome::done, "v=" + base64_encode(BytesView::of(signature)), {}};
 }
 
@@ -165,14 +167,14 @@ std::string ScramClient::begin() {
   return "n,," + first_;
 }
 
-SaslStep ScramClient::take(std::string_view said) {
+SaslStep ScramClient::evaluate(std::string_view message) {
   if (!signature_.empty()) {
-    const auto signature = take_attribute(said, 'v');
+    const auto signature = take_attribute(message, 'v');
     if (!signature || decode(*signature) != signature_)
       return SaslStep::refuse("the server does not know the password either; it may be another one");
     return {SaslStep::Outcome::done, {}, {}};
   }
-  std::string_view rest = said;
+  std::string_view rest = message;
   const auto nonce = take_attribute(rest, 'r');
   const auto encoded_salt = take_attribute(rest, 's');
   const auto count = take_attribute(rest, 'i');
@@ -187,10 +189,10 @@ SaslStep ScramClient::take(std::string_view said) {
   const std::string salted = text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
   const std::string client_key = sign(hash_, salted, "Client Key");
   const std::string last = "c=" + base64_encode(BytesView::of("n,,")) + ",r=" + std::string(*nonce);
-  const std::string signed_text = first_ + "," + std::string(said) + "," + last;
-  const std::string proof = both(client_key, sign(hash_, digest_of(hash_, client_key), signed_text));
+  const std::string signed_text = first_ + "," + std::string(message) + "," + last;
+  const std::string proof = xor_bytes(client_key, sign(hash_, digest_of(hash_, client_key), signed_text));
   signature_ = sign(hash_, sign(hash_, salted, "Server Key"), signed_text);
-  return {SaslStep::Outcome::goes_on, last + ",p=" + base64_encode(BytesView::of(proof)), {}};
+  return {SaslStep::Outcome::in_progress, last + ",p=" + base64_encode(BytesView::of(proof)), {}};
 }
 
 }  // namespace ottla

@@ -52,12 +52,12 @@ class ScramServer final : public SaslServer {
   // `secret` decides the invented salts: whoever asks a node twice gets the same one, as for a user that exists.
   ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy);
 
-  SaslStep take(std::string_view said) override;
+  SaslStep evaluate(std::string_view message) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
-  SaslStep begin(std::string_view said);
-  SaslStep check(std::string_view said);
+  SaslStep begin(std::string_view message);
+  SaslStep check(std::string_view message);
 
   Sha2 hash_;
   Find find_;
@@ -76,7 +76,7 @@ class ScramClient final : public SaslClient {
   ScramClient(ScramMechanism mechanism, std::string user, std::string password, Entropy& entropy);
 
   std::string begin() override;
-  SaslStep take(std::string_view said) override;
+  SaslStep evaluate(std::string_view message) override;
 
  private:
   Sha2 hash_;

@@ -94,11 +94,11 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   Parts& p = *parts_;
   p.woken = true;
   p.controller->broker_reconnected(peer);
-  p.lost_nodes.is_back(peer);
+  p.lost_nodes.reconnected(peer);
   const Incarnation known = p.last_known(peer);
   if (known != incarnation && !known.is_zero()) p.peer_ended(peer, known);
   p.peers[peer] = incarnation;
-  p.parking->noticed(kClusterNews);
+  p.parking->noticed(kClusterChanges);
 }
 
 void Broker::peer_closed(BrokerId peer, PeerLoss loss) {
@@ -107,7 +107,7 @@ void Broker::peer_closed(BrokerId peer, PeerLoss loss) {
   p.route->peer_closed(peer);
   p.replicas->peer_closed(peer);
   if (p.transaction_route != nullptr) p.transaction_route->peer_closed(peer);
-  p.lost_nodes.link_ended(peer, p.now);
+  p.lost_nodes.link_closed(peer, p.now);
   if (loss != PeerLoss::process) return;
   p.peer_ended(peer, p.last_known(peer));
   p.peers.erase(peer);
@@ -122,7 +122,7 @@ Incarnation Broker::Parts::last_known(BrokerId peer) const {
 
 void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
   quorum->on_peer_exited(peer);
-  lost_nodes.process_ended(peer, incarnation);
+  lost_nodes.process_exited(peer, incarnation);
   controller->broker_exited(peer, incarnation);
 }
 
@@ -130,8 +130,8 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   Parts& p = *parts_;
   if (!p.options.has_secure_links && is_secure()) return;  // anybody could have said it
   p.woken = true;
-  if (const auto* said = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *said);
-  if (const auto* said = std::get_if<ReplicationMessage>(&message.what)) return p.replicas->receive(from, *said);
+  if (const auto* body = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *body);
+  if (const auto* body = std::get_if<ReplicationMessage>(&message.what)) return p.replicas->receive(from, *body);
   const bool is_for_controller = std::holds_alternative<ControllerRequest>(message.what) ||
                                  std::holds_alternative<ControllerResponse>(message.what);
   if (is_for_controller) return p.route->receive(from, std::move(message));
@@ -139,13 +139,13 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
 }
 
 void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
-  for (QuorumEnvelope& said : quorum->take_messages()) {
-    messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
+  for (QuorumEnvelope& envelope : quorum->take_messages()) {
+    messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
   }
-  replicas->drain_messages(copies);
-  for (ReplicationEnvelope& said : copies)
-    messages.push_back({.to = said.to, .message = {.what = std::move(said.message)}});
-  copies.clear();
+  replicas->drain_messages(replication_messages);
+  for (ReplicationEnvelope& envelope : replication_messages)
+    messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
+  replication_messages.clear();
   route->collect(messages);
   if (transaction_route != nullptr) transaction_route->collect(messages);
 }
@@ -167,19 +167,19 @@ void Broker::take_effects(Effects& effects) {
       p.take_committed(*delta);
       moved = true;
     }
-    moved |= p.answer_controllers();
+    moved |= p.dispatch_controller_replies();
     p.registration->turn(*p.services.image, p.route->controller(), p.replicas.get());
     p.services.broker_epoch = p.registration->epoch();
     p.services.quorum_leader = p.quorum->leader();
     p.services.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
     moved |= p.take_notices();
-    p.in_sync_requests->turn(p.services.broker_epoch);
+    p.alter_partition->turn(p.services.broker_epoch);
     if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.services.image)) {
       p.stage = Parts::Stage::ready;
       p.connections.set_running(true);
     }
     // Whoever is the last to stop begins nothing new: it could not create a topic any more, and nobody else will.
-    if (p.stage == Parts::Stage::leaving && p.is_last()) p.connections.set_running(false);
+    if (p.stage == Parts::Stage::controlled_shutdown && p.is_last()) p.connections.set_running(false);
     moved |= p.connections.run();
     moved |= p.transactions->turn();
     moved |= p.groups->turn();
@@ -190,9 +190,9 @@ void Broker::take_effects(Effects& effects) {
   if (!p.failure.has_value()) {
     if (!p.quorum->failure().empty()) p.failure = StartError{p.quorum->failure()};
     if (p.controller->failed().has_value()) p.failure = StartError{*p.controller->failed()};
-    if (!p.registration->trouble().empty()) p.failure = StartError{p.registration->trouble(), ErrorCode::bad_setting};
+    if (!p.registration->error().empty()) p.failure = StartError{p.registration->error(), ErrorCode::bad_setting};
   }
-  if (p.stage >= Parts::Stage::leaving && p.stage != Parts::Stage::stopped) p.go_on_stopping();
+  if (p.stage >= Parts::Stage::controlled_shutdown && p.stage != Parts::Stage::stopped) p.continue_shutdown();
   for (const OpenDirectory& directory : p.directories.directories) {
     if (const auto took = directory.logs->take_round_time()) p.metrics.sync_round(*took);
   }
@@ -218,9 +218,9 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     transactions->take_settings();
   }
   services.fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
-  const bool rules_changed = first || delta.acls_changed() || delta.features_changed();
-  if (rules_changed && Authorizer::are_wanted(*services.image, *options.settings)) {
-    services.rules = &rules.emplace(*services.image, *options.settings);
+  const bool acls_changed = first || delta.acls_changed() || delta.features_changed();
+  if (acls_changed && Authorizer::is_enabled(*services.image, *options.settings)) {
+    services.authorizer = &authorizer.emplace(*services.image, *options.settings);
   }
   lost_nodes.apply(delta, now);
   if (first) {
@@ -229,7 +229,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     if (is_awaited(delta)) registration->report(services.image->end());
   }
   if (delta.credentials_changed()) {
-    connections.log_out(
+    connections.revoke_sessions(
         [&](std::string_view user) { return !has_same_password(*delta.before(), *delta.after(), user); });
   }
   replicas->apply(services.image, delta);
@@ -241,7 +241,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   fetch_sessions->image_changed();
   parking->image_reached(services.image->end());
-  parking->noticed(kClusterNews);
+  parking->noticed(kClusterChanges);
 }
 
 // The first image has this broker's registration. If the note were written earlier, a node that loses power, starts,
@@ -254,13 +254,13 @@ void Broker::Parts::note_boot() {
   (void)put_in_place(disk, kBootFile);
 }
 
-bool Broker::Parts::answer_controllers() {
-  const std::span<const ControllerReply> answers = route->take_responses();
-  for (const ControllerReply& answer : answers) {
-    if (registration->answered(answer) || in_sync_requests->answered(answer)) continue;
-    parking->answered(answer, services.image->end());
+bool Broker::Parts::dispatch_controller_replies() {
+  const std::span<const ControllerReply> replies = route->take_responses();
+  for (const ControllerReply& reply : replies) {
+    if (registration->on_response(reply) || alter_partition->on_response(reply)) continue;
+    parking->on_response(reply, services.image->end());
   }
-  return !answers.empty();
+  return !replies.empty();
 }
 
 bool Broker::Parts::take_notices() {
@@ -277,20 +277,20 @@ bool Broker::Parts::take_notices() {
 void Broker::stop(Duration drain, Stop what) {
   Parts& p = *parts_;
   if (p.stage > Parts::Stage::ready) return;
-  p.stage = Parts::Stage::leaving;
+  p.stage = Parts::Stage::controlled_shutdown;
   p.drain = drain;
   p.drain_until = p.now + drain;
   p.stops_alone = what == Stop::one_node;
-  p.stops_alone ? p.registration->leave() : p.registration->go();
+  p.stops_alone ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
   if (!p.stops_alone || p.is_last()) p.connections.set_running(false);
   p.woken = true;
 }
 
-void Broker::Parts::go_on_stopping() {
-  if (stage == Stage::leaving) {
+void Broker::Parts::continue_shutdown() {
+  if (stage == Stage::controlled_shutdown) {
     // Until others lead its partitions, this broker serves them. If it only fell silent, clients would wait for answers
     // that never come. This way they hear at once who leads now.
-    if ((!may_go() && now < drain_until) || !has_resigned()) return;
+    if ((!may_stop() && now < drain_until) || !has_resigned()) return;
     stage = Stage::draining;
     drain_until = now + drain;
     connections.set_running(false);
@@ -314,8 +314,8 @@ void Broker::Parts::go_on_stopping() {
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
-    const bool has_heirs = stops_alone && quorum->voters().count() > 1 && !quorum->has_lost_majority();
-    const bool leads = has_heirs && quorum->leader() == self;
+    const bool has_successors = stops_alone && quorum->voters().count() > 1 && !quorum->has_lost_majority();
+    const bool leads = has_successors && quorum->leader() == self;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;
     if (leads) {
@@ -333,7 +333,7 @@ bool Broker::Parts::is_last() const {
 }
 
 // Without a majority nobody can take over what this node leads: the whole cluster stops.
-bool Broker::Parts::may_go() const { return registration->may_go() || quorum->has_lost_majority(); }
+bool Broker::Parts::may_stop() const { return registration->may_stop() || quorum->has_lost_majority(); }
 
 bool Broker::Parts::drained() const { return connections.in_flight() == 0 && connections.all_sent(); }
 
@@ -350,8 +350,8 @@ Instant Broker::next_deadline() const {
   if (p.transaction_route != nullptr) next = std::min(next, p.transaction_route->next_deadline());
   // The stop may have waited for the last answer to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
-  if (p.stage == Parts::Stage::leaving) {
-    next = p.may_go() && !p.resigned_end.has_value() ? p.now : std::min(next, p.drain_until);
+  if (p.stage == Parts::Stage::controlled_shutdown) {
+    next = p.may_stop() && !p.resigned_end.has_value() ? p.now : std::min(next, p.drain_until);
   }
   return next;
 }
@@ -359,8 +359,8 @@ Instant Broker::next_deadline() const {
 bool Broker::ready() const { return parts_->stage == Parts::Stage::ready; }
 const std::optional<StartError>& Broker::failed() const { return parts_->failure; }
 std::string Broker::coordinator_error() const {
-  std::string trouble = parts_->groups->trouble();
-  return trouble.empty() ? parts_->transactions->trouble() : trouble;
+  std::string error = parts_->groups->error();
+  return error.empty() ? parts_->transactions->error() : error;
 }
 const ImagePtr& Broker::image() const { return parts_->services.image; }
 const std::string& Broker::cluster_id() const { return parts_->services.cluster_id; }

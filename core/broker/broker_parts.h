@@ -46,7 +46,7 @@ inline constexpr std::string_view kBootFile = "ottla.boot";
 inline constexpr std::string_view kLossNote = "lost power";
 
 struct Broker::Parts final : RequestSink {
-  enum class Stage : uint8_t { starting, ready, leaving, draining, closing, stopped };
+  enum class Stage : uint8_t { starting, ready, controlled_shutdown, draining, closing, stopped };
 
   Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date);
   ~Parts() override;
@@ -64,15 +64,15 @@ struct Broker::Parts final : RequestSink {
 
   // broker.cc
   void take_committed(const MetadataDelta& delta);
-  bool answer_controllers();
+  bool dispatch_controller_replies();
   bool take_notices();
   [[nodiscard]] Incarnation last_known(BrokerId peer) const;
   void peer_ended(BrokerId peer, const Incarnation& incarnation);
   void note_boot();
   void collect_messages(std::vector<PeerEnvelope>& messages);
-  void go_on_stopping();
+  void continue_shutdown();
   // The controller knows that this broker goes, or there is none.
-  [[nodiscard]] bool may_go() const;
+  [[nodiscard]] bool may_stop() const;
   // No other broker is left that could take over.
   [[nodiscard]] bool is_last() const;
   // If this node is the controller, another one takes over. Returns false as long as that takes.
@@ -92,11 +92,11 @@ struct Broker::Parts final : RequestSink {
   std::unique_ptr<QuorumRequests> quorum_requests;
   std::unique_ptr<ControllerRoute> route;
   std::unique_ptr<TransactionRoute> transaction_route;  // null if this node is alone
-  std::unique_ptr<InSyncRequests> in_sync_requests;
+  std::unique_ptr<AlterPartitionManager> alter_partition;
   Incarnation incarnation;
   std::map<BrokerId, Incarnation> peers;  // the process of each node that was heard last
   LostNodes lost_nodes;
-  BatchIntake intake;
+  BatchValidator validator;
   ColdReads cold_reads;
   ProducerIds producer_ids;
   RefusedBatches refused_batches;
@@ -110,10 +110,10 @@ struct Broker::Parts final : RequestSink {
   Markers markers{services};
   std::unique_ptr<TransactionCoordinators> transactions;
   std::unique_ptr<Registration> registration;
-  std::optional<Authorizer> rules;  // if the settings ask for them
-  DenialLog refusals;
+  std::optional<Authorizer> authorizer;  // if the settings ask for them
+  DenialLog denials;
   Services services;
-  std::vector<ReplicationEnvelope> copies;  // for other brokers; empty between two turns
+  std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
   Instant now;
   Timestamp wall;

@@ -21,7 +21,7 @@ int16_t security_protocol(const SettingValues& node, std::string_view listener) 
   return found == std::end(kProtocols) ? int16_t{0} : static_cast<int16_t>(found - kProtocols);
 }
 
-bool serves_closest_copy(const SettingValues& node) {
+bool serves_closest_replica(const SettingValues& node) {
   return node.find(settings::kReplicaSelectorClass) == "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 }
 
@@ -32,8 +32,8 @@ StartError start_error(const DirectoryError& error) {
 Connections::Options connection_options(const SettingValues& node) {
   Connections::Options options{.frame_size_max = static_cast<size_t>(node.get(settings::kSocketRequestMaxBytes)),
                                .idle_max = milliseconds(node, settings::kConnectionsMaxIdleMs)};
-  options.frame_size_before_login_max = static_cast<size_t>(node.get(settings::kSaslServerMaxReceiveSize));
-  options.failed_login_delay = milliseconds(node, settings::kConnectionFailedAuthenticationDelayMs);
+  options.unauthenticated_frame_size_max = static_cast<size_t>(node.get(settings::kSaslServerMaxReceiveSize));
+  options.failed_authentication_delay = milliseconds(node, settings::kConnectionFailedAuthenticationDelayMs);
   if (*options.idle_max < Duration()) options.idle_max.reset();  // as in Kafka
   // With 0 a connection whose request waits would be due at every tick, and the loop would never rest.
   if (options.idle_max == Duration()) options.idle_max = Duration::from_ms(1);
@@ -57,7 +57,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 Broker::Parts::~Parts() {
   connections.close_all("the broker goes");
   parking.reset();
-  if (transaction_route != nullptr) transaction_route->forget_questions();
+  if (transaction_route != nullptr) transaction_route->drop_pending();
 }
 
 Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(const std::vector<Disk*>& disks) {
@@ -132,7 +132,7 @@ void Broker::Parts::open(OpenDirectories opened) {
       ControllerRoute::Options{.self = self, .alone = !options.voters.has_value(), .controller = quorum_requests.get()},
       now);
   if (options.voters.has_value()) transaction_route = std::make_unique<TransactionRoute>(services);
-  in_sync_requests = std::make_unique<InSyncRequests>(self, *replicas, *route);
+  alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
   parking = std::make_unique<ParkingLot>(route.get());
   fetch_sessions = std::make_unique<FetchSessions>(
       static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)), *parking, *options.entropy);
@@ -181,7 +181,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
   registration = std::make_unique<Registration>(
       std::move(broker),
       Registration::Times{.heartbeat_interval = milliseconds(node, settings::kBrokerHeartbeatIntervalMs),
-                          .patience = milliseconds(node, settings::kInitialBrokerRegistrationTimeoutMs)},
+                          .registration_timeout = milliseconds(node, settings::kInitialBrokerRegistrationTimeoutMs)},
       *route, *options.sink);
 }
 
@@ -204,11 +204,11 @@ ShutdownKind Broker::Parts::last_shutdown() const {
 void Broker::Parts::fill_services() {
   services.self = self;
   services.lost_nodes = &lost_nodes;
-  services.serves_closest_copy = serves_closest_copy(*options.settings);
+  services.serves_closest_replica = serves_closest_replica(*options.settings);
   services.cluster_id = directories.cluster_id;
   services.login_secret = options.login_secret.empty() ? Uuid::random(*options.entropy).text() : options.login_secret;
   services.password_checks = &password_checks;
-  services.refusals = &refusals;
+  services.denials = &denials;
   services.settings = options.settings;
   services.listeners = &options.listeners;
   services.image = controller->image();
@@ -220,7 +220,7 @@ void Broker::Parts::fill_services() {
   services.metrics = &metrics;
   services.sink = options.sink;
   services.entropy = options.entropy;
-  services.intake = &intake;
+  services.validator = &validator;
   services.cold_reads = &cold_reads;
   services.fetch_sessions = fetch_sessions.get();
   services.fetch_scratch = &fetch_scratch;
@@ -238,13 +238,14 @@ void Broker::Parts::make_replicas() {
   for (const OpenDirectory& directory : directories.directories) {
     places.push_back({.logs = directory.logs.get(), .id = directory.id});
   }
-  replicas = std::make_unique<ReplicaManager>(ReplicaManager::Options{.self = self,
-                                                          .node = options.settings,
-                                                          .profile = options.settings->profile(),
-                                                          .ephemeral = options.ephemeral,
-                                                          .replication_window_size = options.replication_window_size,
-                                                          .fetch_from_follower = serves_closest_copy(*options.settings)},
-                                        std::move(places), jobs, *options.entropy, *options.sink, now);
+  replicas = std::make_unique<ReplicaManager>(
+      ReplicaManager::Options{.self = self,
+                              .node = options.settings,
+                              .profile = options.settings->profile(),
+                              .ephemeral = options.ephemeral,
+                              .replication_window_size = options.replication_window_size,
+                              .fetch_from_follower = serves_closest_replica(*options.settings)},
+      std::move(places), jobs, *options.entropy, *options.sink, now);
 }
 
 }  // namespace ottla

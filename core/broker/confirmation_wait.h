@@ -18,60 +18,61 @@ namespace ottla {
 // Then a client asks again, perhaps elsewhere.
 inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 
-struct LeadershipQuestion {
+struct LeadershipProbe {
   LogNumber log;
   LeaderEpoch epoch;    // in which this broker leads
   uint64_t number = 0;  // as Replica::ask_whether_leading() returned it
 };
-enum class StillLeads : uint8_t { unsure, yes, no };
-inline bool all_confirmed(std::span<const StillLeads> heard) {
-  return std::ranges::count(heard, StillLeads::yes) == std::ssize(heard);
+enum class LeadershipStatus : uint8_t { unknown, confirmed, lost };
+inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
+  return std::ranges::count(outcomes, LeadershipStatus::confirmed) == std::ssize(outcomes);
 }
 
-// `Answer` is called once, with what became of each question, in their order: answer(std::span<const StillLeads>).
-template <class Answer>
+// `Respond` is called once, with what became of each question, in their order: answer(std::span<const Leadership>).
+template <class Respond>
 class WaitingForConfirmation final : public Parked {
  public:
-  WaitingForConfirmation(Services& services, std::vector<LeadershipQuestion> questions, bool only_reads, Answer answer)
-      : services_(services), questions_(std::move(questions)), only_reads_(only_reads), answer_(std::move(answer)) {}
+  WaitingForConfirmation(Services& services, std::vector<LeadershipProbe> probes, bool only_reads, Respond respond)
+      : services_(services), probes_(std::move(probes)), only_reads_(only_reads), respond_(std::move(respond)) {}
 
   // Each of thousands of logs may wake the request. So it goes on at the first question that is still open.
   bool wake(Wake why, LogNumber) override {
-    while (heard_.size() < questions_.size()) {
-      const StillLeads one = look_at(questions_[heard_.size()]);
-      if (one == StillLeads::unsure && why == Wake::noticed) return false;
-      heard_.push_back(one);
+    while (outcomes_.size() < probes_.size()) {
+      const LeadershipStatus one = outcome_of(probes_[outcomes_.size()]);
+      if (one == LeadershipStatus::unknown && why == Wake::noticed) return false;
+      outcomes_.push_back(one);
     }
-    answer_(heard_);
+    respond_(outcomes_);
     return true;
   }
   [[nodiscard]] bool only_reads() const override { return only_reads_; }
 
  private:
-  [[nodiscard]] StillLeads look_at(const LeadershipQuestion& question) const {
-    const Replica* replica = services_.replicas->find(question.log);
-    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != question.epoch) return StillLeads::no;
-    return replica->has_confirmed(question.number) ? StillLeads::yes : StillLeads::unsure;
+  [[nodiscard]] LeadershipStatus outcome_of(const LeadershipProbe& probe) const {
+    const Replica* replica = services_.replicas->find(probe.log);
+    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != probe.epoch)
+      return LeadershipStatus::lost;
+    return replica->has_confirmed(probe.number) ? LeadershipStatus::confirmed : LeadershipStatus::unknown;
   }
 
   Services& services_;
-  const std::vector<LeadershipQuestion> questions_;
-  std::vector<StillLeads> heard_;  // of the first questions
+  const std::vector<LeadershipProbe> probes_;
+  std::vector<LeadershipStatus> outcomes_;  // of the first questions
   const bool only_reads_;
-  Answer answer_;
+  Respond respond_;
 };
 
 // Answers at once if there are no questions. `only_reads`: as Parked::only_reads().
-template <class Answer>
-void answer_when_confirmed(Services& services, std::vector<LeadershipQuestion> questions, Duration at_most,
-                           bool only_reads, Answer answer) {
-  if (questions.empty()) return answer({});
+template <class Respond>
+void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most, bool only_reads,
+                            Respond respond) {
+  if (probes.empty()) return respond({});
   std::vector<LogNumber> logs;
-  for (const LeadershipQuestion& one : questions) logs.push_back(one.log);
+  for (const LeadershipProbe& one : probes) logs.push_back(one.log);
   std::sort(logs.begin(), logs.end());
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   services.parking->park(
-      std::make_unique<WaitingForConfirmation<Answer>>(services, std::move(questions), only_reads, std::move(answer)),
+      std::make_unique<WaitingForConfirmation<Respond>>(services, std::move(probes), only_reads, std::move(respond)),
       services.now + at_most, logs);
 }
 

@@ -7,7 +7,7 @@
 namespace ottla {
 namespace {
 
-void tell_if_overruled(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
+void warn_if_overridden(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
   if (!is_shared_setting(name)) return;
   const auto own = node.said_by(SettingOrigin::start);
   const auto at = own.find(name);
@@ -21,17 +21,17 @@ void tell_if_overruled(const SettingValues& node, std::string_view name, std::st
 
 bool apply(SettingValues& node, const ConfigMap* wanted, SettingOrigin origin, LogSink& sink) {
   bool changed = false;
-  const auto said = node.said_by(origin);
-  for (const auto& [name, value] : said) {
+  const auto current = node.said_by(origin);
+  for (const auto& [name, value] : current) {
     if (wanted == nullptr || !wanted->contains(name)) changed |= node.unset(name, origin);
   }
   if (wanted == nullptr) return changed;
   for (const auto& [name, value] : *wanted) {
-    if (const auto before = said.find(name); before != said.end() && before->second == value) continue;
+    if (const auto before = current.find(name); before != current.end() && before->second == value) continue;
     const auto taken = node.set(name, value, origin);
     if (taken.ok()) {
       changed = true;
-      if (!said.contains(name)) tell_if_overruled(node, name, value, sink);
+      if (!current.contains(name)) warn_if_overridden(node, name, value, sink);
     } else {
       sink.warn("ignored a setting of the metadata log", {{"setting", name}, {"why", taken.error().text}});
     }

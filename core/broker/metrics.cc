@@ -25,16 +25,17 @@ void Metrics::request(int16_t api_key, size_t size) {
   apis_[key].request_bytes += size;
 }
 
-void Metrics::answered(int16_t api_key, Instant received, size_t size) {
+void Metrics::responded(int16_t api_key, Instant received, size_t size) {
   const auto key = static_cast<size_t>(api_key);
   if (key >= kApiKeysMax) return;
   apis_[key].response_bytes += size;
-  answered_.push_back({api_key, received});
+  completed_.push_back({api_key, received});
 }
 
 void Metrics::turn_ended(Instant now) {
-  for (const Answered& answer : answered_) apis_[static_cast<size_t>(answer.api_key)].time.add(now - answer.received);
-  answered_.clear();
+  for (const Completed& request : completed_)
+    apis_[static_cast<size_t>(request.api_key)].time.add(now - request.received);
+  completed_.clear();
 }
 
 TopicMetrics& Metrics::topic(std::string_view name) {

@@ -56,7 +56,7 @@ class Metrics {
   // A request's header was read; its frame is `size` bytes.
   void request(int16_t api_key, size_t size);
   // The request was answered in `size` bytes, or needs no answer. Its time is taken at the end of the turn.
-  void answered(int16_t api_key, Instant received, size_t size);
+  void responded(int16_t api_key, Instant received, size_t size);
   // The host has begun to send the turn's answers.
   void turn_ended(Instant now);
 
@@ -86,14 +86,14 @@ class Metrics {
   static constexpr size_t kApiKeysMax = 128;  // higher keys are not counted
 
  private:
-  struct Answered {
+  struct Completed {
     int16_t api_key;
     Instant received;
   };
 
   std::array<ApiMetrics, kApiKeysMax> apis_{};
   std::map<std::string, TopicMetrics, std::less<>> topics_;
-  std::vector<Answered> answered_;  // in this turn
+  std::vector<Completed> completed_;  // in this turn
   uint64_t connections_ = 0;
   uint64_t connections_opened_ = 0;
   uint64_t frames_refused_ = 0;

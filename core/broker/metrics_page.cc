@@ -131,13 +131,13 @@ void write_logs(PrometheusPage& page, const MetadataImage& image, const ReplicaM
     });
   };
   uint64_t logs = 0;
-  uint64_t in_trouble = 0;
+  uint64_t offline = 0;
   each([&](const std::string&, const Log& log) {
     ++logs;
-    if (log.state() == LogState::quarantined || log.state() == LogState::offline) ++in_trouble;
+    if (log.state() == LogState::quarantined || log.state() == LogState::offline) ++offline;
   });
   page.one("ottla_logs", "gauge", "Partitions that have a log here.", logs);
-  page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", in_trouble);
+  page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", offline);
   page.one("ottla_replicas_in_use", "gauge", "Partitions in use; the others cost next to nothing.",
            replicas.in_use_count());
   const auto known = [&](std::string_view name, std::string_view help, auto number) {

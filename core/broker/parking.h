@@ -26,7 +26,7 @@ namespace ottla {
 using ParkedId = StrongId<struct ParkedIdTag, uint64_t>;
 
 // Stands among the logs of a parked request that is also woken by every new image, and when a lost node is back.
-inline constexpr LogNumber kClusterNews{UINT64_MAX};
+inline constexpr LogNumber kClusterChanges{UINT64_MAX};
 
 // Memory for parked requests that is used again, since nearly every fetch parks one.
 class ParkedMemory {
@@ -56,7 +56,7 @@ class Parked {
   static void operator delete(void* parked);
   static void operator delete(void* parked, ParkedMemory&) { operator delete(parked); }
 
-  enum class Wake : uint8_t { noticed, deadline, answered, stopping };
+  enum class Wake : uint8_t { noticed, deadline, completed, stopping };
   virtual ~Parked() = default;
   // `log` is the one that moved. True: the request is answered, or parked anew, and this object goes. On `deadline` and
   // `stopping` it must return true.
@@ -66,9 +66,9 @@ class Parked {
   // The client is gone, so it may be destroyed without being woken.
   [[nodiscard]] virtual bool abandoned() const { return false; }
   // The controller has answered its question, and the image has caught up with that answer.
-  virtual bool answered(const ControllerResponse&) { return wake(Wake::answered, LogNumber(0)); }
+  virtual bool on_response(const ControllerResponse&) { return wake(Wake::completed, LogNumber(0)); }
   // The job that it waits for has ended.
-  virtual bool job_ended(const Job&) { return wake(Wake::answered, LogNumber(0)); }
+  virtual bool job_ended(const Job&) { return wake(Wake::completed, LogNumber(0)); }
 };
 
 class Parking {
@@ -78,7 +78,7 @@ class Parking {
   // The request is woken whenever one of the logs moves.
   virtual ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) = 0;
   // Sends a request to the controller and waits for the answer.
-  virtual ParkedId ask_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) = 0;
+  virtual ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) = 0;
   // Waits for a job to end. The job's owner takes the result afterwards, so job_ended() may only look at it.
   virtual ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) = 0;
   // Wakes one that is parked, if it still is.

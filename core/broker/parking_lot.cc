@@ -72,22 +72,22 @@ ParkingLot::~ParkingLot() {
 }
 
 ParkedId ParkingLot::add(std::unique_ptr<Parked> parked, Instant deadline) {
-  uint32_t place = 0;
+  uint32_t slot = 0;
   if (free_entries_.empty()) {
-    place = static_cast<uint32_t>(entries_.size());
+    slot = static_cast<uint32_t>(entries_.size());
     entries_.emplace_back();
   } else {
-    place = free_entries_.back();
+    slot = free_entries_.back();
     free_entries_.pop_back();
   }
-  Entry& entry = entries_[place];
+  Entry& entry = entries_[slot];
   OTTLA_ASSERT(!entry.used);
   entry.used = true;
   entry.parked = std::move(parked);
   entry.deadline = deadline;
   entry.first_watch = kNone;
   ++count_;
-  const ParkedId id(uint64_t{entry.generation} << 32 | place);
+  const ParkedId id(uint64_t{entry.generation} << 32 | slot);
   if (deadline != Instant::never()) {
     deadlines_.push_back({.at = deadline, .sequence = next_sequence_++, .id = id});
     std::push_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
@@ -97,9 +97,9 @@ ParkedId ParkingLot::add(std::unique_ptr<Parked> parked, Instant deadline) {
 }
 
 ParkingLot::Entry* ParkingLot::find(ParkedId id) {
-  const uint32_t place = place_of(id);
-  if (place >= entries_.size()) return nullptr;
-  Entry& entry = entries_[place];
+  const uint32_t slot = slot_of(id);
+  if (slot >= entries_.size()) return nullptr;
+  Entry& entry = entries_[slot];
   return entry.used && entry.generation == id.value() >> 32 ? &entry : nullptr;
 }
 
@@ -112,7 +112,7 @@ void ParkingLot::free(ParkedId id) {
   }
   entry.used = false;
   ++entry.generation;
-  free_entries_.push_back(place_of(id));
+  free_entries_.push_back(slot_of(id));
   --count_;
 }
 
@@ -131,7 +131,7 @@ void ParkingLot::wake_with(ParkedId id, Wake&& wake) {
 void ParkingLot::wake(ParkedId id, Parked::Wake why, LogNumber log) {
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
-    OTTLA_ASSERT(done || why == Parked::Wake::noticed || why == Parked::Wake::answered, why);
+    OTTLA_ASSERT(done || why == Parked::Wake::noticed || why == Parked::Wake::completed, why);
     return done;
   });
 }
@@ -154,11 +154,11 @@ void ParkingLot::watch(ParkedId id, LogNumber log) {
     free_watches_.pop_back();
   }
   if (by_log_.size() > kWatchedKeptMax && watched_count_ == 0) by_log_.clear();
-  Entry& entry = entries_[place_of(id)];
+  Entry& entry = entries_[slot_of(id)];
   Watched& watched = by_log_[log];
   if (watched.first == kNone) ++watched_count_;
   watches_[at] = {
-      .log = log, .entry = place_of(id), .next_of_entry = entry.first_watch, .before = watched.last, .after = kNone};
+      .log = log, .entry = slot_of(id), .next_of_entry = entry.first_watch, .before = watched.last, .after = kNone};
   entry.first_watch = at;
   (watched.last != kNone ? watches_[watched.last].after : watched.first) = at;
   watched.last = at;
@@ -179,8 +179,8 @@ void ParkingLot::noticed(LogNumber log) {
   std::vector<ParkedId> waking = std::exchange(waking_, {});
   waking.clear();
   for (uint32_t at = watched->first; at != kNone; at = watches_[at].after) {
-    const uint32_t place = watches_[at].entry;
-    const ParkedId id(uint64_t{entries_[place].generation} << 32 | place);
+    const uint32_t slot = watches_[at].entry;
+    const ParkedId id(uint64_t{entries_[slot].generation} << 32 | slot);
     // A request that watches the log twice has both entries in a row.
     if (waking.empty() || waking.back() != id) waking.push_back(id);
   }
@@ -204,23 +204,23 @@ void ParkingLot::job_ended(JobId id, const Job& job) {
   wake_with(parked, [&](Parked& one) { return one.job_ended(job); });
 }
 
-ParkedId ParkingLot::ask_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
+ParkedId ParkingLot::send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
   OTTLA_ASSERT(controller_ != nullptr);
   const ParkedId id = add(std::move(parked), deadline);
-  asked_[controller_->send(std::move(request))] = id;
+  controller_requests_[controller_->send(std::move(request))] = id;
   return id;
 }
 
-void ParkingLot::answered(ControllerReply answer, Offset image_end) {
-  const ParkedId* waiting = asked_.find(answer.id);
+void ParkingLot::on_response(ControllerReply reply, Offset image_end) {
+  const ParkedId* waiting = controller_requests_.find(reply.id);
   if (waiting == nullptr) return;
   const ParkedId id = *waiting;
-  asked_.erase(answer.id);
-  if (answer.response.applied_end > image_end) {
-    wait_for_image_.push_back({.end = answer.response.applied_end, .id = id, .response = std::move(answer.response)});
+  controller_requests_.erase(reply.id);
+  if (reply.response.applied_end > image_end) {
+    wait_for_image_.push_back({.end = reply.response.applied_end, .id = id, .response = std::move(reply.response)});
     return;
   }
-  wake_with(id, [&](Parked& parked) { return parked.answered(answer.response); });
+  wake_with(id, [&](Parked& parked) { return parked.on_response(reply.response); });
 }
 
 void ParkingLot::image_reached(Offset image_end) {
@@ -230,7 +230,7 @@ void ParkingLot::image_reached(Offset image_end) {
     if (one.end > image_end) {
       wait_for_image_.push_back(std::move(one));
     } else {
-      wake_with(one.id, [&](Parked& parked) { return parked.answered(one.response); });
+      wake_with(one.id, [&](Parked& parked) { return parked.on_response(one.response); });
     }
   }
 }
@@ -262,10 +262,10 @@ void ParkingLot::drop_stale_deadlines() {
 
 // Frees the requests of clients that have gone, which may have asked to wait for weeks.
 void ParkingLot::drop_abandoned() {
-  for (size_t place = 0; place < entries_.size(); ++place) {
-    Entry& entry = entries_[place];
+  for (size_t slot = 0; slot < entries_.size(); ++slot) {
+    Entry& entry = entries_[slot];
     if (!entry.used || entry.parked == nullptr || !entry.parked->abandoned()) continue;
-    const ParkedId id(uint64_t{entry.generation} << 32 | place);
+    const ParkedId id(uint64_t{entry.generation} << 32 | slot);
     const std::unique_ptr<Parked> gone = std::move(entry.parked);
     free(id);
   }

@@ -20,7 +20,7 @@ class ParkingLot final : public Parking {
   ParkingLot& operator=(const ParkingLot&) = delete;
 
   ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) override;
-  ParkedId ask_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) override;
+  ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) override;
   ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) override;
 
   void wake(ParkedId id, Parked::Wake why) override { wake(id, why, LogNumber(0)); }
@@ -30,7 +30,7 @@ class ParkingLot final : public Parking {
   void wake(ParkedId id, Parked::Wake why, LogNumber log);
   void job_ended(JobId id, const Job& job);
   // The controller has answered. The request is woken when the image has caught up with the answer.
-  void answered(ControllerReply answer, Offset image_end);
+  void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
@@ -92,7 +92,7 @@ class ParkingLot final : public Parking {
   void drop_abandoned();
   template <class Which>
   void stop(Which&& which);
-  static uint32_t place_of(ParkedId id) { return static_cast<uint32_t>(id.value()); }
+  static uint32_t slot_of(ParkedId id) { return static_cast<uint32_t>(id.value()); }
   [[nodiscard]] bool is_parked(ParkedId id) { return find(id) != nullptr; }
 
   ControllerChannel* controller_;
@@ -104,7 +104,7 @@ class ParkingLot final : public Parking {
   size_t watched_count_ = 0;
   std::vector<Deadline> deadlines_;  // a heap with the nearest on top; some are of requests that have gone since
   uint64_t next_sequence_ = 0;
-  HashMap<ControllerRequestId, ParkedId> asked_;
+  HashMap<ControllerRequestId, ParkedId> controller_requests_;
   HashMap<JobId, ParkedId> jobs_;
   std::vector<WaitsForImage> wait_for_image_;  // in the order of answers
   std::vector<ParkedId> waking_;
@@ -114,9 +114,9 @@ class ParkingLot final : public Parking {
 
 template <class Which>
 void ParkingLot::stop(Which&& which) {
-  for (size_t place = 0; place < entries_.size(); ++place) {
-    if (!entries_[place].used || entries_[place].parked == nullptr || !which(*entries_[place].parked)) continue;
-    wake(ParkedId(uint64_t{entries_[place].generation} << 32 | place), Parked::Wake::stopping);
+  for (size_t slot = 0; slot < entries_.size(); ++slot) {
+    if (!entries_[slot].used || entries_[slot].parked == nullptr || !which(*entries_[slot].parked)) continue;
+    wake(ParkedId(uint64_t{entries_[slot].generation} << 32 | slot), Parked::Wake::stopping);
   }
 }
 

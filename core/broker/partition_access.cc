@@ -2,19 +2,21 @@
 
 namespace ottla {
 
-PartitionAccess access_leader(Services& services, const TopicImage* topic, PartitionIndex index, LeaderEpoch claimed) {
+PartitionAccess access_leader(Services& services, const TopicImage* topic, PartitionIndex index,
+                              LeaderEpoch client_epoch) {
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
   Replica* replica = services.replicas->find(*topic, index);
   // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and asks
   // again.
   if (replica == nullptr) return {.error = ErrorCode::not_leader_or_follower};
-  const ErrorCode error = replica->check_leader(claimed);
+  const ErrorCode error = replica->check_leader(client_epoch);
   return {.error = error, .replica = error == ErrorCode::none ? replica : nullptr, .number = replica->number()};
 }
 
-PartitionAccess access_copy(Services& services, const TopicImage* topic, PartitionIndex index, LeaderEpoch claimed) {
-  const PartitionAccess access = access_leader(services, topic, index, claimed);
+PartitionAccess access_replica(Services& services, const TopicImage* topic, PartitionIndex index,
+                               LeaderEpoch client_epoch) {
+  const PartitionAccess access = access_leader(services, topic, index, client_epoch);
   if (access.error != ErrorCode::not_leader_or_follower) return access;
   Replica* replica = services.replicas->find(access.number);
   if (replica == nullptr || replica->leader() == kNoBroker) return access;

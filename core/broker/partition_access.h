@@ -17,12 +17,13 @@ struct PartitionAccess {
   LogNumber number{0};         // the replica's, set even with an error if there is a replica; 0: none
 };
 
-// A null `topic` means that it is unknown. `claimed` is the leader epoch that the client names, or kNoLeaderEpoch.
+// A null `topic` means that it is unknown. `client_epoch` is the leader epoch that the client names, or kNoLeaderEpoch.
 PartitionAccess access_leader(Services& services, const TopicImage* topic, PartitionIndex index,
-                              LeaderEpoch claimed = kNoLeaderEpoch);
+                              LeaderEpoch client_epoch = kNoLeaderEpoch);
 
 // The same, but a follower will do.
-PartitionAccess access_copy(Services& services, const TopicImage* topic, PartitionIndex index, LeaderEpoch claimed);
+PartitionAccess access_replica(Services& services, const TopicImage* topic, PartitionIndex index,
+                               LeaderEpoch client_epoch);
 
 // The leader of a partition, for answers that send clients there.
 struct CurrentLeader {
@@ -42,9 +43,10 @@ class LeaderEndpoints {
       : arena_(arena), all_(arena.array<NodeEndpoint>(image.brokers().size())) {}
 
   void add(const CurrentLeader& hint) {
-    const auto told = all_.first(count_);
-    if (hint.endpoint == nullptr ||
-        std::any_of(told.begin(), told.end(), [&](const NodeEndpoint& one) { return one.node_id == hint.leader_id; })) {
+    const auto known = all_.first(count_);
+    if (hint.endpoint == nullptr || std::any_of(known.begin(), known.end(), [&](const NodeEndpoint& one) {
+          return one.node_id == hint.leader_id;
+        })) {
       return;
     }
     NodeEndpoint& endpoint = all_[count_++];
@@ -53,7 +55,7 @@ class LeaderEndpoints {
     endpoint.port = hint.endpoint->port;
     if (hint.rack != nullptr) endpoint.rack = arena_.copy(*hint.rack);
   }
-  [[nodiscard]] std::span<NodeEndpoint> told() const { return all_.first(count_); }
+  [[nodiscard]] std::span<NodeEndpoint> list() const { return all_.first(count_); }
 
  private:
   wire::Arena& arena_;

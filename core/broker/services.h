@@ -16,7 +16,7 @@
 namespace ottla {
 
 class Authorizer;
-class BatchIntake;
+class BatchValidator;
 class ColdReads;
 class FetchSessions;
 struct FetchScratch;
@@ -41,14 +41,14 @@ struct Services {
   std::string cluster_id;
   std::string login_secret;  // see BrokerOptions
   PasswordChecks* password_checks = nullptr;
-  const Authorizer* rules = nullptr;  // null: everybody may do everything
-  DenialLog* refusals = nullptr;
+  const Authorizer* authorizer = nullptr;  // null: everybody may do everything
+  DenialLog* denials = nullptr;
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
   const LostNodes* lost_nodes = nullptr;
-  bool serves_closest_copy = false;    // consumers may read from followers (replica.selector.class)
-  int64_t internal_replicas_max = 1;   // of the topics of the coordinators: as many as the metadata quorum has voters
-  int64_t fetch_size_max = INT32_MAX;  // fetch.max.bytes, which every fetch needs
-  SettingValues* settings = nullptr;   // the node's
+  bool serves_closest_replica = false;  // consumers may read from followers (replica.selector.class)
+  int64_t internal_replicas_max = 1;    // of the topics of the coordinators: as many as the metadata quorum has voters
+  int64_t fetch_size_max = INT32_MAX;   // fetch.max.bytes, which every fetch needs
+  SettingValues* settings = nullptr;    // the node's
   const std::vector<BrokerListener>* listeners = nullptr;
   ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
   Instant now;     // of the last tick
@@ -59,7 +59,7 @@ struct Services {
   Metrics* metrics = nullptr;
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
-  BatchIntake* intake = nullptr;
+  BatchValidator* validator = nullptr;
   ColdReads* cold_reads = nullptr;
   FetchSessions* fetch_sessions = nullptr;
   FetchScratch* fetch_scratch = nullptr;

@@ -12,9 +12,9 @@ namespace {
 using enum AclOperation;
 constexpr ResourceType kTopic = ResourceType::topic;
 
-class RulesTest : public testing::Test {
+class AuthorizerTest : public testing::Test {
  protected:
-  struct Sketch {
+  struct AclSpec {
     AclPermission permission = AclPermission::allow;
     AclOperation operation = read;
     std::string name = "orders";
@@ -23,16 +23,16 @@ class RulesTest : public testing::Test {
     std::string host = "*";
     ResourceType type = kTopic;
   };
-  void add(const Sketch& rule) {
+  void add(const AclSpec& acl) {
     wire::AccessControlEntryRecord record;
     record.id = Uuid{{1, ++last_}};
-    record.resource_type = static_cast<int8_t>(rule.type);
-    record.resource_name = std::string_view(rule.name);
-    record.pattern_type = static_cast<int8_t>(rule.pattern);
-    record.principal = std::string_view(rule.principal);
-    record.host = std::string_view(rule.host);
-    record.operation = static_cast<int8_t>(rule.operation);
-    record.permission_type = static_cast<int8_t>(rule.permission);
+    record.resource_type = static_cast<int8_t>(acl.type);
+    record.resource_name = std::string_view(acl.name);
+    record.pattern_type = static_cast<int8_t>(acl.pattern);
+    record.principal = std::string_view(acl.principal);
+    record.host = std::string_view(acl.host);
+    record.operation = static_cast<int8_t>(acl.operation);
+    record.permission_type = static_cast<int8_t>(acl.permission);
     apply(record);
   }
   template <class Record>
@@ -47,12 +47,12 @@ class RulesTest : public testing::Test {
   void set(std::string_view name, std::string_view value) {
     ASSERT_TRUE(node_.set(name, value, SettingOrigin::start).ok());
   }
-  bool may(AclOperation operation, std::string_view name, const std::string& user = "alice",
-           std::string_view host = "10.0.0.1") {
+  bool allows(AclOperation operation, std::string_view name, const std::string& user = "alice",
+              std::string_view host = "10.0.0.1") {
     const Principal principal{"User", user};
-    return Authorizer(*image_, node_).judge({principal, host}, operation, kTopic, name).allowed;
+    return Authorizer(*image_, node_).authorize({principal, host}, operation, kTopic, name).allowed;
   }
-  bool may_some(AclOperation operation, const std::string& user = "alice") {
+  bool allows_some(AclOperation operation, const std::string& user = "alice") {
     const Principal principal{"User", user};
     return Authorizer(*image_, node_).authorize_by_resource_type({principal, "10.0.0.1"}, operation, kTopic);
   }
@@ -64,103 +64,103 @@ class RulesTest : public testing::Test {
   uint8_t last_ = 0;
 };
 
-TEST_F(RulesTest, allow_nothing_unless_a_rule_says_so) {
-  EXPECT_FALSE(may(read, "orders"));
+TEST_F(AuthorizerTest, allow_nothing_unless_a_rule_says_so) {
+  EXPECT_FALSE(allows(read, "orders"));
   add({});
-  EXPECT_TRUE(may(read, "orders"));
-  EXPECT_FALSE(may(write, "orders"));
-  EXPECT_FALSE(may(read, "orders2"));
-  EXPECT_FALSE(may(read, "order"));
-  EXPECT_FALSE(may(read, "orders", "bob"));
+  EXPECT_TRUE(allows(read, "orders"));
+  EXPECT_FALSE(allows(write, "orders"));
+  EXPECT_FALSE(allows(read, "orders2"));
+  EXPECT_FALSE(allows(read, "order"));
+  EXPECT_FALSE(allows(read, "orders", "bob"));
 }
 
-TEST_F(RulesTest, imply_describing_by_what_needs_it) {
+TEST_F(AuthorizerTest, imply_describing_by_what_needs_it) {
   add({.operation = write});
-  EXPECT_TRUE(may(describe, "orders"));
-  EXPECT_FALSE(may(describe_configs, "orders"));
+  EXPECT_TRUE(allows(describe, "orders"));
+  EXPECT_FALSE(allows(describe_configs, "orders"));
   add({.operation = alter_configs});
-  EXPECT_TRUE(may(describe_configs, "orders"));
+  EXPECT_TRUE(allows(describe_configs, "orders"));
   add({.permission = AclPermission::deny, .operation = read});
-  EXPECT_TRUE(may(describe, "orders")) << "a denial forbids only what it names";
+  EXPECT_TRUE(allows(describe, "orders")) << "a denial forbids only what it names";
 }
 
-TEST_F(RulesTest, deny_before_they_allow) {
+TEST_F(AuthorizerTest, deny_before_they_allow) {
   add({.operation = all, .name = "*"});
-  EXPECT_TRUE(may(write, "orders"));
+  EXPECT_TRUE(allows(write, "orders"));
   for (const auto& [name, pattern] : {std::pair("orders", PatternType::literal), std::pair("o", PatternType::prefixed),
                                       std::pair("*", PatternType::literal)}) {
     const ImagePtr before = image_;
     add({.permission = AclPermission::deny, .operation = write, .name = name, .pattern = pattern});
-    EXPECT_FALSE(may(write, "orders")) << name;
-    EXPECT_TRUE(may(read, "orders")) << name;
-    EXPECT_EQ(may(write, "invoices"), std::string_view(name) != "*") << name;
+    EXPECT_FALSE(allows(write, "orders")) << name;
+    EXPECT_TRUE(allows(read, "orders")) << name;
+    EXPECT_EQ(allows(write, "invoices"), std::string_view(name) != "*") << name;
     image_ = before;
   }
 }
 
-TEST_F(RulesTest, name_resources_by_prefix_and_clients_by_address) {
+TEST_F(AuthorizerTest, name_resources_by_prefix_and_clients_by_address) {
   add({.name = "ord", .pattern = PatternType::prefixed, .principal = "User:*", .host = "10.0.0.1"});
   add({.name = "orders.eu", .pattern = PatternType::prefixed});
-  EXPECT_TRUE(may(read, "orders", "bob"));
-  EXPECT_TRUE(may(read, "ord", "bob"));
-  EXPECT_FALSE(may(read, "or", "bob"));
-  EXPECT_FALSE(may(read, "orders", "bob", "10.0.0.2"));
-  EXPECT_TRUE(may(read, "orders.eu", "alice", "10.0.0.2"));
+  EXPECT_TRUE(allows(read, "orders", "bob"));
+  EXPECT_TRUE(allows(read, "ord", "bob"));
+  EXPECT_FALSE(allows(read, "or", "bob"));
+  EXPECT_FALSE(allows(read, "orders", "bob", "10.0.0.2"));
+  EXPECT_TRUE(allows(read, "orders.eu", "alice", "10.0.0.2"));
 }
 
-TEST_F(RulesTest, do_not_bind_super_users) {
+TEST_F(AuthorizerTest, do_not_bind_super_users) {
   set("super.users", "User:root;User:with,comma;nonsense");
   add({.permission = AclPermission::deny, .operation = all, .name = "*", .principal = "User:*"});
-  EXPECT_TRUE(may(write, "orders", "root"));
-  EXPECT_TRUE(may(write, "orders", "with,comma"));
-  EXPECT_FALSE(may(write, "orders", "nonsense"));
-  EXPECT_TRUE(may_some(write, "root"));
+  EXPECT_TRUE(allows(write, "orders", "root"));
+  EXPECT_TRUE(allows(write, "orders", "with,comma"));
+  EXPECT_FALSE(allows(write, "orders", "nonsense"));
+  EXPECT_TRUE(allows_some(write, "root"));
 }
 
-TEST_F(RulesTest, end_the_default_for_a_resource_with_its_first_rule) {
+TEST_F(AuthorizerTest, end_the_default_for_a_resource_with_its_first_rule) {
   set("allow.everyone.if.no.acl.found", "true");
-  EXPECT_TRUE(may(write, "orders", "bob"));
+  EXPECT_TRUE(allows(write, "orders", "bob"));
   add({});
-  EXPECT_FALSE(may(write, "orders", "bob"));
-  EXPECT_FALSE(may(write, "orders", "alice"));
-  EXPECT_TRUE(may(write, "invoices", "bob"));
-  EXPECT_TRUE(may_some(write, "bob"));
+  EXPECT_FALSE(allows(write, "orders", "bob"));
+  EXPECT_FALSE(allows(write, "orders", "alice"));
+  EXPECT_TRUE(allows(write, "invoices", "bob"));
+  EXPECT_TRUE(allows_some(write, "bob"));
   add({.permission = AclPermission::deny, .operation = write, .name = "*", .principal = "User:bob"});
-  EXPECT_FALSE(may_some(write, "bob"));
+  EXPECT_FALSE(allows_some(write, "bob"));
 }
 
 // A producer without a transactional id needs a topic to which it may write, whichever it is.
-TEST_F(RulesTest, find_out_whether_there_may_be_a_topic) {
-  EXPECT_FALSE(may_some(write));
+TEST_F(AuthorizerTest, find_out_whether_there_may_be_a_topic) {
+  EXPECT_FALSE(allows_some(write));
   add({.operation = read});
-  EXPECT_FALSE(may_some(write));
+  EXPECT_FALSE(allows_some(write));
   add({.operation = write, .name = "orders.eu", .pattern = PatternType::prefixed});
-  EXPECT_TRUE(may_some(write));
-  EXPECT_FALSE(may_some(write, "bob"));
+  EXPECT_TRUE(allows_some(write));
+  EXPECT_FALSE(allows_some(write, "bob"));
   const ImagePtr before = image_;
   add({.permission = AclPermission::deny,
        .operation = write,
        .name = "orders.eu.de",
        .pattern = PatternType::prefixed});
-  EXPECT_TRUE(may_some(write)) << "others remain";
+  EXPECT_TRUE(allows_some(write)) << "others remain";
   add({.permission = AclPermission::deny, .operation = write, .name = "orders", .pattern = PatternType::prefixed});
-  EXPECT_FALSE(may_some(write));
+  EXPECT_FALSE(allows_some(write));
   image_ = before;
   add({.permission = AclPermission::deny, .operation = write, .name = "*"});
-  EXPECT_FALSE(may_some(write));
+  EXPECT_FALSE(allows_some(write));
 }
 
-TEST_F(RulesTest, go_one_by_one) {
+TEST_F(AuthorizerTest, go_one_by_one) {
   add({.permission = AclPermission::deny, .operation = read});
   add({.operation = read});
-  EXPECT_FALSE(may(read, "orders"));
+  EXPECT_FALSE(allows(read, "orders"));
   wire::RemoveAccessControlEntryRecord removal;
   removal.id = Uuid{{1, 1}};
   apply(removal);
-  EXPECT_TRUE(may(read, "orders"));
+  EXPECT_TRUE(allows(read, "orders"));
 }
 
-TEST_F(RulesTest, tell_what_a_client_may_do) {
+TEST_F(AuthorizerTest, tell_what_a_client_may_do) {
   add({.operation = write});
   const Principal alice{"User", "alice"};
   EXPECT_EQ(Authorizer(*image_, node_).authorized_operations({alice, "h"}, kTopic, "orders"),

@@ -12,7 +12,7 @@ namespace {
 std::string bearer_of(const std::string& message) {
   const sasl_testing::FewTokens tokens;
   BearerServer server(tokens, Timestamp::from_ms(0), sasl_testing::is_alice);
-  const SaslStep step = server.take(message);
+  const SaslStep step = server.evaluate(message);
   return step.outcome == SaslStep::Outcome::done ? server.user() : step.why;
 }
 

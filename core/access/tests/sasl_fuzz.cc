@@ -22,52 +22,53 @@ using Outcome = SaslStep::Outcome;
 
 std::string without_proof(const std::string& last) { return last.substr(0, last.rfind(",p=")); }
 
-void try_scram_server(ScramMechanism mechanism, const Messages& said) {
+void try_scram_server(ScramMechanism mechanism, const Messages& messages) {
   NoEntropy entropy;
   const Password password(mechanism);
   ScramServer server(mechanism, password, "secret", entropy);
-  const SaslStep first = server.take(said[0]);
+  const SaslStep first = server.evaluate(messages[0]);
   OTTLA_ASSERT(first.outcome != Outcome::done);
-  for (size_t i = 1; i < said.size(); ++i) {
-    if (server.take(said[i]).outcome != Outcome::done) continue;
-    OTTLA_ASSERT(first.outcome == Outcome::goes_on && is_alice(server.user()));
-    OTTLA_ASSERT(said[i] == password.prove(said[0], first.answer, without_proof(said[i])));
+  for (size_t i = 1; i < messages.size(); ++i) {
+    if (server.evaluate(messages[i]).outcome != Outcome::done) continue;
+    OTTLA_ASSERT(first.outcome == Outcome::in_progress && is_alice(server.user()));
+    OTTLA_ASSERT(messages[i] == password.prove(messages[0], first.response, without_proof(messages[i])));
   }
 }
 
-void try_scram_client(ScramMechanism mechanism, const Messages& said) {
+void try_scram_client(ScramMechanism mechanism, const Messages& messages) {
   NoEntropy entropy;
   ScramClient client(mechanism, "alice", "pencil", entropy);
   const std::string first = client.begin();
-  const SaslStep last = client.take(said[0]);
+  const SaslStep last = client.evaluate(messages[0]);
   OTTLA_ASSERT(last.outcome != Outcome::done);
-  if (last.outcome == Outcome::refused || said.size() < 2 || client.take(said[1]).outcome != Outcome::done) return;
-  const std::string from_salt = said[0].substr(said[0].find(",s=") + 3);
+  if (last.outcome == Outcome::refused || messages.size() < 2 || client.evaluate(messages[1]).outcome != Outcome::done)
+    return;
+  const std::string from_salt = messages[0].substr(messages[0].find(",s=") + 3);
   const auto salt = base64_decode(from_salt.substr(0, from_salt.find(',')));
   OTTLA_ASSERT(salt.has_value());
   const Password password(mechanism, "pencil", salt->view().text());
-  OTTLA_ASSERT(said[1].starts_with(password.confirm(first, said[0], without_proof(last.answer))));
+  OTTLA_ASSERT(messages[1].starts_with(password.confirm(first, messages[0], without_proof(last.response))));
 }
 
 // Each message is a login. Later ones meet the passwords that the server remembers.
-void try_plain(const Messages& said) {
+void try_plain(const Messages& messages) {
   static const Password password(ScramMechanism::sha512);
-  const std::string right = plain_message("alice", "pencil");
+  const std::string correct = plain_message("alice", "pencil");
   KnownPasswords known;
-  for (const std::string& message : said) {
+  for (const std::string& message : messages) {
     PlainServer server([](ScramMechanism, std::string_view user) { return password(user); }, "secret", known);
-    SaslStep step = server.take(message);
-    if (step.outcome == Outcome::works) step = server.take(step.work());
-    OTTLA_ASSERT((step.outcome == Outcome::done) == (message == right || message == "alice" + right));
+    SaslStep step = server.evaluate(message);
+    if (step.outcome == Outcome::needs_work) step = server.evaluate(step.work());
+    OTTLA_ASSERT((step.outcome == Outcome::done) == (message == correct || message == "alice" + correct));
     OTTLA_ASSERT(step.outcome != Outcome::done || is_alice(server.user()));
   }
 }
 
-void try_bearer(const Messages& said) {
+void try_bearer(const Messages& messages) {
   const FewTokens tokens;
-  for (const std::string& message : said) {
+  for (const std::string& message : messages) {
     BearerServer server(tokens, Timestamp::from_ms(0), is_alice);
-    if (server.take(message).outcome != Outcome::done) continue;
+    if (server.evaluate(message).outcome != Outcome::done) continue;
     OTTLA_ASSERT(server.user() == "carol" && message.find("\1auth=Bearer of-carol\1") != message.npos);
     OTTLA_ASSERT(message.starts_with("n,,\1") || message.starts_with("n,a=carol,\1"));
   }
@@ -79,21 +80,21 @@ void try_bearer(const Messages& said) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ottla;
   if (size == 0) return 0;
-  Messages said(1);
+  Messages messages(1);
   for (const char byte : BytesView(data + 1, size - 1).text()) {
     if (byte == '\n') {
-      said.emplace_back();
+      messages.emplace_back();
     } else {
-      said.back() += byte;
+      messages.back() += byte;
     }
   }
   switch (data[0] % 6) {  // the corpus has digits here, and '0' counts as 0
-    case 0: try_scram_server(ScramMechanism::sha256, said); break;
-    case 1: try_scram_server(ScramMechanism::sha512, said); break;
-    case 2: try_scram_client(ScramMechanism::sha256, said); break;
-    case 3: try_scram_client(ScramMechanism::sha512, said); break;
-    case 4: try_plain(said); break;
-    default: try_bearer(said);
+    case 0: try_scram_server(ScramMechanism::sha256, messages); break;
+    case 1: try_scram_server(ScramMechanism::sha512, messages); break;
+    case 2: try_scram_client(ScramMechanism::sha256, messages); break;
+    case 3: try_scram_client(ScramMechanism::sha512, messages); break;
+    case 4: try_plain(messages); break;
+    default: try_bearer(messages);
   }
   return 0;
 }

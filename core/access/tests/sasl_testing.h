@@ -35,23 +35,24 @@ class Password {
     return is_alice(user) ? std::optional(credential_) : std::nullopt;
   }
   // The client's last message with its proof, after these first messages of both sides.
-  [[nodiscard]] std::string prove(const std::string& first, const std::string& answer, const std::string& last) const {
-    Digest proof = sign(credential_.stored_key, first, answer, last);
+  [[nodiscard]] std::string prove(const std::string& first, const std::string& response,
+                                  const std::string& last) const {
+    Digest proof = sign(credential_.stored_key, first, response, last);
     const Digest key = hmac(hash_, salted_.view(), BytesView::of("Client Key"));
     for (size_t i = 0; i < proof.size; ++i) proof.bytes[i] ^= key.bytes[i];
     return last + ",p=" + base64_encode(proof.view());
   }
   // The server's last message.
-  [[nodiscard]] std::string confirm(const std::string& first, const std::string& answer,
+  [[nodiscard]] std::string confirm(const std::string& first, const std::string& response,
                                     const std::string& last) const {
-    const Digest signature = sign(credential_.server_key, first, answer, last);
+    const Digest signature = sign(credential_.server_key, first, response, last);
     return "v=" + base64_encode(signature.view());
   }
 
  private:
-  [[nodiscard]] Digest sign(std::string_view key, const std::string& first, const std::string& answer,
+  [[nodiscard]] Digest sign(std::string_view key, const std::string& first, const std::string& response,
                             const std::string& last) const {
-    const std::string text = first.substr(first.find(',', 2) + 1) + "," + answer + "," + last;
+    const std::string text = first.substr(first.find(',', 2) + 1) + "," + response + "," + last;
     return hmac(hash_, BytesView::of(key), BytesView::of(text));
   }
 

@@ -39,12 +39,12 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
     return {GetParam(), user, password, zeros_};
   }
   // How the server judges the client.
-  static SaslStep log_in(ScramClient client, ScramServer server) {
-    const SaslStep first = server.take(client.begin());
-    EXPECT_EQ(first.outcome, Outcome::goes_on) << first.why;
-    const SaslStep second = client.take(first.answer);
-    EXPECT_EQ(second.outcome, Outcome::goes_on) << second.why;
-    return server.take(second.answer);
+  static SaslStep authenticate(ScramClient client, ScramServer server) {
+    const SaslStep first = server.evaluate(client.begin());
+    EXPECT_EQ(first.outcome, Outcome::in_progress) << first.why;
+    const SaslStep second = client.evaluate(first.response);
+    EXPECT_EQ(second.outcome, Outcome::in_progress) << second.why;
+    return server.evaluate(second.response);
   }
 
   Repeating zeros_{0};
@@ -52,16 +52,16 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
 };
 
 TEST_P(ScramTest, lets_in_who_knows_the_password_and_nobody_else) {
-  EXPECT_EQ(log_in(client("al,ice", "pencil"), server()).outcome, Outcome::done);
-  const SaslStep wrong = log_in(client("al,ice", "pencils"), server());
-  const SaslStep unknown = log_in(client("bob", "pencil"), server());
+  EXPECT_EQ(authenticate(client("al,ice", "pencil"), server()).outcome, Outcome::done);
+  const SaslStep wrong = authenticate(client("al,ice", "pencils"), server());
+  const SaslStep unknown = authenticate(client("bob", "pencil"), server());
   EXPECT_EQ(wrong.outcome, Outcome::refused);
   EXPECT_EQ(unknown.outcome, Outcome::refused);
   EXPECT_EQ(wrong.why, unknown.why);
 }
 
 TEST_P(ScramTest, gives_an_unknown_user_the_same_salt_each_time) {
-  const auto first = [&](const std::string& user) { return server().take(client(user, "").begin()).answer; };
+  const auto first = [&](const std::string& user) { return server().evaluate(client(user, "").begin()).response; };
   EXPECT_EQ(first("bob"), first("bob"));
   EXPECT_NE(first("bob"), first("eve"));
 }
@@ -69,33 +69,33 @@ TEST_P(ScramTest, gives_an_unknown_user_the_same_salt_each_time) {
 TEST_P(ScramTest, believes_no_server_that_does_not_know_the_password) {
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
-  const SaslStep last = client.take(server.take(client.begin()).answer);
-  std::string answer = server.take(last.answer).answer;
-  answer[5] = answer[5] == 'A' ? 'B' : 'A';
-  EXPECT_EQ(client.take(answer).outcome, Outcome::refused);
+  const SaslStep last = client.evaluate(server.evaluate(client.begin()).response);
+  std::string response = server.evaluate(last.response).response;
+  response[5] = response[5] == 'A' ? 'B' : 'A';
+  EXPECT_EQ(client.evaluate(response).outcome, Outcome::refused);
 }
 
 TEST_P(ScramTest, refuses_messages_that_are_malformed_or_of_another_login) {
   for (const char* first :
        {"", "n", "n,", "n,,", "n,,n=,r=a", "n,,n=a", "n,,n=a,r=", "n,,r=a,n=a", "p=tls-unique,,n=a,r=b",
         "n,a=eve,n=al=2Cice,r=b", "n,,n=a=b,r=c", "n,,n=al=2Cice,r=b,tokenauth=true"}) {
-    EXPECT_EQ(server().take(first).outcome, Outcome::refused) << first;
+    EXPECT_EQ(server().evaluate(first).outcome, Outcome::refused) << first;
   }
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
-  const std::string last = client.take(server.take(client.begin()).answer).answer;
+  const std::string last = client.evaluate(server.evaluate(client.begin()).response).response;
   ones_ = Repeating(2);  // another login has another nonce
   ScramServer later = this->server();
-  (void)later.take(this->client("al,ice", "pencil").begin());
-  EXPECT_EQ(later.take(last).why, "a message of another login");
-  EXPECT_EQ(server.take(last).outcome, Outcome::done);
-  EXPECT_EQ(server.take(last).outcome, Outcome::refused) << "a login happens once";
+  (void)later.evaluate(this->client("al,ice", "pencil").begin());
+  EXPECT_EQ(later.evaluate(last).why, "a message of another login");
+  EXPECT_EQ(server.evaluate(last).outcome, Outcome::done);
+  EXPECT_EQ(server.evaluate(last).outcome, Outcome::refused) << "a login happens once";
 }
 
 TEST_P(ScramTest, does_not_tell_a_server_its_password_cheaply) {
   ScramClient client = this->client("al,ice", "pencil");
   const std::string nonce = client.begin().substr(client.begin().find("r="));
-  EXPECT_EQ(client.take(nonce + "more,s=AAAA,i=1").outcome, Outcome::refused);
+  EXPECT_EQ(client.evaluate(nonce + "more,s=AAAA,i=1").outcome, Outcome::refused);
 }
 
 INSTANTIATE_TEST_SUITE_P(Mechanisms, ScramTest, testing::Values(ScramMechanism::sha256, ScramMechanism::sha512),
@@ -110,16 +110,16 @@ TEST(Scram, says_what_the_standard_says) {
       ScramMechanism::sha512, [](auto) { return credential_of(ScramMechanism::sha512, "pencil"); }, "", ones);
   const std::string first = client.begin();
   EXPECT_EQ(first, "n,,n=al=2Cice,r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA");
-  const SaslStep challenge = server.take(first);
-  EXPECT_EQ(challenge.answer,
+  const SaslStep challenge = server.evaluate(first);
+  EXPECT_EQ(challenge.response,
             "r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB,s=c29tZSBzYWx0,i=4096");
-  const SaslStep proof = client.take(challenge.answer);
-  EXPECT_EQ(proof.answer,
+  const SaslStep proof = client.evaluate(challenge.response);
+  EXPECT_EQ(proof.response,
             "c=biws,r=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB,p="
             "VmKefmSL7aQnWR8aIjf2RFBHQqsc2n2v3cQL/qeKUOWeVsNAzyoe0/L4zBJc52CL+VYTgDJbw0tAIkA8dsi8pg==");
-  const SaslStep end = server.take(proof.answer);
-  EXPECT_EQ(end.answer, "v=pH9ktFRJ/+Xg0CXfhKeYXW54sYQxyCbTiLUKzk5qNxEeNdy2dacxiFiCOCMOw6Wen3+3A9S9jKoZfL6x+Tymkw==");
-  EXPECT_EQ(client.take(end.answer).outcome, Outcome::done);
+  const SaslStep end = server.evaluate(proof.response);
+  EXPECT_EQ(end.response, "v=pH9ktFRJ/+Xg0CXfhKeYXW54sYQxyCbTiLUKzk5qNxEeNdy2dacxiFiCOCMOw6Wen3+3A9S9jKoZfL6x+Tymkw==");
+  EXPECT_EQ(client.evaluate(end.response).outcome, Outcome::done);
 }
 
 }  // namespace

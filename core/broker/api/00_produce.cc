@@ -44,24 +44,24 @@ namespace {
 // A Produce request on its way to its answer: each of its partitions goes through the stages below, and the request is
 // answered when all are done. A partition may wait for its log, for the transaction's coordinator, for a job that
 // checks its batch, and for the disk or the in-sync set.
-class ProduceWork {
+class ProduceOperation {
  public:
   static constexpr int16_t kAcksAll = -1;
 
-  ProduceWork(Services& services, RequestContextPtr context, const wire::ProduceRequest& request);
+  ProduceOperation(Services& services, RequestContextPtr context, const wire::ProduceRequest& request);
 
   // Goes on as far as it can; true when the request is answered. With a log, only that log's partitions are looked at.
   bool advance();
   bool advance(LogNumber log);
   // Parks the request until there is more to do.
-  static void wait(ProduceWork&& work);
+  static void wait(ProduceOperation&& operation);
   // Answers now, with `error` for each partition that is not done.
-  void give_up(ErrorCode error);
+  void fail_remaining(ErrorCode error);
   // Takes the results of the job that checked the large batches.
-  void take_checked(std::span<const Result<LeaderAppend, BatchProblem>> results);
+  void take_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
   // Whether the request has to be parked anew: because a job must start, or because the coordinator was asked and its
   // answer has no parked request to go to yet. Never while a job runs.
-  [[nodiscard]] bool must_park_anew() const {
+  [[nodiscard]] bool must_park_again() const {
     return !has(Stage::in_job) && (has(Stage::for_job) || (check_ != nullptr && !check_->waiting.has_value()));
   }
 
@@ -83,7 +83,7 @@ class ProduceWork {
   // One partition of the request. Lies in the request's arena.
   struct Part {
     const wire::ProduceRequest::Partition* request = nullptr;
-    wire::ProduceResponse::Partition* answer = nullptr;
+    wire::ProduceResponse::Partition* response = nullptr;
     uint32_t topic = 0;  // index into the topics of the request and of the answer
     Stage stage = Stage::to_append;
     LogNumber log{0};
@@ -100,13 +100,13 @@ class ProduceWork {
   };
   // The question to the coordinator. Its answer finds nothing here when the request has gone meanwhile.
   struct Check {
-    std::optional<TransactionCheckResult> verdict;  // on the parts in_check, in their order
+    std::optional<TransactionCheckResult> result;  // on the parts in_check, in their order
     std::optional<ParkedId> waiting;
   };
 
-  [[nodiscard]] FoundTopic find_topic(const Rights& rights, Right right, const Part& part) const;
+  [[nodiscard]] FoundTopic find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const;
   [[nodiscard]] FoundTopic find_again(const Part& part) const;
-  [[nodiscard]] ErrorCode why_not_here(const FoundTopic& topic, ErrorCode error) const;
+  [[nodiscard]] ErrorCode lookup_error(const FoundTopic& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
   [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
   void enter(Part& part, Stage stage) {
@@ -118,22 +118,22 @@ class ProduceWork {
   bool finish();
   void append(Part& part);
   void append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch);
-  void look_at_ends(Part& part);
+  void check_committed(Part& part);
   [[nodiscard]] static bool committed(int16_t acks, const Replica& replica, Offset end);
 
-  bool may_begin(Part& part, Replica& replica);
-  void ask_coordinator();
+  bool check_transaction_start(Part& part, Replica& replica);
+  void send_check();
   void take_checks();
   void refuse_checked(Part& part, ErrorCode error);
   void drop_guard(const Part& part);
 
-  std::vector<BatchToTake> take_batches_for_job();
+  std::vector<BatchToValidate> take_batches_for_job();
   std::span<const LogNumber> watch_logs();
 
   void fail(Part& part, ErrorCode error, std::string_view sentence = {});
-  void fail(Part& part, const BatchProblem& problem);
+  void fail(Part& part, const BatchValidationError& problem);
   void note_refused(const Part& part, ErrorCode why);
-  void answer();
+  void respond();
   void add_leader_hints();
 
   Services* services_;
@@ -149,7 +149,7 @@ class ProduceWork {
   bool failed_ = false;
 };
 
-ProduceWork::ProduceWork(Services& services, RequestContextPtr context, const wire::ProduceRequest& request)
+ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context, const wire::ProduceRequest& request)
     : services_(&services), context_(std::move(context)), request_(&request) {
   size_t count = 0;
   for (const auto& topic : request.topic_data) count += topic.partition_data.size();
@@ -159,83 +159,83 @@ ProduceWork::ProduceWork(Services& services, RequestContextPtr context, const wi
   size_t at = 0;
   for (uint32_t i = 0; i < topics_.size(); ++i) {
     const auto& topic = request.topic_data[i];
-    const auto answers = arena.array<wire::ProduceResponse::Partition>(topic.partition_data.size());
+    const auto results = arena.array<wire::ProduceResponse::Partition>(topic.partition_data.size());
     topics_[i].name = topic.name;
     topics_[i].topic_id = topic.topic_id;
-    topics_[i].partition_responses = answers;
-    for (size_t j = 0; j < answers.size(); ++j) {
-      answers[j].index = topic.partition_data[j].index;
-      answers[j].base_offset = kNoOffset;
-      parts_[at++] = Part{.request = &topic.partition_data[j], .answer = &answers[j], .topic = i};
+    topics_[i].partition_responses = results;
+    for (size_t j = 0; j < results.size(); ++j) {
+      results[j].index = topic.partition_data[j].index;
+      results[j].base_offset = kNoOffset;
+      parts_[at++] = Part{.request = &topic.partition_data[j], .response = &results[j], .topic = i};
     }
   }
   counts_[static_cast<size_t>(Stage::to_append)] = count;
   response_.responses = topics_;
 }
 
-FoundTopic ProduceWork::find_topic(const Rights& rights, Right right, const Part& part) const {
+FoundTopic ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const {
   const auto& topic = request_->topic_data[part.topic];
-  return context_->version() >= kTopicIdsSince ? rights.find_topic(right, topic.topic_id)
-                                               : rights.find_topic(right, topic.name.view());
+  return context_->version() >= kTopicIdsSince ? auth.find_topic(permission, topic.topic_id)
+                                               : auth.find_topic(permission, topic.name.view());
 }
 
 // The topic may have been deleted since the first look, or the right taken away.
-FoundTopic ProduceWork::find_again(const Part& part) const {
-  return find_topic(Rights(*services_, *context_).quiet(), AclOperation::write, part);
+FoundTopic ProduceOperation::find_again(const Part& part) const {
+  return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
 // Clients that name topics by id are told that the id is unknown.
-ErrorCode ProduceWork::why_not_here(const FoundTopic& topic, ErrorCode error) const {
+ErrorCode ProduceOperation::lookup_error(const FoundTopic& topic, ErrorCode error) const {
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
   return topic.image == nullptr && context_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
 }
 
-bool ProduceWork::advance() {
+bool ProduceOperation::advance() {
   take_checks();
   for (Part& part : parts_) {
     if (part.stage == Stage::to_append) append(part);
   }
-  if (check_ == nullptr && has(Stage::to_check)) ask_coordinator();
+  if (check_ == nullptr && has(Stage::to_check)) send_check();
   for (Part& part : parts_) {
-    if (part.stage == Stage::to_commit) look_at_ends(part);
+    if (part.stage == Stage::to_commit) check_committed(part);
   }
   return finish();
 }
 
-bool ProduceWork::advance(LogNumber log) {
+bool ProduceOperation::advance(LogNumber log) {
   take_checks();
   const auto first = std::lower_bound(watched_.begin(), watched_.end(), Watched{.log = log});
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
     if (parts_[at->part].stage == Stage::to_append) append(parts_[at->part]);
   }
-  if (check_ == nullptr && has(Stage::to_check)) ask_coordinator();
+  if (check_ == nullptr && has(Stage::to_check)) send_check();
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
-    if (parts_[at->part].stage == Stage::to_commit) look_at_ends(parts_[at->part]);
+    if (parts_[at->part].stage == Stage::to_commit) check_committed(parts_[at->part]);
   }
   return finish();
 }
 
-bool ProduceWork::finish() {
+bool ProduceOperation::finish() {
   const size_t done = count(Stage::done);
   if (done + count(Stage::to_commit) == parts_.size()) {
-    context_->let_connection_go();
+    context_->unmute_connection();
   } else {
-    context_->hold_connection();
+    context_->mute_connection();
   }
   if (done < parts_.size()) return false;
-  answer();
+  respond();
   return true;
 }
 
 // --- Checked
 
-void ProduceWork::append(Part& part) {
+void ProduceOperation::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
-  const FoundTopic found = find_topic(Rights(*services_, *context_), AclOperation::write, part);
+  const FoundTopic found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
   part.log = access.number;
-  if (access.error != ErrorCode::none) return fail(part, why_not_here(found, access.error));
+  if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
   if (is_internal_topic(topic->name) && context_->client_id() != kAdminClientId) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }
@@ -247,13 +247,13 @@ void ProduceWork::append(Part& part) {
     return fail(part, ErrorCode::invalid_record, "A partition of a Produce request must have exactly one batch.");
   }
 
-  if (!may_begin(part, *access.replica)) return;
+  if (!check_transaction_start(part, *access.replica)) return;
   const BytesView records = part.request->records->view();
-  const auto taken = services_->intake->take({.batch = context_->frame().slice_of(records),
-                                              .rules = services_->topic_rules(*topic),
-                                              .now = services_->wall,
-                                              .zstd_allowed = context_->version() >= kZstdSince},
-                                             BatchIntake::Where::on_the_loop);
+  const auto taken = services_->validator->validate({.batch = context_->frame().slice_of(records),
+                                                     .rules = services_->topic_rules(*topic),
+                                                     .now = services_->wall,
+                                                     .zstd_allowed = context_->version() >= kZstdSince},
+                                                    BatchValidator::Where::on_the_loop);
   if (taken.ok()) return append(part, *access.replica, *topic, *taken);
   if (taken.error().too_large_for_the_loop) return enter(part, Stage::for_job);
   fail(part, taken.error());
@@ -261,7 +261,7 @@ void ProduceWork::append(Part& part) {
 
 // --- Appended
 
-void ProduceWork::append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
+void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
   const TimestampType type = batch.timestamp_type;
   const size_t size = batch.batch.size();
   const Bytes kept = batch.batch;
@@ -270,7 +270,7 @@ void ProduceWork::append(Part& part, Replica& replica, const TopicImage& topic, 
   const auto view = BatchView::only(kept);
   OTTLA_ASSERT(view.ok());
   RefusedBatches& refused = *services_->refused_batches;
-  if (const auto why = refused.why_not_yet(replica.log(), *view)) return fail(part, *why);
+  if (const auto why = refused.pending_error(replica.log(), *view)) return fail(part, *why);
   const auto appended = replica.append(std::move(batch));
   if (!appended.ok()) return fail(part, error_code(appended.error()), text(appended.error().code()));
   refused.appended(replica.log(), *view);
@@ -278,10 +278,10 @@ void ProduceWork::append(Part& part, Replica& replica, const TopicImage& topic, 
   counts.bytes_in += size;
   counts.records_in += static_cast<uint64_t>(view->record_count());
 
-  part.answer->base_offset = appended->first_offset.value();
-  part.answer->log_start_offset = replica.log_start().value();
+  part.response->base_offset = appended->first_offset.value();
+  part.response->log_start_offset = replica.log_start().value();
   if (appended->duplicate || type == TimestampType::log_append_time) {
-    part.answer->log_append_time_ms = appended->timestamp.ms();
+    part.response->log_append_time_ms = appended->timestamp.ms();
   }
   part.epoch = replica.leader_epoch();
   part.end = appended->last_offset + 1;
@@ -290,7 +290,7 @@ void ProduceWork::append(Part& part, Replica& replica, const TopicImage& topic, 
 
 // --- Committed
 
-void ProduceWork::look_at_ends(Part& part) {
+void ProduceOperation::check_committed(Part& part) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
   // The epoch comes first: after a change of the leader the batch may be cut off, and the high watermark may rise past
@@ -309,7 +309,7 @@ void ProduceWork::look_at_ends(Part& part) {
   if (error != ErrorCode::none) fail(part, error);
 }
 
-bool ProduceWork::committed(int16_t acks, const Replica& replica, Offset end) {
+bool ProduceOperation::committed(int16_t acks, const Replica& replica, Offset end) {
   return (acks == kAcksAll ? replica.high_watermark() : replica.durable_end()) >= end;
 }
 
@@ -326,7 +326,7 @@ BatchView batch_in(const wire::ProduceRequest::Partition& partition) {
 
 // False: the batch was refused, or its coordinator is to be asked first. A malformed batch may go on: the check of the
 // format refuses it, with a better reason.
-bool ProduceWork::may_begin(Part& part, Replica& replica) {
+bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
   const auto batch = BatchView::only(part.request->records->view());
   if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
   if (request_->transactional_id.or_empty().empty()) {
@@ -351,7 +351,7 @@ bool ProduceWork::may_begin(Part& part, Replica& replica) {
   return false;
 }
 
-void ProduceWork::ask_coordinator() {
+void ProduceOperation::send_check() {
   TransactionCheck check{.id = std::string(request_->transactional_id->view()),
                          .producer = {},
                          .adds = context_->version() >= kAddsPartitionsSince,
@@ -360,7 +360,7 @@ void ProduceWork::ask_coordinator() {
     if (part.stage != Stage::to_check) continue;
     const FoundTopic topic = find_again(part);
     if (topic.image == nullptr) {  // it was deleted, or the right was taken away, since the first look
-      fail(part, why_not_here(topic, ErrorCode::unknown_topic_or_partition));
+      fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
     }
     const BatchView batch = batch_in(*part.request);
@@ -377,25 +377,26 @@ void ProduceWork::ask_coordinator() {
   if (check.partitions.empty()) return;
   check_ = std::make_shared<Check>();
   check_transaction(*services_, std::move(check),
-                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& verdict) {
-                      const std::shared_ptr<Check> question = out.lock();
-                      if (question == nullptr) return;  // the request was answered meanwhile
-                      question->verdict = verdict;
-                      if (question->waiting) services.parking->wake(*question->waiting, Parked::Wake::answered);
+                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
+                      const std::shared_ptr<Check> pending = out.lock();
+                      if (pending == nullptr) return;  // the request was answered meanwhile
+                      pending->result = result;
+                      if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
                     });
   take_checks();
 }
 
-void ProduceWork::take_checks() {
-  if (check_ == nullptr || !check_->verdict) return;
-  const TransactionCheckResult verdict = *std::exchange(check_, nullptr)->verdict;
+void ProduceOperation::take_checks() {
+  if (check_ == nullptr || !check_->result) return;
+  const TransactionCheckResult result = *std::exchange(check_, nullptr)->result;
   size_t at = 0;
   for (Part& part : parts_) {
     if (part.stage != Stage::in_check) continue;
     Replica* replica = services_->replicas->find(part.log);
     const BatchView batch = batch_in(*part.request);
-    const ErrorCode error = replica == nullptr ? verdict.errors[at]
-                                               : worth_of(verdict, at, replica->log().producers(), batch.producer_id());
+    const ErrorCode error = replica == nullptr
+                                ? result.errors[at]
+                                : effective_error(result, at, replica->log().producers(), batch.producer_id());
     ++at;
     if (error != ErrorCode::none) {
       refuse_checked(part, error);
@@ -412,72 +413,73 @@ void ProduceWork::take_checks() {
   }
 }
 
-void ProduceWork::refuse_checked(Part& part, ErrorCode error) {
-  const ErrorCode told =
-      told_to_producer(error, context_->version() >= kAbortableSince, ErrorCode::not_enough_replicas);
+void ProduceOperation::refuse_checked(Part& part, ErrorCode error) {
+  const ErrorCode translated =
+      error_for_producer(error, context_->version() >= kAbortableSince, ErrorCode::not_enough_replicas);
   drop_guard(part);
-  fail(part, told, "The transaction's coordinator refused the batch.");
+  fail(part, translated, "The transaction's coordinator refused the batch.");
 }
 
 // The coordinator refused, or the request no longer waits for it.
-void ProduceWork::drop_guard(const Part& part) {
+void ProduceOperation::drop_guard(const Part& part) {
   Replica* replica = services_->replicas->find(part.log);
   if (replica != nullptr) replica->log().drop_verification(batch_in(*part.request).producer_id(), part.guard);
 }
 
 // --- Waiting: for logs to advance, for the coordinator's response, or for the job that validates batches
 
-class WaitingProduce final : public Parked {
+class DelayedProduce final : public Parked {
  public:
-  explicit WaitingProduce(ProduceWork&& work) : work_(std::move(work)) {}
+  explicit DelayedProduce(ProduceOperation&& operation) : operation_(std::move(operation)) {}
 
   bool wake(Wake why, LogNumber log) override {
     switch (why) {
-      case Wake::noticed: return work_.advance(log) || was_parked_anew();
-      case Wake::answered: return work_.advance() || was_parked_anew();
-      case Wake::deadline: work_.give_up(ErrorCode::request_timed_out); return true;
-      case Wake::stopping: work_.give_up(ErrorCode::not_leader_or_follower); return true;
+      case Wake::noticed: return operation_.advance(log) || was_parked_again();
+      case Wake::completed: return operation_.advance() || was_parked_again();
+      case Wake::deadline: operation_.fail_remaining(ErrorCode::request_timed_out); return true;
+      case Wake::stopping: operation_.fail_remaining(ErrorCode::not_leader_or_follower); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
   bool job_ended(const Job& job) override {
-    work_.take_checked(finished<BatchIntakeJob>(job).results());
-    if (!work_.advance()) ProduceWork::wait(std::move(work_));
+    operation_.take_validated(finished<BatchValidationJob>(job).results());
+    if (!operation_.advance()) ProduceOperation::wait(std::move(operation_));
     return true;
   }
 
  private:
-  bool was_parked_anew() {
-    if (!work_.must_park_anew()) return false;
-    ProduceWork::wait(std::move(work_));
+  bool was_parked_again() {
+    if (!operation_.must_park_again()) return false;
+    ProduceOperation::wait(std::move(operation_));
     return true;
   }
 
-  ProduceWork work_;
+  ProduceOperation operation_;
 };
 
-void ProduceWork::wait(ProduceWork&& work) {
-  Services& services = *work.services_;
+void ProduceOperation::wait(ProduceOperation&& operation) {
+  Services& services = *operation.services_;
   // The request's timeout is meant for replication. With other acks the client always hears what became of its batch.
-  const Duration asked_wait = Duration::from_ms(std::max<int64_t>(work.request_->timeout_ms, 0));
-  const Duration wait_max = work.request_->acks == kAcksAll ? asked_wait : std::max(asked_wait, kReadyWaitMax);
-  const Instant deadline = work.context_->received() + wait_max;
-  const std::shared_ptr<Check> check = work.check_;
+  const Duration requested_wait = Duration::from_ms(std::max<int64_t>(operation.request_->timeout_ms, 0));
+  const Duration wait_max =
+      operation.request_->acks == kAcksAll ? requested_wait : std::max(requested_wait, kReadyWaitMax);
+  const Instant deadline = operation.context_->received() + wait_max;
+  const std::shared_ptr<Check> check = operation.check_;
   ParkedId id{0};
-  if (std::vector<BatchToTake> batches = work.take_batches_for_job(); !batches.empty()) {
-    auto parked = std::make_unique<WaitingProduce>(std::move(work));
-    const JobId job = services.jobs->start(std::make_unique<BatchIntakeJob>(std::move(batches)));
+  if (std::vector<BatchToValidate> batches = operation.take_batches_for_job(); !batches.empty()) {
+    auto parked = std::make_unique<DelayedProduce>(std::move(operation));
+    const JobId job = services.jobs->start(std::make_unique<BatchValidationJob>(std::move(batches)));
     id = services.parking->await_job(job, std::move(parked), deadline);
   } else {
-    const std::span<const LogNumber> logs = work.watch_logs();
-    std::unique_ptr<Parked> parked(new (services.parking->memory()) WaitingProduce(std::move(work)));
+    const std::span<const LogNumber> logs = operation.watch_logs();
+    std::unique_ptr<Parked> parked(new (services.parking->memory()) DelayedProduce(std::move(operation)));
     id = services.parking->park(std::move(parked), deadline, logs);
   }
   if (check != nullptr) check->waiting = id;
 }
 
-std::vector<BatchToTake> ProduceWork::take_batches_for_job() {
-  std::vector<BatchToTake> batches;
+std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
+  std::vector<BatchToValidate> batches;
   if (!has(Stage::for_job)) return batches;
   for (Part& part : parts_) {
     if (part.stage != Stage::for_job) continue;
@@ -492,7 +494,7 @@ std::vector<BatchToTake> ProduceWork::take_batches_for_job() {
 }
 
 // The logs of all parts that are not done, each once: a request may name a partition twice.
-std::span<const LogNumber> ProduceWork::watch_logs() {
+std::span<const LogNumber> ProduceOperation::watch_logs() {
   const size_t waiting = parts_.size() - count(Stage::done);
   watched_ = context_->arena().array<Watched>(waiting);
   size_t count = 0;
@@ -508,7 +510,7 @@ std::span<const LogNumber> ProduceWork::watch_logs() {
   return logs.first(count);
 }
 
-void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem>> results) {
+void ProduceOperation::take_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
   size_t at = 0;
   for (Part& part : parts_) {
     if (part.stage != Stage::in_job) continue;
@@ -516,7 +518,7 @@ void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem
     const FoundTopic topic = find_again(part);
     const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
     if (access.error != ErrorCode::none) {
-      fail(part, why_not_here(topic, access.error));
+      fail(part, lookup_error(topic, access.error));
     } else if (!result.ok()) {
       fail(part, result.error());
     } else if (!access.replica->ready()) {
@@ -529,14 +531,14 @@ void ProduceWork::take_checked(std::span<const Result<LeaderAppend, BatchProblem
 
 // --- The response
 
-void ProduceWork::fail(Part& part, ErrorCode error, std::string_view sentence) {
+void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view sentence) {
   OTTLA_ASSERT(error != ErrorCode::unknown_server_error && error != ErrorCode::none, error);
-  wire::ProduceResponse::Partition& answer = *part.answer;
-  answer.error_code = static_cast<int16_t>(error);
-  answer.base_offset = kNoOffset;
-  answer.log_append_time_ms = Timestamp::none().ms();
-  answer.log_start_offset = kNoOffset;
-  if (!sentence.empty()) answer.error_message = sentence;
+  wire::ProduceResponse::Partition& response = *part.response;
+  response.error_code = static_cast<int16_t>(error);
+  response.base_offset = kNoOffset;
+  response.log_append_time_ms = Timestamp::none().ms();
+  response.log_start_offset = kNoOffset;
+  if (!sentence.empty()) response.error_message = sentence;
   if (part.end == Offset(0) && is_retriable(error)) note_refused(part, error);
   enter(part, Stage::done);
   failed_ = true;
@@ -546,7 +548,7 @@ void ProduceWork::fail(Part& part, ErrorCode error, std::string_view sentence) {
 }
 
 // Clients fail the records that are listed, and may send the others again.
-void ProduceWork::fail(Part& part, const BatchProblem& problem) {
+void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
   fail(part, problem.code, problem.sentence);
   const size_t count = std::min(problem.records.size(), limits::kRecordErrorsMax - record_errors_);
   if (count == 0) return;
@@ -563,32 +565,32 @@ void ProduceWork::fail(Part& part, const BatchProblem& problem) {
     errors[i].batch_index_error_message =
         record.flaw == BatchFlaw::key_missing ? no_key_text : wire::String(flaw_sentence(record.flaw));
   }
-  part.answer->record_errors = errors;
+  part.response->record_errors = errors;
 }
 
 // The producer sends this batch again, and the ones behind it must not begin in its place.
-void ProduceWork::note_refused(const Part& part, ErrorCode why) {
+void ProduceOperation::note_refused(const Part& part, ErrorCode why) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());
   if (batch.ok()) services_->refused_batches->refused(replica->log(), *batch, why);
 }
 
-void ProduceWork::give_up(ErrorCode error) {
+void ProduceOperation::fail_remaining(ErrorCode error) {
   for (Part& part : parts_) {
     if (part.stage == Stage::in_check) drop_guard(part);
     if (part.stage != Stage::done) fail(part, error);
   }
-  answer();
+  respond();
 }
 
-void ProduceWork::answer() {
+void ProduceOperation::respond() {
   constexpr wire::Version kLeaderHintsSince = 10;
   if (request_->acks == 0) {
     if (failed_) {
       context_->close_connection("an error in a Produce request that wants no answer");
     } else {
-      context_->answer_nothing();
+      context_->finish_without_response();
     }
     return;
   }
@@ -596,29 +598,30 @@ void ProduceWork::answer() {
   context_->respond(response_);
 }
 
-void ProduceWork::add_leader_hints() {
+void ProduceOperation::add_leader_hints() {
   LeaderEndpoints<wire::ProduceResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
   for (const Part& part : parts_) {
-    if (part.answer->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
+    if (part.response->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
     const TopicImage* topic = find_again(part).image;
     if (topic == nullptr) continue;
     const CurrentLeader hint =
         find_current_leader(*services_, *topic, PartitionIndex(part.request->index), context_->listener());
-    part.answer->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
+    part.response->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }
-  response_.node_endpoints = endpoints.told();
+  response_.node_endpoints = endpoints.list();
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ProduceRequest& request) {
   const std::string_view id = request.transactional_id.or_empty().view();
-  const bool may = id.empty() || Rights(services, *context).transactional_id(AclOperation::write, id);
-  ProduceWork work(services, std::move(context), request);
-  if (request.acks < ProduceWork::kAcksAll || request.acks > 1) return work.give_up(ErrorCode::invalid_required_acks);
-  if (!may) return work.give_up(ErrorCode::transactional_id_authorization_failed);
-  if (!work.advance()) ProduceWork::wait(std::move(work));
+  const bool allowed = id.empty() || RequestAuthorizer(services, *context).transactional_id(AclOperation::write, id);
+  ProduceOperation operation(services, std::move(context), request);
+  if (request.acks < ProduceOperation::kAcksAll || request.acks > 1)
+    return operation.fail_remaining(ErrorCode::invalid_required_acks);
+  if (!allowed) return operation.fail_remaining(ErrorCode::transactional_id_authorization_failed);
+  if (!operation.advance()) ProduceOperation::wait(std::move(operation));
 }
 
 }  // namespace ottla::api::produce

@@ -38,13 +38,13 @@ namespace {
 
 // A Fetch request on its way to its answer. An attempt looks at the partitions; what they have is the answer when it is
 // enough, and otherwise the request waits for more.
-class FetchWork {
+class FetchOperation {
  public:
   // What an attempt may go on waiting for, instead of answering. Records that have to be read from the disk first are
   // worth more time than the client gave: if it were answered without them, its next fetch would meet the same wait.
   enum class MayWait : uint8_t { for_records, for_disk, for_nothing };
 
-  FetchWork(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
+  FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
       : services_(&services), context_(std::move(context)), request_(&request) {}
 
   // Finds out what is asked for. False: the request was answered with an error.
@@ -52,13 +52,13 @@ class FetchWork {
   // Looks at the partitions, and answers if they have enough or if it may not wait. True: answered.
   bool attempt(MayWait may_wait);
   // Looks again at the partition of a log that moved, and leaves the others alone. True: an attempt would answer now.
-  bool look_again(LogNumber log, MayWait may_wait);
+  bool recheck(LogNumber log, MayWait may_wait);
   // Parks the request until there is more to find. In `overtime` the client's time no longer counts: the request
   // waits only for the disk or for a confirmation, and is answered when that wait ends.
-  static void wait(FetchWork&& work, bool overtime);
+  static void wait(FetchOperation&& operation, bool overtime);
 
   // --- For the request while it is parked
-  [[nodiscard]] bool is_unsure() const { return unsure_count_ > 0; }
+  [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
   [[nodiscard]] bool late() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
@@ -67,7 +67,7 @@ class FetchWork {
   // A partition's part of the answer. Lies in the request's arena; the slice with its records lies in the scratch.
   struct Part {
     FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
-    wire::FetchResponse::Partition answer;
+    wire::FetchResponse::Partition response;
     int64_t size = 0;  // of the records
   };
   struct Watched {
@@ -79,24 +79,24 @@ class FetchWork {
   [[nodiscard]] Instant deadline() const;
 
   [[nodiscard]] std::span<FetchItem> read_items();
-  bool go_on_with_session();
+  bool continue_session();
   void forget_partitions(FetchSession& session);
-  void answer_waiting_fetch(int32_t session_id);
+  void complete_delayed_fetch(int32_t session_id);
 
-  [[nodiscard]] FetchLimits whole_limits() const;
-  [[nodiscard]] bool may_answer(MayWait may_wait) const;
-  FetchRead look(FetchItem& item, FetchLimits& limits);
+  [[nodiscard]] FetchLimits request_limits() const;
+  [[nodiscard]] bool can_complete(MayWait may_wait) const;
+  FetchRead read_partition(FetchItem& item, FetchLimits& limits);
   bool add(FetchItem& item, FetchLimits& limits, bool always);
-  void look_again(FetchItem& item);
+  void recheck(FetchItem& item);
 
   bool watch_logs(std::span<LogNumber>& logs);
 
-  void answer();
-  void answer_error(ErrorCode error);
+  void respond();
+  void respond_with_error(ErrorCode error);
   void copy_small_slices(std::span<Part> parts);
   [[nodiscard]] const TopicImage* find_again(const Part& part) const;
   void count_metrics(std::span<const Part> parts);
-  [[nodiscard]] int32_t tell_session(std::span<const Part> parts);
+  [[nodiscard]] int32_t update_session(std::span<const Part> parts);
   std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const Part> parts);
   std::span<wire::FetchResponse::NodeEndpoint> add_leader_hints(std::span<Part> parts);
 
@@ -114,8 +114,8 @@ class FetchWork {
   // Sums over all partitions, each as it was when it was last looked at (FetchTally).
   int64_t found_ = 0;
   int64_t cold_count_ = 0;
-  int64_t hopeful_count_ = 0;  // counts only without a session
-  int64_t unsure_count_ = 0;
+  int64_t readable_count_ = 0;  // counts only without a session
+  int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
 
   std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log
@@ -123,20 +123,20 @@ class FetchWork {
 
 // --- The request. Session epoch 0 creates a session, -1 closes it or asks for none, and any other continues it
 
-bool FetchWork::read_request() {
+bool FetchOperation::read_request() {
   constexpr int32_t kFirstEpoch = 0;
   constexpr int32_t kFinalEpoch = -1;
   items_ = read_items();
-  if (request_->session_epoch != kFirstEpoch && request_->session_epoch != kFinalEpoch) return go_on_with_session();
+  if (request_->session_epoch != kFirstEpoch && request_->session_epoch != kFinalEpoch) return continue_session();
   if (request_->session_id != 0) {
-    answer_waiting_fetch(request_->session_id);
+    complete_delayed_fetch(request_->session_id);
     services_->fetch_sessions->remove(request_->session_id);
   }
   begins_session_ = request_->session_epoch == kFirstEpoch;
   return true;
 }
 
-std::span<FetchItem> FetchWork::read_items() {
+std::span<FetchItem> FetchOperation::read_items() {
   size_t count = 0;
   for (const auto& topic : request_->topics) count += topic.partitions.size();
   const std::span<FetchItem> items(static_cast<FetchItem*>(context_->arena().take(count * sizeof(FetchItem))), count);
@@ -152,7 +152,7 @@ std::span<FetchItem> FetchWork::read_items() {
       item.index = partition.partition;
       item.size_max = partition.partition_max_bytes;
       item.offset = Offset(partition.fetch_offset);
-      item.claimed = LeaderEpoch(partition.current_leader_epoch);
+      item.current_leader_epoch = LeaderEpoch(partition.current_leader_epoch);
       item.last_fetched = LeaderEpoch(partition.last_fetched_epoch);
       items[at++] = item;
     }
@@ -162,39 +162,39 @@ std::span<FetchItem> FetchWork::read_items() {
 
 // A session serves one fetch at a time, and without its session a fetch would wait in vain. So one that still waits is
 // answered now. The session may be gone afterwards.
-void FetchWork::answer_waiting_fetch(int32_t session_id) {
-  const FetchSession* its_session = services_->fetch_sessions->find(session_id);
-  if (its_session == nullptr || its_session->parked == ParkedId(0)) return;
-  services_->parking->wake(its_session->parked, Parked::Wake::answered);
+void FetchOperation::complete_delayed_fetch(int32_t session_id) {
+  const FetchSession* fetch_session = services_->fetch_sessions->find(session_id);
+  if (fetch_session == nullptr || fetch_session->parked == ParkedId(0)) return;
+  services_->parking->wake(fetch_session->parked, Parked::Wake::completed);
 }
 
-bool FetchWork::go_on_with_session() {
+bool FetchOperation::continue_session() {
   FetchSessions& sessions = *services_->fetch_sessions;
-  answer_waiting_fetch(request_->session_id);
-  FetchSession* its_session = sessions.find(request_->session_id);
+  complete_delayed_fetch(request_->session_id);
+  FetchSession* fetch_session = sessions.find(request_->session_id);
   const auto refuse = [&](ErrorCode error) {
-    answer_error(error);
+    respond_with_error(error);
     return false;
   };
-  if (its_session == nullptr) return refuse(ErrorCode::fetch_session_id_not_found);
-  if (its_session->by_id != by_id()) return refuse(ErrorCode::fetch_session_topic_id_error);
-  if (its_session->epoch != request_->session_epoch) return refuse(ErrorCode::invalid_fetch_session_epoch);
-  its_session->begin_fetch(services_->now);
-  session_id_ = its_session->id;
+  if (fetch_session == nullptr) return refuse(ErrorCode::fetch_session_id_not_found);
+  if (fetch_session->by_id != by_id()) return refuse(ErrorCode::fetch_session_topic_id_error);
+  if (fetch_session->epoch != request_->session_epoch) return refuse(ErrorCode::invalid_fetch_session_epoch);
+  fetch_session->begin_fetch(services_->now);
+  session_id_ = fetch_session->id;
   for (const FetchItem& item : items_) {
-    if (sessions.want(*its_session, item)) continue;
+    if (sessions.want(*fetch_session, item)) continue;
     sessions.remove(session_id_);
     return refuse(ErrorCode::fetch_session_id_not_found);
   }
-  forget_partitions(*its_session);
-  if (its_session->size() == 0) {
+  forget_partitions(*fetch_session);
+  if (fetch_session->size() == 0) {
     sessions.remove(session_id_);
     session_id_ = 0;
   }
   return true;
 }
 
-void FetchWork::forget_partitions(FetchSession& session) {
+void FetchOperation::forget_partitions(FetchSession& session) {
   for (const auto& topic : request_->forgotten_topics_data) {
     for (const int32_t index : topic.partitions) {
       FetchSession::Key key{.topic_id = {}, .name = {}, .index = index};
@@ -210,46 +210,46 @@ void FetchWork::forget_partitions(FetchSession& session) {
 
 // --- Attempts
 
-FetchLimits FetchWork::whole_limits() const {
+FetchLimits FetchOperation::request_limits() const {
   constexpr wire::Version kReplicaStateSince = 15;
   const int32_t replica_id =
       context_->version() >= kReplicaStateSince ? request_->replica_state.replica_id : request_->replica_id;
-  return {.rights = Rights(*services_, *context_),
+  return {.auth = RequestAuthorizer(*services_, *context_),
           .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
           .version = context_->version(),
           .from_follower = replica_id >= 0,
-          .rack = services_->serves_closest_copy ? request_->rack_id.view() : std::string_view(),
+          .rack = services_->serves_closest_replica ? request_->rack_id.view() : std::string_view(),
           .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
                                  static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
 // Judges by the sums, so nothing has to be read again.
-bool FetchWork::may_answer(MayWait may_wait) const {
-  const bool enough = found_ >= std::max(request_->min_bytes, 0) || found_ >= whole_limits().size_left;
+bool FetchOperation::can_complete(MayWait may_wait) const {
+  const bool enough = found_ >= std::max(request_->min_bytes, 0) || found_ >= request_limits().size_left;
   const bool only_cold = cold_count_ > 0 && found_ == 0;
   // In a session any partition may get records, also those that this fetch has not looked at.
-  const bool hopeful = session_id_ != 0 || hopeful_count_ > 0;
-  if (refused_ || !hopeful || (enough && !only_cold)) return true;
+  const bool readable = session_id_ != 0 || readable_count_ > 0;
+  if (refused_ || !readable || (enough && !only_cold)) return true;
   return may_wait == MayWait::for_nothing || (may_wait == MayWait::for_disk && !only_cold);
 }
 
-bool FetchWork::attempt(MayWait may_wait) {
-  FetchSession* its_session = session();
-  if (session_id_ != 0 && its_session == nullptr) {
-    answer_error(ErrorCode::fetch_session_id_not_found);
+bool FetchOperation::attempt(MayWait may_wait) {
+  FetchSession* fetch_session = session();
+  if (session_id_ != 0 && fetch_session == nullptr) {
+    respond_with_error(ErrorCode::fetch_session_id_not_found);
     return true;
   }
   services_->fetch_scratch->clear();
   part_count_ = 0;
   refused_ = false;
-  FetchLimits limits = whole_limits();
+  FetchLimits limits = request_limits();
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
-    const size_t count = its_session != nullptr ? its_session->size() : items_.size();
+    const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
     parts_ = std::span(static_cast<Part*>(context_->arena().take(count * sizeof(Part))), count);
   }
-  if (its_session != nullptr) {
-    its_session->keep_dirty([&](FetchItem& item) {
+  if (fetch_session != nullptr) {
+    fetch_session->keep_dirty([&](FetchItem& item) {
       const bool has_part = add(item, limits, false);
       return has_part || item.tally.cold || item.more;
     });
@@ -258,72 +258,72 @@ bool FetchWork::attempt(MayWait may_wait) {
   }
   // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never hear that its offset in
   // another one is out of range.
-  if (is_unsure() ? may_wait != MayWait::for_nothing : !may_answer(may_wait)) return false;
-  answer();
+  if (awaits_confirmation() ? may_wait != MayWait::for_nothing : !can_complete(may_wait)) return false;
+  respond();
   return true;
 }
 
 // Looks at one partition. Its new numbers replace its old ones in the sums.
-FetchRead FetchWork::look(FetchItem& item, FetchLimits& limits) {
+FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
   services_->metrics->fetch_looked();
   FetchRead read = read_for_fetch(*services_, item, limits);
-  if (FetchSession* its_session = session()) {
-    services_->fetch_sessions->watch(*its_session, item, read.log);
+  if (FetchSession* fetch_session = session()) {
+    services_->fetch_sessions->watch(*fetch_session, item, read.log);
   } else {
     item.log = read.log;
   }
   item.more = read.more;
   const FetchTally before = std::exchange(item.tally, {.size = read.records.size,
                                                        .cold = read.cold || read.loading,
-                                                       .hopeful = read.answer.error_code == 0 || read.loading,
-                                                       .unsure = read.unsure});
+                                                       .readable = read.response.error_code == 0 || read.loading,
+                                                       .unconfirmed = read.unconfirmed});
   found_ += item.tally.size - before.size;
   cold_count_ += int64_t{item.tally.cold} - int64_t{before.cold};
-  hopeful_count_ += int64_t{item.tally.hopeful} - int64_t{before.hopeful};
-  unsure_count_ += int64_t{item.tally.unsure} - int64_t{before.unsure};
+  readable_count_ += int64_t{item.tally.readable} - int64_t{before.readable};
+  unconfirmed_count_ += int64_t{item.tally.unconfirmed} - int64_t{before.unconfirmed};
   refused_ |= read.refused;
   return read;
 }
 
 // Looks at one partition and adds its part of the answer, if it has something to say or must `always` be there.
-bool FetchWork::add(FetchItem& item, FetchLimits& limits, bool always) {
-  FetchRead read = look(item, limits);
-  const bool says_something = read.records.size > 0 || read.answer.error_code != 0 || read.refused ||
-                              read.answer.high_watermark != item.told_high_watermark ||
-                              read.answer.log_start_offset != item.told_log_start;
-  if (!always && !says_something) return false;
+bool FetchOperation::add(FetchItem& item, FetchLimits& limits, bool always) {
+  FetchRead read = read_partition(item, limits);
+  const bool has_changes = read.records.size > 0 || read.response.error_code != 0 || read.refused ||
+                           read.response.high_watermark != item.sent_high_watermark ||
+                           read.response.log_start_offset != item.sent_log_start;
+  if (!always && !has_changes) return false;
   Part& part = parts_[part_count_++];
-  part = {.item = &item, .answer = read.answer, .size = read.records.size};
+  part = {.item = &item, .response = read.response, .size = read.records.size};
   if (part.size == 0) return true;
-  part.answer.records = wire::Records::elsewhere(static_cast<size_t>(part.size));
+  part.response.records = wire::Records::elsewhere(static_cast<size_t>(part.size));
   services_->fetch_scratch->slices.push_back(std::move(read.records));
   return true;
 }
 
-bool FetchWork::look_again(LogNumber log, MayWait may_wait) {
+bool FetchOperation::recheck(LogNumber log, MayWait may_wait) {
   if (session_id_ != 0) {
-    FetchSession* its_session = session();
-    if (its_session == nullptr) return true;
-    for (const uint32_t place : its_session->moved) {
-      if (its_session->items[place].used) look_again(its_session->items[place]);
+    FetchSession* fetch_session = session();
+    if (fetch_session == nullptr) return true;
+    for (const uint32_t slot : fetch_session->advanced) {
+      if (fetch_session->items[slot].used) recheck(fetch_session->items[slot]);
     }
-    its_session->moved.clear();
+    fetch_session->advanced.clear();
   } else {
     const auto at = std::lower_bound(watched_.begin(), watched_.end(), log,
                                      [](const Watched& one, LogNumber number) { return one.log < number; });
-    if (at != watched_.end() && at->log == log) look_again(items_[at->item]);
+    if (at != watched_.end() && at->log == log) recheck(items_[at->item]);
   }
-  return !is_unsure() && may_answer(may_wait);
+  return !awaits_confirmation() && can_complete(may_wait);
 }
 
-void FetchWork::look_again(FetchItem& item) {
+void FetchOperation::recheck(FetchItem& item) {
   services_->fetch_scratch->clear();
-  FetchLimits limits = whole_limits();
+  FetchLimits limits = request_limits();
   const int64_t others = found_ - item.tally.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
   limits.at_least_one = others == 0;
   const bool cold_started = item.cold_started;
-  (void)look(item, limits);
+  (void)read_partition(item, limits);
   // The attempt that follows reads the same records again, and has to know that a cold read was made for them. Then it
   // takes them even if they have left memory since, and reports an error if the disk did not give them.
   if (!item.tally.cold) item.cold_started = cold_started;
@@ -332,12 +332,12 @@ void FetchWork::look_again(FetchItem& item) {
 // --- Waiting for records
 
 // The session knows the fetch that is parked. So a log that moves can wake it, and so can the session's next fetch.
-class WaitingFetch final : public Parked {
+class DelayedFetch final : public Parked {
  public:
-  using MayWait = FetchWork::MayWait;
+  using MayWait = FetchOperation::MayWait;
 
-  WaitingFetch(FetchWork&& work, bool overtime) : work_(std::move(work)), overtime_(overtime) {}
-  ~WaitingFetch() override { leave_session(); }
+  DelayedFetch(FetchOperation&& operation, bool overtime) : operation_(std::move(operation)), overtime_(overtime) {}
+  ~DelayedFetch() override { leave_session(); }
 
   void parked_as(ParkedId id) {
     id_ = id;
@@ -348,72 +348,72 @@ class WaitingFetch final : public Parked {
     leave_session();
     switch (why) {
       case Wake::noticed: {
-        if (work_.abandoned()) return true;
-        const MayWait may_wait = work_.late() ? MayWait::for_disk : MayWait::for_records;
-        const bool was_unsure = work_.is_unsure();
+        if (operation_.abandoned()) return true;
+        const MayWait may_wait = operation_.late() ? MayWait::for_disk : MayWait::for_records;
+        const bool awaited_confirmation = operation_.awaits_confirmation();
         // The sums say that there is enough, so the attempt answers even if it finds a little less: partitions give
         // whole batches, and together they may fit worse than one by one.
-        if (work_.look_again(log, may_wait) && work_.attempt(MayWait::for_disk)) return true;
-        if (work_.is_unsure() && !was_unsure) {
-          FetchWork::wait(std::move(work_), true);  // with another deadline
+        if (operation_.recheck(log, may_wait) && operation_.attempt(MayWait::for_disk)) return true;
+        if (operation_.awaits_confirmation() && !awaited_confirmation) {
+          FetchOperation::wait(std::move(operation_), true);  // with another deadline
           return true;
         }
         enter_session();
         return false;
       }
       case Wake::deadline:
-        if (!work_.attempt(overtime_ ? MayWait::for_nothing : MayWait::for_disk)) {
-          FetchWork::wait(std::move(work_), true);
+        if (!operation_.attempt(overtime_ ? MayWait::for_nothing : MayWait::for_disk)) {
+          FetchOperation::wait(std::move(operation_), true);
         }
         return true;
-      case Wake::answered:  // the next fetch of the session is here
-      case Wake::stopping: work_.attempt(MayWait::for_nothing); return true;
+      case Wake::completed:  // the next fetch of the session is here
+      case Wake::stopping: operation_.attempt(MayWait::for_nothing); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
   [[nodiscard]] bool only_reads() const override { return true; }
-  [[nodiscard]] bool abandoned() const override { return work_.abandoned(); }
+  [[nodiscard]] bool abandoned() const override { return operation_.abandoned(); }
 
  private:
   void enter_session() {
-    if (FetchSession* session = work_.session(); session != nullptr) session->parked = id_;
+    if (FetchSession* session = operation_.session(); session != nullptr) session->parked = id_;
   }
   void leave_session() {
-    if (FetchSession* session = work_.session(); session != nullptr && session->parked == id_) {
+    if (FetchSession* session = operation_.session(); session != nullptr && session->parked == id_) {
       session->parked = ParkedId(0);
     }
   }
 
-  FetchWork work_;
+  FetchOperation operation_;
   ParkedId id_{0};
   bool overtime_;
 };
 
-Instant FetchWork::deadline() const {
+Instant FetchOperation::deadline() const {
   return context_->received() + Duration::from_ms(std::max(request_->max_wait_ms, 0));
 }
 
-void FetchWork::wait(FetchWork&& work, bool overtime) {
+void FetchOperation::wait(FetchOperation&& operation, bool overtime) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
   // Short, because a copy that has to confirm may be down for long, and the consumer's other partitions wait, too.
-  constexpr Duration kUnsureWaitMax = Duration::from_ms(250);
-  overtime |= work.is_unsure();
+  constexpr Duration kConfirmationWaitMax = Duration::from_ms(250);
+  overtime |= operation.awaits_confirmation();
   std::span<LogNumber> logs;
-  if (work.session_id_ == 0 && !work.watch_logs(logs)) {
-    work.attempt(MayWait::for_nothing);
+  if (operation.session_id_ == 0 && !operation.watch_logs(logs)) {
+    operation.attempt(MayWait::for_nothing);
     return;
   }
-  Instant until = overtime ? work.context_->received() + kDiskWaitMax : work.deadline();
-  if (work.is_unsure()) until = work.services_->now + kUnsureWaitMax;
-  Parking& parking = *work.services_->parking;
-  auto* waiting = new (parking.memory()) WaitingFetch(std::move(work), overtime);
+  Instant until = overtime ? operation.context_->received() + kDiskWaitMax : operation.deadline();
+  if (operation.awaits_confirmation()) until = operation.services_->now + kConfirmationWaitMax;
+  Parking& parking = *operation.services_->parking;
+  auto* waiting = new (parking.memory()) DelayedFetch(std::move(operation), overtime);
   waiting->parked_as(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
 }
 
 // Lists the logs that a parked request watches; a session watches its logs by itself. Returns false if the request
 // names a partition twice. No real client does that, and each append would have to look at the partition as often as it
 // is named. So such a request does not wait.
-bool FetchWork::watch_logs(std::span<LogNumber>& logs) {
+bool FetchOperation::watch_logs(std::span<LogNumber>& logs) {
   watched_ = context_->arena().array<Watched>(items_.size());
   size_t count = 0;
   for (uint32_t at = 0; at < items_.size(); ++at) {
@@ -428,28 +428,28 @@ bool FetchWork::watch_logs(std::span<LogNumber>& logs) {
 
 // --- The response
 
-void FetchWork::answer_error(ErrorCode error) {
-  wire::FetchResponse answer;
-  answer.error_code = static_cast<int16_t>(error);
-  context_->respond(answer);
+void FetchOperation::respond_with_error(ErrorCode error) {
+  wire::FetchResponse response;
+  response.error_code = static_cast<int16_t>(error);
+  context_->respond(response);
 }
 
-void FetchWork::answer() {
+void FetchOperation::respond() {
   constexpr wire::Version kLeaderHintsSince = 16;
   const std::span<Part> parts = parts_.first(part_count_);
   copy_small_slices(parts);
   count_metrics(parts);
-  wire::FetchResponse answer;
-  answer.session_id = tell_session(parts);
-  if (refused_ && context_->version() >= kLeaderHintsSince) answer.node_endpoints = add_leader_hints(parts);
-  answer.responses = group_by_topic(parts);
-  context_->respond(answer, services_->fetch_scratch->slices);
+  wire::FetchResponse response;
+  response.session_id = update_session(parts);
+  if (refused_ && context_->version() >= kLeaderHintsSince) response.node_endpoints = add_leader_hints(parts);
+  response.responses = group_by_topic(parts);
+  context_->respond(response, services_->fetch_scratch->slices);
   services_->fetch_scratch->clear();
 }
 
 // Small records are copied into the answer, since a system call for each slice costs more than the copy. That works
 // where the bytes are in memory, as fresh ones are; the host reads the others.
-void FetchWork::copy_small_slices(std::span<Part> parts) {
+void FetchOperation::copy_small_slices(std::span<Part> parts) {
   std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
   auto next = slices.begin();
   for (Part& part : parts) {
@@ -460,54 +460,54 @@ void FetchWork::copy_small_slices(std::span<Part> parts) {
     const std::span<uint8_t> bytes(static_cast<uint8_t*>(context_->arena().take(size)), size);
     const auto read = slice.file->read_cached(slice.position, bytes);
     if (!read.ok() || *read != size) continue;
-    part.answer.records = wire::Records(BytesView(bytes.data(), size));
+    part.response.records = wire::Records(BytesView(bytes.data(), size));
     slice = {};
   }
   std::erase_if(slices, [](const FileSlice& slice) { return slice.file == nullptr; });
 }
 
-const TopicImage* FetchWork::find_again(const Part& part) const {
-  FetchLimits limits = whole_limits();
-  limits.rights = limits.rights.quiet();
+const TopicImage* FetchOperation::find_again(const Part& part) const {
+  FetchLimits limits = request_limits();
+  limits.auth = limits.auth.quiet();
   return find_fetched_topic(limits, *part.item).image;
 }
 
-void FetchWork::count_metrics(std::span<const Part> parts) {
+void FetchOperation::count_metrics(std::span<const Part> parts) {
   for (const Part& part : parts) {
-    if (part.size == 0 && part.answer.error_code == 0) continue;
+    if (part.size == 0 && part.response.error_code == 0) continue;
     const TopicImage* topic = find_again(part);
     if (topic == nullptr) continue;
     TopicMetrics& counts = services_->metrics->topic(topic->name);
     counts.bytes_out += static_cast<uint64_t>(part.size);
-    if (part.answer.error_code != 0) ++counts.failed_fetches;
+    if (part.response.error_code != 0) ++counts.failed_fetches;
   }
 }
 
 // The session remembers what this answer says, so that the next one need not repeat it. Returns the session's id, or 0
 // when there is none.
-int32_t FetchWork::tell_session(std::span<const Part> parts) {
+int32_t FetchOperation::update_session(std::span<const Part> parts) {
   for (const Part& part : parts) {
     FetchItem& item = *part.item;
-    item.told_high_watermark = part.answer.high_watermark;
-    item.told_log_start = part.answer.log_start_offset;
-    item.gave = part.size > 0;
-    item.failed = part.answer.error_code != 0;
+    item.sent_high_watermark = part.response.high_watermark;
+    item.sent_log_start = part.response.log_start_offset;
+    item.returned_records = part.size > 0;
+    item.failed = part.response.error_code != 0;
   }
-  FetchSession* its_session =
+  FetchSession* fetch_session =
       begins_session_ ? services_->fetch_sessions->create(items_, by_id(), services_->now) : session();
-  if (its_session == nullptr) return 0;
-  its_session->answered();
-  return its_session->id;
+  if (fetch_session == nullptr) return 0;
+  fetch_session->responded();
+  return fetch_session->id;
 }
 
-std::span<wire::FetchResponse::Topic> FetchWork::group_by_topic(std::span<const Part> parts) {
+std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<const Part> parts) {
   wire::Arena& arena = context_->arena();
   const auto partitions = arena.array<wire::FetchResponse::Partition>(parts.size());
   const auto topics = arena.array<wire::FetchResponse::Topic>(parts.size());
   size_t count = 0;
   size_t begin = 0;
   for (size_t i = 0; i < parts.size(); ++i) {
-    partitions[i] = parts[i].answer;
+    partitions[i] = parts[i].response;
     const bool last = i + 1 == parts.size() || parts[i + 1].item->name != parts[i].item->name ||
                       parts[i + 1].item->topic_id != parts[i].item->topic_id;
     if (!last) continue;
@@ -520,29 +520,30 @@ std::span<wire::FetchResponse::Topic> FetchWork::group_by_topic(std::span<const 
   return topics.first(count);
 }
 
-std::span<wire::FetchResponse::NodeEndpoint> FetchWork::add_leader_hints(std::span<Part> parts) {
+std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(std::span<Part> parts) {
   LeaderEndpoints<wire::FetchResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
   for (Part& part : parts) {
-    const auto error = static_cast<ErrorCode>(part.answer.error_code);
+    const auto error = static_cast<ErrorCode>(part.response.error_code);
     if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) continue;
     const TopicImage* topic = find_again(part);
     if (topic == nullptr) continue;
     const CurrentLeader hint =
         find_current_leader(*services_, *topic, PartitionIndex(part.item->index), context_->listener());
-    part.answer.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
+    part.response.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }
-  return endpoints.told();
+  return endpoints.list();
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::FetchRequest& request) {
-  using MayWait = FetchWork::MayWait;
-  FetchWork work(services, std::move(context), request);
-  if (!work.read_request()) return;
+  using MayWait = FetchOperation::MayWait;
+  FetchOperation operation(services, std::move(context), request);
+  if (!operation.read_request()) return;
   const bool at_once = request.max_wait_ms <= 0;
-  if (!work.attempt(at_once ? MayWait::for_disk : MayWait::for_records)) FetchWork::wait(std::move(work), at_once);
+  if (!operation.attempt(at_once ? MayWait::for_disk : MayWait::for_records))
+    FetchOperation::wait(std::move(operation), at_once);
 }
 
 }  // namespace ottla::api::fetch

@@ -47,7 +47,7 @@ constexpr wire::Version kOffsetNotAvailableSince = 5;
 constexpr Duration kSearchWaitMax = Duration::from_s(30);
 
 // Whether the version has this kind of timestamp.
-bool knows(wire::Version version, int64_t timestamp) {
+bool is_supported(wire::Version version, int64_t timestamp) {
   if (timestamp >= 0) return true;
   switch (timestamp) {
     case kLatest:
@@ -62,59 +62,59 @@ bool knows(wire::Version version, int64_t timestamp) {
 
 // One partition whose answer needs a search.
 struct Search {
-  Response::Partition* answer;
+  Response::Partition* result;
   LogNumber log;
   std::optional<Timestamp> timestamp;  // nothing: the record with the largest timestamp
   Offset end;                          // a record at or above it counts as not found
 };
 
-struct Work {
+struct Operation {
   Services* services;
   RequestContextPtr context;
   Response response;
   std::span<Search> searches;  // those that are left
 };
 
-void go_on(Work&& work);
+void continue_search(Operation&& operation);
 
-class WaitingSearch final : public Parked {
+class DelayedSearch final : public Parked {
  public:
-  explicit WaitingSearch(Work&& work) : work_(std::move(work)) {}
+  explicit DelayedSearch(Operation&& operation) : operation_(std::move(operation)) {}
 
   bool wake(Wake, LogNumber) override {  // at the deadline, or because the broker stops
-    for (Search& search : work_.searches) {
-      search.answer->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
+    for (Search& search : operation_.searches) {
+      search.result->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
     }
-    work_.context->respond(work_.response);
+    operation_.context->respond(operation_.response);
     return true;
   }
   bool job_ended(const Job& job) override {
     const auto& search = finished<OffsetForTime>(job);
     // If the log was cut meanwhile, the record that was found may be gone. The search is repeated then.
-    const Replica* replica = work_.services->replicas->find(work_.searches[0].log);
+    const Replica* replica = operation_.services->replicas->find(operation_.searches[0].log);
     if (replica != nullptr && replica->log().generation() == search.generation()) {
       take(search);
-      work_.searches = work_.searches.subspan(1);
+      operation_.searches = operation_.searches.subspan(1);
     }
-    go_on(std::move(work_));
+    continue_search(std::move(operation_));
     return true;
   }
   [[nodiscard]] bool only_reads() const override { return true; }
-  [[nodiscard]] bool abandoned() const override { return !work_.context->open(); }
+  [[nodiscard]] bool abandoned() const override { return !operation_.context->open(); }
 
  private:
   void take(const OffsetForTime& search) {
-    Response::Partition& answer = *work_.searches[0].answer;
+    Response::Partition& result = *operation_.searches[0].result;
     if (search.error().has_value() || search.damage().has_value()) {
-      answer.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
-    } else if (search.found().has_value() && search.found()->offset < work_.searches[0].end) {
-      answer.offset = search.found()->offset.value();
-      answer.timestamp = search.found()->timestamp.ms();
-      answer.leader_epoch = search.found()->epoch.value();
+      result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
+    } else if (search.found().has_value() && search.found()->offset < operation_.searches[0].end) {
+      result.offset = search.found()->offset.value();
+      result.timestamp = search.found()->timestamp.ms();
+      result.leader_epoch = search.found()->epoch.value();
     }
   }
 
-  Work work_;
+  Operation operation_;
 };
 
 LogResult<JobId> start(const Search& search, Log& log) {
@@ -123,88 +123,88 @@ LogResult<JobId> start(const Search& search, Log& log) {
 }
 
 // Begins the next search, or answers.
-void go_on(Work&& work) {
-  while (!work.searches.empty()) {
-    const Search& next = work.searches[0];
-    Replica* replica = work.services->replicas->find(next.log);
+void continue_search(Operation&& operation) {
+  while (!operation.searches.empty()) {
+    const Search& next = operation.searches[0];
+    Replica* replica = operation.services->replicas->find(next.log);
     const auto job = replica != nullptr && replica->ready() ? start(next, replica->log())
                                                             : LogResult<JobId>(Failure(LogError(LogError::not_ready)));
     if (job.ok()) {
-      Services& services = *work.services;
-      services.parking->await_job(*job, std::make_unique<WaitingSearch>(std::move(work)),
+      Services& services = *operation.services;
+      services.parking->await_job(*job, std::make_unique<DelayedSearch>(std::move(operation)),
                                   services.now + kSearchWaitMax);
       return;
     }
-    next.answer->error_code =
+    next.result->error_code =
         static_cast<int16_t>(replica == nullptr ? ErrorCode::not_leader_or_follower : ErrorCode::kafka_storage_error);
-    work.searches = work.searches.subspan(1);
+    operation.searches = operation.searches.subspan(1);
   }
-  work.context->respond(work.response);
+  operation.context->respond(operation.response);
 }
 
-void answer_place(Response::Partition& answer, Offset offset, LeaderEpoch epoch) {
-  answer.offset = offset.value();
-  answer.leader_epoch = epoch.value();
+void set_offset(Response::Partition& result, Offset offset, LeaderEpoch epoch) {
+  result.offset = offset.value();
+  result.leader_epoch = epoch.value();
 }
 
 // Version 0.
 void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
-                   Response::Partition& answer) {
-  std::vector<std::pair<Offset, int64_t>> places;
+                   Response::Partition& result) {
+  std::vector<std::pair<Offset, int64_t>> segments;
   for (size_t i = 0; i < log.segment_count(); ++i) {
     const Segment& segment = log.segment(i);
-    places.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
+    segments.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
   }
-  if (!log.active().empty()) places.emplace_back(end, INT64_MAX);
+  if (!log.active().empty()) segments.emplace_back(end, INT64_MAX);
   size_t count = 0;  // of the segments, from the oldest on, that are old enough
   if (timestamp == kLatest) {
-    count = places.size();
+    count = segments.size();
   } else if (timestamp == kEarliest) {
     count = 1;
   } else {
-    while (count < places.size() && places[count].second <= timestamp) ++count;
+    while (count < segments.size() && segments[count].second <= timestamp) ++count;
   }
   const auto offsets = arena.array<int64_t>(std::min(count, static_cast<size_t>(std::max(count_max, 0))));
-  for (size_t i = 0; i < offsets.size(); ++i) offsets[i] = std::min(places[count - 1 - i].first, end).value();
-  answer.old_style_offsets = offsets;
+  for (size_t i = 0; i < offsets.size(); ++i) offsets[i] = std::min(segments[count - 1 - i].first, end).value();
+  result.old_style_offsets = offsets;
 }
 
-class Looker {
+class OffsetLookup {
  public:
-  Looker(const Request& request, RequestContext& context) : request_(request), context_(context) {}
+  OffsetLookup(const Request& request, RequestContext& context) : request_(request), context_(context) {}
 
   // Answers a named place, and returns the search that a time needs.
-  std::optional<Search> look(const Request::Partition& partition, const Replica& replica, Response::Partition& answer) {
+  std::optional<Search> find(const Request::Partition& partition, const Replica& replica, Response::Partition& result) {
     const Log& log = replica.log();
     const int64_t at = partition.timestamp;
     const Offset end = replica.readable_end(isolation());
     if (context_.version() == 0) {
-      list_segments(log, at, partition.max_num_offsets, end, context_.arena(), answer);
+      list_segments(log, at, partition.max_num_offsets, end, context_.arena(), result);
       return std::nullopt;
     }
-    if (!knows(context_.version(), at)) return fail(answer, ErrorCode::unsupported_version);
+    if (!is_supported(context_.version(), at)) return fail(result, ErrorCode::unsupported_version);
     switch (at) {
       case kEarliest:
-      case kEarliestLocal: answer_place(answer, log.log_start(), log.epochs().at(log.log_start())); return std::nullopt;
+      case kEarliestLocal: set_offset(result, log.log_start(), log.epochs().at(log.log_start())); return std::nullopt;
       case kLatestTiered:
       case kEarliestPending: return std::nullopt;
       default: break;
     }
     if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
-      return fail(answer, context_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
+      return fail(result, context_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
                                                                          : ErrorCode::leader_not_available);
     }
     if (at == kLatest) {
-      answer_place(answer, end, replica.leader_epoch());
+      set_offset(result, end, replica.leader_epoch());
       return std::nullopt;
     }
-    Search search{.answer = &answer, .log = replica.number(), .timestamp = std::nullopt, .end = end};
+    Search search{.result = &result, .log = replica.number(), .timestamp = std::nullopt, .end = end};
     if (at != kLargestTimestamp) search.timestamp = Timestamp::from_ms(at);
     return search;
   }
 
-  static std::optional<Search> fail(Response::Partition& answer, ErrorCode error) {
-    answer.error_code = static_cast<int16_t>(error);
+  static std::optional<Search> fail(Response::Partition& result, ErrorCode error) {
+    result.error_code = static_cast<int16_t>(error);
     return std::nullopt;
   }
 
@@ -238,39 +238,39 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   const std::span<LogNumber> waits(static_cast<LogNumber*>(arena.take(count * sizeof(LogNumber))), count);
   size_t search_count = 0;
   size_t wait_count = 0;
-  Looker looker(request, *context);
-  const Rights rights(services, *context);
+  OffsetLookup lookup(request, *context);
+  const RequestAuthorizer auth(services, *context);
   const bool check_twice = count <= 1000;  // the time for it grows with the square of the count
 
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const Request::Topic& topic = request.topics[i];
-    const auto answers = arena.array<Response::Partition>(topic.partitions.size());
+    const auto results = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
-    topics[i].partitions = answers;
-    const auto [may, image] = rights.find_topic(AclOperation::describe, topic.name.view());
-    for (size_t j = 0; j < answers.size(); ++j) {
+    topics[i].partitions = results;
+    const auto [allowed, image] = auth.find_topic(AclOperation::describe, topic.name.view());
+    for (size_t j = 0; j < results.size(); ++j) {
       const Request::Partition& partition = topic.partitions[j];
-      Response::Partition& answer = answers[j];
-      answer.partition_index = partition.partition_index;
-      if (!may) {
-        Looker::fail(answer, ErrorCode::topic_authorization_failed);
+      Response::Partition& result = results[j];
+      result.partition_index = partition.partition_index;
+      if (!allowed) {
+        OffsetLookup::fail(result, ErrorCode::topic_authorization_failed);
         continue;
       }
       if (check_twice && named_twice(request, topic, partition)) {
-        Looker::fail(answer, ErrorCode::invalid_request);
+        OffsetLookup::fail(result, ErrorCode::invalid_request);
         continue;
       }
-      const auto find = request.replica_id == kDebuggingReplica ? access_copy : access_leader;
+      const auto find = request.replica_id == kDebuggingReplica ? access_replica : access_leader;
       const PartitionAccess access =
           find(services, image, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
       if (access.error != ErrorCode::none) {
-        Looker::fail(answer, access.error);
+        OffsetLookup::fail(result, access.error);
       } else if (request.replica_id >= 0 || (!access.replica->ready() && last_attempt)) {
-        Looker::fail(answer, ErrorCode::not_leader_or_follower);
+        OffsetLookup::fail(result, ErrorCode::not_leader_or_follower);
       } else if (!access.replica->ready()) {
         waits[wait_count++] = access.number;
-      } else if (const auto search = looker.look(partition, *access.replica, answer)) {
+      } else if (const auto search = lookup.find(partition, *access.replica, result)) {
         searches[search_count++] = *search;
       }
     }
@@ -278,10 +278,10 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (wait_count > 0) {
     return wait_until_ready(services, std::move(context), request, waits.first(wait_count), &try_handle);
   }
-  Work work{
+  Operation operation{
       .services = &services, .context = std::move(context), .response = {}, .searches = searches.first(search_count)};
-  work.response.topics = topics;
-  go_on(std::move(work));
+  operation.response.topics = topics;
+  continue_search(std::move(operation));
 }
 
 }  // namespace

@@ -38,17 +38,17 @@ constexpr wire::Version kListenerErrorSince = 6;
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
 
-bool asks_for_all(const Request& request, wire::Version version) {
+bool wants_all_topics(const Request& request, wire::Version version) {
   return request.topics.is_null() || (version == 0 && request.topics->empty());
 }
 
 // The names or ids of a request for some topics, each once.
-struct Wanted {
+struct RequestedTopics {
   std::span<wire::String> names;
   std::span<Uuid> ids;  // if there are any, names are ignored
-  bool nameless = false;
+  bool has_unnamed = false;
 
-  Wanted(const Request& request, wire::Arena& arena) {
+  RequestedTopics(const Request& request, wire::Arena& arena) {
     names = arena.array<wire::String>(request.topics->size());
     ids = arena.array<Uuid>(request.topics->size());
     size_t name_count = 0;
@@ -59,7 +59,7 @@ struct Wanted {
       } else if (topic.name) {
         names[name_count++] = *topic.name;
       } else {
-        nameless = true;
+        has_unnamed = true;
       }
     }
     names = each_once(names.first(name_count), arena);
@@ -67,21 +67,21 @@ struct Wanted {
   }
 };
 
-class MetadataAnswer {
+class ResponseBuilder {
  public:
   // `created`: the controller's answer for the topics that were missing; null if it was not asked.
-  MetadataAnswer(Services& services, RequestContext& context, const Request& request, const Created* created)
+  ResponseBuilder(Services& services, RequestContext& context, const Request& request, const Created* created)
       : services_(services),
         context_(context),
         request_(request),
         created_(created),
         view_(ClusterView::of(services, context)),
-        rights_(services, context),
+        auth_(services, context),
         arena_(context.arena()) {}
 
   void send() {
     add_brokers();
-    if (asks_for_all(request_, context_.version())) {
+    if (wants_all_topics(request_, context_.version())) {
       add_all();
     } else {
       add_wanted();
@@ -89,7 +89,7 @@ class MetadataAnswer {
     response_.cluster_id = std::string_view(services_.cluster_id);
     response_.controller_id = view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
-      response_.cluster_authorized_operations = cluster_operations(rights_);
+      response_.cluster_authorized_operations = cluster_operations(auth_);
     context_.respond(response_);
   }
 
@@ -98,11 +98,11 @@ class MetadataAnswer {
     const auto brokers = arena_.array<Response::Broker>(view_.image().brokers().size());
     size_t count = 0;
     view_.for_each_listed([&](const BrokerImage& broker, const ListenerImage& endpoint) {
-      auto& told = brokers[count++];
-      told.node_id = broker.id.value();
-      told.host = std::string_view(endpoint.host);
-      told.port = endpoint.port;
-      if (broker.rack) told.rack = std::string_view(*broker.rack);
+      auto& result = brokers[count++];
+      result.node_id = broker.id.value();
+      result.host = std::string_view(endpoint.host);
+      result.port = endpoint.port;
+      if (broker.rack) result.rack = std::string_view(*broker.rack);
     });
     response_.brokers = brokers.first(count);
   }
@@ -110,46 +110,47 @@ class MetadataAnswer {
   void add_all() {
     const auto topics = arena_.array<Response::Topic>(view_.image().topic_count());
     size_t count = 0;
-    rights_.for_each_topic(AclOperation::describe, [&](const TopicImage& topic) {
-      tell(topic, topics[count++]);
+    auth_.for_each_topic(AclOperation::describe, [&](const TopicImage& topic) {
+      describe(topic, topics[count++]);
       return true;
     });
     response_.topics = topics.first(count);
   }
 
   void add_wanted() {
-    const Wanted wanted(request_, arena_);
+    const RequestedTopics wanted(request_, arena_);
     if (!wanted.ids.empty()) {
       const auto topics = arena_.array<Response::Topic>(wanted.ids.size());
-      for (size_t i = 0; i < topics.size(); ++i) tell(wanted.ids[i], topics[i]);
+      for (size_t i = 0; i < topics.size(); ++i) describe(wanted.ids[i], topics[i]);
       response_.topics = topics;
       return;
     }
-    const auto topics = arena_.array<Response::Topic>(wanted.names.size() + (wanted.nameless ? 1 : 0));
-    for (size_t i = 0; i < wanted.names.size(); ++i) tell(wanted.names[i].view(), topics[i]);
-    if (wanted.nameless) {
+    const auto topics = arena_.array<Response::Topic>(wanted.names.size() + (wanted.has_unnamed ? 1 : 0));
+    for (size_t i = 0; i < wanted.names.size(); ++i) describe(wanted.names[i].view(), topics[i]);
+    if (wanted.has_unnamed) {
       topics.back().name = wire::null;
       topics.back().error_code = static_cast<int16_t>(ErrorCode::invalid_request);
     }
     response_.topics = topics;
   }
 
-  void tell(const Uuid& id, Response::Topic& told) {
-    const auto [may, topic] = rights_.find_topic(AclOperation::describe, id);
-    if (topic != nullptr) return tell(*topic, told);
-    told.topic_id = id;
-    told.name = wire::null;
-    told.error_code = static_cast<int16_t>(may ? ErrorCode::unknown_topic_id : ErrorCode::topic_authorization_failed);
+  void describe(const Uuid& id, Response::Topic& result) {
+    const auto [allowed, topic] = auth_.find_topic(AclOperation::describe, id);
+    if (topic != nullptr) return describe(*topic, result);
+    result.topic_id = id;
+    result.name = wire::null;
+    result.error_code =
+        static_cast<int16_t>(allowed ? ErrorCode::unknown_topic_id : ErrorCode::topic_authorization_failed);
   }
 
-  void tell(std::string_view name, Response::Topic& told) {
-    const auto [may, topic] = rights_.find_topic(AclOperation::describe, name);
-    if (topic != nullptr) return tell(*topic, told);
-    told.name = name;
-    told.is_internal = is_internal_topic(name);
-    const ErrorCode error = may ? why_missing(name) : ErrorCode::topic_authorization_failed;
-    told.error_code = static_cast<int16_t>(error);
-    if (error != ErrorCode::topic_authorization_failed) tell_operations(name, told);
+  void describe(std::string_view name, Response::Topic& result) {
+    const auto [allowed, topic] = auth_.find_topic(AclOperation::describe, name);
+    if (topic != nullptr) return describe(*topic, result);
+    result.name = name;
+    result.is_internal = is_internal_topic(name);
+    const ErrorCode error = allowed ? why_missing(name) : ErrorCode::topic_authorization_failed;
+    result.error_code = static_cast<int16_t>(error);
+    if (error != ErrorCode::topic_authorization_failed) add_operations(name, result);
   }
 
   ErrorCode why_missing(std::string_view name) const {
@@ -166,43 +167,43 @@ class MetadataAnswer {
     return ErrorCode::unknown_topic_or_partition;
   }
 
-  void tell(const TopicImage& topic, Response::Topic& told) {
-    told.name = std::string_view(topic.name);
-    told.topic_id = topic.id;
-    told.is_internal = is_internal_topic(topic.name);
+  void describe(const TopicImage& topic, Response::Topic& result) {
+    result.name = std::string_view(topic.name);
+    result.topic_id = topic.id;
+    result.is_internal = is_internal_topic(topic.name);
     const auto partitions = arena_.array<Response::Partition>(topic.partitions.size());
     for (size_t i = 0; i < partitions.size(); ++i) {
       partitions[i].partition_index = static_cast<int32_t>(i);
-      tell(topic.partitions[i], partitions[i]);
+      describe(topic.partitions[i], partitions[i]);
     }
-    told.partitions = partitions;
-    tell_operations(topic.name, told);
+    result.partitions = partitions;
+    add_operations(topic.name, result);
   }
 
-  void tell_operations(std::string_view topic, Response::Topic& told) const {
+  void add_operations(std::string_view topic, Response::Topic& result) const {
     if (request_.include_topic_authorized_operations)
-      told.topic_authorized_operations = rights_.operations(ResourceType::topic, topic);
+      result.topic_authorized_operations = auth_.authorized_operations(ResourceType::topic, topic);
   }
 
-  void tell(const PartitionImage& partition, Response::Partition& told) {
-    told.leader_id = view_.leader(partition).value();
-    told.leader_epoch = partition.leader_epoch.value();
-    told.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    told.isr_nodes = broker_numbers(partition.isr(), arena_);
-    told.offline_replicas = view_.offline_replicas(partition, arena_);
+  void describe(const PartitionImage& partition, Response::Partition& result) {
+    result.leader_id = view_.leader(partition).value();
+    result.leader_epoch = partition.leader_epoch.value();
+    result.replica_nodes = broker_numbers(partition.replicas(), arena_);
+    result.isr_nodes = broker_numbers(partition.isr(), arena_);
+    result.offline_replicas = view_.offline_replicas(partition, arena_);
     ErrorCode error = ErrorCode::none;
-    if (told.leader_id == kNoBroker.value()) {
+    if (result.leader_id == kNoBroker.value()) {
       error = view_.why_no_leader(partition, context_.version() >= kListenerErrorSince);
     }
     if (context_.version() == 0) {
-      const size_t known = told.replica_nodes.size() + told.isr_nodes.size();
-      told.replica_nodes = view_.reachable(partition.replicas(), arena_);
-      told.isr_nodes = view_.reachable(partition.isr(), arena_);
-      if (error == ErrorCode::none && told.replica_nodes.size() + told.isr_nodes.size() < known) {
+      const size_t known = result.replica_nodes.size() + result.isr_nodes.size();
+      result.replica_nodes = view_.reachable(partition.replicas(), arena_);
+      result.isr_nodes = view_.reachable(partition.isr(), arena_);
+      if (error == ErrorCode::none && result.replica_nodes.size() + result.isr_nodes.size() < known) {
         error = ErrorCode::replica_not_available;
       }
     }
-    told.error_code = static_cast<int16_t>(error);
+    result.error_code = static_cast<int16_t>(error);
   }
 
   Services& services_;
@@ -210,29 +211,29 @@ class MetadataAnswer {
   const Request& request_;
   const Created* created_;
   ClusterView view_;
-  Rights rights_;
+  RequestAuthorizer auth_;
   wire::Arena& arena_;
   Response response_;
 };
 
 // Waits until the controller has created the missing topics, and answers as if they had been there. Or waits until a
 // dead node's partitions have new leaders.
-class WaitingMetadata final : public Parked {
+class DelayedMetadata final : public Parked {
  public:
-  WaitingMetadata(Services& services, RequestContextPtr context, const Request& request)
+  DelayedMetadata(Services& services, RequestContextPtr context, const Request& request)
       : services_(services), context_(std::move(context)), request_(request) {}
 
   bool wake(Wake why, LogNumber) override {
-    if (why == Wake::noticed && services_.lost_nodes->await_news(*services_.image, services_.now)) return false;
-    MetadataAnswer(services_, *context_, request_, nullptr).send();
+    if (why == Wake::noticed && services_.lost_nodes->awaits_new_leaders(*services_.image, services_.now)) return false;
+    ResponseBuilder(services_, *context_, request_, nullptr).send();
     return true;
   }
 
-  bool answered(const ControllerResponse& answer) override {
+  bool on_response(const ControllerResponse& reply) override {
     Created created;
     const bool readable =
-        answer.error == ErrorCode::none && wire::decode(answer.body, kCreateVersion, context_->arena(), created).ok();
-    MetadataAnswer(services_, *context_, request_, readable ? &created : nullptr).send();
+        reply.error == ErrorCode::none && wire::decode(reply.body, kCreateVersion, context_->arena(), created).ok();
+    ResponseBuilder(services_, *context_, request_, readable ? &created : nullptr).send();
     return true;
   }
 
@@ -245,12 +246,13 @@ class WaitingMetadata final : public Parked {
 // The request to the controller for the missing topics that may be created. Nothing if there are none.
 std::optional<Bytes> creation_of_missing(const Services& services, RequestContext& context, const Request& request) {
   wire::Arena& arena = context.arena();
-  const Wanted wanted(request, arena);
+  const RequestedTopics wanted(request, arena);
   if (!wanted.ids.empty()) return std::nullopt;
   const auto topics = arena.array<wire::CreateTopicsRequest::Topic>(wanted.names.size());
   size_t count = 0;
   for (const wire::String name : wanted.names) {
-    const FoundTopic found = Rights(services, context).quiet().find_topic(AclOperation::describe, name.view());
+    const FoundTopic found =
+        RequestAuthorizer(services, context).quiet().find_topic(AclOperation::describe, name.view());
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
     if (topic_name_fault(name) || is_internal_topic(name)) continue;
@@ -286,7 +288,7 @@ void refuse(RequestContext& context, const Request& request) {
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::MetadataRequest& request) {
-  const bool all = asks_for_all(request, context->version());
+  const bool all = wants_all_topics(request, context->version());
   if (!all && context->version() < kIdsSince) {
     for (const Request::Topic& topic : *request.topics) {
       if (topic.name.is_null() || !topic.topic_id.is_zero()) return refuse(*context, request);
@@ -302,18 +304,18 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
       creation.client_id = context->client_id();
       creation.client_host = context->client_host();
       creation.timeout_ms = kCreationWait.ms();
-      services.parking->ask_controller({std::move(creation)},
-                                       std::make_unique<WaitingMetadata>(services, std::move(context), request),
-                                       services.now + kCreationWait);
+      services.parking->send_to_controller({std::move(creation)},
+                                           std::make_unique<DelayedMetadata>(services, std::move(context), request),
+                                           services.now + kCreationWait);
       return;
     }
   }
-  if (services.lost_nodes->await_news(*services.image, services.now)) {
-    services.parking->park(std::make_unique<WaitingMetadata>(services, std::move(context), request),
-                           services.now + LostNodes::kUnsureMax, {&kClusterNews, 1});
+  if (services.lost_nodes->awaits_new_leaders(*services.image, services.now)) {
+    services.parking->park(std::make_unique<DelayedMetadata>(services, std::move(context), request),
+                           services.now + LostNodes::kDetectionMax, {&kClusterChanges, 1});
     return;
   }
-  MetadataAnswer(services, *context, request, nullptr).send();
+  ResponseBuilder(services, *context, request, nullptr).send();
 }
 
 }  // namespace ottla::api::metadata

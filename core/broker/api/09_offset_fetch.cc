@@ -26,7 +26,7 @@ constexpr wire::Version kTopErrorSince = 2;
 constexpr wire::Version kIdsSince = 10;
 
 // Early versions have no error for the whole group, so each partition carries it.
-void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& told) {
+void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& result) {
   if (!group.topics) return;
   const auto topics = arena.array<Response::Topic>(group.topics->size());
   for (size_t t = 0; t < topics.size(); ++t) {
@@ -40,30 +40,30 @@ void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena
     topics[t].name = (*group.topics)[t].name;
     topics[t].partitions = partitions;
   }
-  told.topics = topics;
+  result.topics = topics;
 }
 
 // Drops topics that were deleted: they have no id by which the answer could name them.
-void drop_nameless(Response::Group& told, wire::Arena& arena) {
-  const auto kept = arena.array<Response::Topic>(told.topics.size());
+void drop_deleted_topics(Response::Group& result, wire::Arena& arena) {
+  const auto kept = arena.array<Response::Topic>(result.topics.size());
   size_t count = 0;
-  for (const Response::Topic& topic : told.topics) {
+  for (const Response::Topic& topic : result.topics) {
     if (!topic.topic_id.is_zero()) kept[count++] = topic;
   }
-  told.topics = kept.first(count);
+  result.topics = kept.first(count);
 }
 
 // A client that asks for all offsets of a group gets those of topics that it may describe. If it names others, it hears
 // that it may not.
-void hide_topics(const Rights& rights, bool all, wire::Arena& arena, Response::Group& told) {
-  const Rights judge = all ? rights.quiet() : rights;
-  const auto kept = arena.array<Response::Topic>(told.topics.size());
+void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::Arena& arena, Response::Group& result) {
+  const RequestAuthorizer checker = all ? auth.quiet() : auth;
+  const auto kept = arena.array<Response::Topic>(result.topics.size());
   size_t count = 0;
-  for (const Response::Topic& topic : told.topics) {
-    const bool may = may_use_offsets(judge, AclOperation::describe, topic);
-    if (!may && all) continue;
+  for (const Response::Topic& topic : result.topics) {
+    const bool allowed = is_offset_topic_authorized(checker, AclOperation::describe, topic);
+    if (!allowed && all) continue;
     kept[count++] = topic;
-    if (may) continue;
+    if (allowed) continue;
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     for (size_t i = 0; i < partitions.size(); ++i) {
       partitions[i].partition_index = topic.partitions[i].partition_index;
@@ -72,69 +72,70 @@ void hide_topics(const Rights& rights, bool all, wire::Arena& arena, Response::G
     }
     kept[count - 1].partitions = partitions;
   }
-  told.topics = kept.first(count);
+  result.topics = kept.first(count);
 }
 
 std::span<const Request::Group> groups_of(const RequestContext& context, const Request& request,
-                                          Request::Group& alone) {
+                                          Request::Group& single) {
   if (context.version() >= kManySince) return {request.groups.begin(), request.groups.size()};
-  alone.group_id = request.group_id;
-  alone.topics = request.topics;
-  return {&alone, 1};
+  single.group_id = request.group_id;
+  single.topics = request.topics;
+  return {&single, 1};
 }
 
-// `is_unsure`: nobody has confirmed in time that this broker still coordinates the groups.
-void answer(Services& services, RequestContextPtr context, const Request& request, bool is_unsure) {
+// `is_unconfirmed`: nobody has confirmed in time that this broker still coordinates the groups.
+void respond(Services& services, RequestContextPtr context, const Request& request, bool is_unconfirmed) {
   wire::Arena& arena = context->arena();
-  const Rights rights(services, *context);
-  Request::Group alone;
-  const std::span<const Request::Group> groups = groups_of(*context, request, alone);
-  const auto told = arena.array<Response::Group>(groups.size());
+  const RequestAuthorizer auth(services, *context);
+  Request::Group single;
+  const std::span<const Request::Group> groups = groups_of(*context, request, single);
+  const auto result = arena.array<Response::Group>(groups.size());
   size_t count = 0;
   std::set<std::string_view> named;
   for (const Request::Group& group : groups) {
     if (!named.insert(group.group_id.view()).second) continue;
-    Response::Group& its = told[count++];
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
+    Response::Group& one = result[count++];
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     const ErrorCode error =
-        access.error == ErrorCode::none && is_unsure ? ErrorCode::coordinator_not_available : access.error;
-    its.group_id = group.group_id;
+        access.error == ErrorCode::none && is_unconfirmed ? ErrorCode::coordinator_not_available : access.error;
+    one.group_id = group.group_id;
     if (error == ErrorCode::none) {
-      access.coordinator->fetch_offsets(group, request.require_stable, arena, its);
-      if (context->version() >= kIdsSince && !group.topics) drop_nameless(its, arena);
-      hide_topics(rights, !group.topics, arena, its);
+      access.coordinator->fetch_offsets(group, request.require_stable, arena, one);
+      if (context->version() >= kIdsSince && !group.topics) drop_deleted_topics(one, arena);
+      filter_unauthorized_topics(auth, !group.topics, arena, one);
     } else {
-      its.error_code = static_cast<int16_t>(error);
-      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, its);
+      one.error_code = static_cast<int16_t>(error);
+      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, one);
     }
   }
   Response response;
   if (context->version() >= kManySince) {
-    response.groups = told.first(count);
+    response.groups = result.first(count);
   } else {
-    response.topics = told[0].topics;
-    response.error_code = told[0].error_code;
+    response.topics = result[0].topics;
+    response.error_code = result[0].error_code;
   }
   context->respond(response);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  Request::Group alone;
-  const Rights rights = Rights(services, *context).quiet();
-  std::vector<LeadershipQuestion> questions;
-  for (const Request::Group& group : groups_of(*context, request, alone)) {
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, group.group_id.view());
+  Request::Group single;
+  const RequestAuthorizer auth = RequestAuthorizer(services, *context).quiet();
+  std::vector<LeadershipProbe> probes;
+  for (const Request::Group& group : groups_of(*context, request, single)) {
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     if (access.loading && !last_attempt)
       return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
-    const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();
-    if (question == 0) continue;
-    questions.push_back({access.log, replica->leader_epoch(), question});
+    const uint64_t probe_number = replica == nullptr ? 0 : replica->ask_whether_leading();
+    if (probe_number == 0) continue;
+    probes.push_back({access.log, replica->leader_epoch(), probe_number});
   }
-  answer_when_confirmed(services, std::move(questions), kConfirmationWait, true,
-                        [&services, context = std::move(context), &request](std::span<const StillLeads> heard) mutable {
-                          answer(services, std::move(context), request, !all_confirmed(heard));
-                        });
+  respond_when_confirmed(
+      services, std::move(probes), kConfirmationWait, true,
+      [&services, context = std::move(context), &request](std::span<const LeadershipStatus> outcomes) mutable {
+        respond(services, std::move(context), request, !all_confirmed(outcomes));
+      });
 }
 
 }  // namespace

@@ -32,29 +32,30 @@ std::string_view topic_of(int8_t key_type) {
   return key_type == kTransaction ? kTransactionsTopic : std::string_view();
 }
 
-ErrorCode judge(const Rights& rights, int8_t key_type, std::string_view key) {
-  if (key_type == kGroup && !rights.group(AclOperation::describe, key)) return ErrorCode::group_authorization_failed;
-  if (key_type == kTransaction && !rights.transactional_id(AclOperation::describe, key))
+ErrorCode authorize(const RequestAuthorizer& auth, int8_t key_type, std::string_view key) {
+  if (key_type == kGroup && !auth.group(AclOperation::describe, key)) return ErrorCode::group_authorization_failed;
+  if (key_type == kTransaction && !auth.transactional_id(AclOperation::describe, key))
     return ErrorCode::transactional_id_authorization_failed;
   return ErrorCode::none;
 }
 
 Response::Coordinator find(const Services& services, const RequestContext& context, const Request& request,
                            wire::String key) {
-  Response::Coordinator told;
-  told.key = key;
-  told.node_id = -1;
-  told.port = -1;
+  Response::Coordinator result;
+  result.key = key;
+  result.node_id = -1;
+  result.port = -1;
   const auto refuse = [&](ErrorCode error) {
-    told.error_code = static_cast<int16_t>(error);
-    const bool may_ask = error == ErrorCode::coordinator_not_available || error == ErrorCode::invalid_request;
-    told.error_message = may_ask ? kNone : error_info(error).meaning;
-    return told;
+    result.error_code = static_cast<int16_t>(error);
+    const bool uses_default_message =
+        error == ErrorCode::coordinator_not_available || error == ErrorCode::invalid_request;
+    result.error_message = uses_default_message ? kNone : error_info(error).meaning;
+    return result;
   };
   const bool known = request.key_type >= 0 &&
                      (request.key_type < kShare || (request.key_type == kShare && context.version() >= kSharesSince));
   if (!known) return refuse(ErrorCode::invalid_request);
-  const ErrorCode error = judge(Rights(services, context), request.key_type, key.view());
+  const ErrorCode error = authorize(RequestAuthorizer(services, context), request.key_type, key.view());
   if (error != ErrorCode::none) return refuse(error);
   const TopicImage* topic = find_internal_topic(services, topic_of(request.key_type));
   if (topic == nullptr) return refuse(ErrorCode::coordinator_not_available);
@@ -62,22 +63,22 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
   const PartitionImage& partition = *topic->find(coordinating_partition(key.view(), topic->partitions.size()));
   const ListenerImage* endpoint = view.endpoint(partition.leader);
   if (endpoint == nullptr) return refuse(ErrorCode::coordinator_not_available);
-  told.node_id = partition.leader.value();
-  told.host = std::string_view(endpoint->host);
-  told.port = endpoint->port;
-  told.error_message = wire::null;
-  return told;
+  result.node_id = partition.leader.value();
+  result.host = std::string_view(endpoint->host);
+  result.port = endpoint->port;
+  result.error_message = wire::null;
+  return result;
 }
 
-void answer(const Services& services, RequestContext& context, const Request& request) {
+void respond(const Services& services, RequestContext& context, const Request& request) {
   Response response;
   if (context.version() < kManyKeysSince) {
-    const Response::Coordinator told = find(services, context, request, request.key);
-    response.error_code = told.error_code;
-    response.error_message = told.error_message;
-    response.node_id = told.node_id;
-    response.host = told.host;
-    response.port = told.port;
+    const Response::Coordinator result = find(services, context, request, request.key);
+    response.error_code = result.error_code;
+    response.error_message = result.error_message;
+    response.node_id = result.node_id;
+    response.host = result.host;
+    response.port = result.port;
   } else {
     const auto coordinators = context.arena().array<Response::Coordinator>(request.coordinator_keys.size());
     for (size_t i = 0; i < coordinators.size(); ++i) {
@@ -89,20 +90,20 @@ void answer(const Services& services, RequestContext& context, const Request& re
 }
 
 // Whether the client may use any coordinator that it asks for.
-bool may_find_one(const Rights& rights, wire::Version version, const Request& request) {
-  const auto may = [&](const wire::String& key) {
-    return judge(rights, request.key_type, key.view()) == ErrorCode::none;
+bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, const Request& request) {
+  const auto allowed = [&](const wire::String& key) {
+    return authorize(auth, request.key_type, key.view()) == ErrorCode::none;
   };
-  return version < kManyKeysSince ? may(request.key) : std::ranges::any_of(request.coordinator_keys, may);
+  return version < kManyKeysSince ? allowed(request.key) : std::ranges::any_of(request.coordinator_keys, allowed);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::string_view topic = topic_of(request.key_type);
   if (!last_attempt && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
-      may_find_one(Rights(services, *context), context->version(), request)) {
+      is_any_authorized(RequestAuthorizer(services, *context), context->version(), request)) {
     return make_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
   }
-  answer(services, *context, request);
+  respond(services, *context, request);
 }
 
 }  // namespace

@@ -12,8 +12,8 @@ using Request = wire::DescribeGroupsRequest;
 using Response = wire::DescribeGroupsResponse;
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const Rights rights(services, *context);
-  if (!last_attempt && is_any_loading(rights, AclOperation::describe, request.groups))
+  const RequestAuthorizer auth(services, *context);
+  if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.groups))
     return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
   wire::Arena& arena = context->arena();
   std::span<wire::String> names = arena.array<wire::String>(request.groups.size());
@@ -21,7 +21,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   names = each_once(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, names[i].view());
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());
     groups[i].group_id = names[i];
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), context->version(), arena, groups[i]);
@@ -29,7 +29,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       groups[i].error_code = static_cast<int16_t>(access.error);
     }
     if (request.include_authorized_operations && groups[i].error_code == 0)
-      groups[i].authorized_operations = rights.operations(ResourceType::group, names[i].view());
+      groups[i].authorized_operations = auth.authorized_operations(ResourceType::group, names[i].view());
   }
   Response response;
   response.groups = groups;

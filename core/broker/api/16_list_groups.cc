@@ -31,8 +31,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   wire::Arena& arena = context->arena();
   Response response;
   std::vector<Response::Group> groups;
-  const Rights rights(services, *context);
-  const bool sees_all = rights.sees_cluster();
+  const RequestAuthorizer auth(services, *context);
+  const bool is_cluster_authorized = auth.can_describe_cluster();
   for (const GroupCoordinators::Access& access : coordinators) {
     if (access.error != ErrorCode::none) {
       response.error_code = static_cast<int16_t>(access.error);
@@ -40,12 +40,12 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     }
     for (const ListedGroup& group : access.coordinator->list()) {
       if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
-      if (!sees_all && !rights.sees(ResourceType::group, group.id)) continue;
-      Response::Group& told = groups.emplace_back();
-      told.group_id = arena.copy(group.id);
-      told.protocol_type = arena.copy(group.protocol_type);
-      told.group_state = group.state;
-      told.group_type = group.type;
+      if (!is_cluster_authorized && !auth.can_describe(ResourceType::group, group.id)) continue;
+      Response::Group& result = groups.emplace_back();
+      result.group_id = arena.copy(group.id);
+      result.protocol_type = arena.copy(group.protocol_type);
+      result.group_state = group.state;
+      result.group_type = group.type;
     }
   }
   response.groups = groups;

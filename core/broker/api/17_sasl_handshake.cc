@@ -16,20 +16,21 @@ namespace {
 constexpr wire::Version kHeadersSince = 1;
 
 // The settings allow no mechanism but these.
-std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener& listener, std::string_view mechanism) {
+std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerListener& listener,
+                                             std::string_view mechanism) {
   const auto find = [&services](ScramMechanism kind, std::string_view user) {
     return find_credential(*services.image, kind, user);
   };
   if (mechanism == kPlainMechanism)
     return std::make_unique<PlainServer>(find, services.login_secret, services.password_checks->known);
   if (mechanism == kBearerMechanism) {
-    const auto is_ours = [&services](std::string_view user) {
+    const auto is_local_user = [&services](std::string_view user) {
       // As "CN=billing", and not as base64, which may end with "=".
       const bool is_of_certificate = user.find_first_not_of('=', user.find('=')) != user.npos;
       return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
              has_password(*services.image, user);
     };
-    return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_ours);
+    return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_local_user);
   }
   const ScramMechanism kind = *find_scram_mechanism(mechanism);
   return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.login_secret, *services.entropy);
@@ -39,8 +40,8 @@ std::unique_ptr<SaslServer> make_login(Services& services, const BrokerListener&
 
 void handle(Services& services, RequestContextPtr context, const wire::SaslHandshakeRequest& request) {
   wire::SaslHandshakeResponse response;
-  SaslAuthenticator* login = context->login();
-  if (login == nullptr || login->has_begun()) {
+  SaslAuthenticator* authenticator = context->authenticator();
+  if (authenticator == nullptr || authenticator->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     return context->respond(response);
   }
@@ -52,11 +53,11 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
   if (std::ranges::find(served, request.mechanism.view()) == served.end()) {
     response.error_code = static_cast<int16_t>(ErrorCode::unsupported_sasl_mechanism);
     context->respond(response);
-    return context->end_login(SaslStep::refuse("this listener does not offer the mechanism"));
+    return context->end_authentication(SaslStep::refuse("this listener does not offer the mechanism"));
   }
-  login->begin(std::string(request.mechanism.view()),
-               make_login(services, services.listener_of(*context), request.mechanism.view()),
-               *services.password_checks, context->version() < kHeadersSince);
+  authenticator->begin(std::string(request.mechanism.view()),
+                       make_sasl_server(services, services.listener_of(*context), request.mechanism.view()),
+                       *services.password_checks, context->version() < kHeadersSince);
   context->respond(response);
 }
 

@@ -33,11 +33,13 @@ bool is_software_name(std::string_view name) {
          std::all_of(name.begin(), name.end(), [](char c) { return is_letter_or_digit(c) || c == '-' || c == '.'; });
 }
 
-Response::ApiVersion told(const wire::ApiRow& api) { return {api.key, api.advertised().first, api.advertised().last}; }
+Response::ApiVersion version_range(const wire::ApiRow& api) {
+  return {api.key, api.advertised().first, api.advertised().last};
+}
 
 // Only brokers that want to receive telemetry list its APIs. This one does not, and refuses clients that call them
 // anyway.
-bool is_declined(int16_t key) {
+bool is_unadvertised(int16_t key) {
   return key == wire::GetTelemetrySubscriptionsRequest::kApi.key || key == wire::PushTelemetryRequest::kApi.key;
 }
 
@@ -67,7 +69,8 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
   size_t count = 0;
   const bool at_controller = services.listener_of(*context).is_controllers;
   for (const ServedApi& row : served) {
-    if (!is_declined(row.key) && (!at_controller || is_for_controllers(row.key))) apis[count++] = told(row.api());
+    if (!is_unadvertised(row.key) && (!at_controller || is_for_controllers(row.key)))
+      apis[count++] = version_range(row.api());
   }
   response.api_keys = apis.first(count);
 
@@ -90,8 +93,8 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
 }
 
 void handle_unknown_version(Services&, RequestContextPtr context) {
-  const Response::ApiVersion own[] = {told(*wire::find_api(context->header().api_key))};
-  context->set_answer_version(0);
+  const Response::ApiVersion own[] = {version_range(*wire::find_api(context->header().api_key))};
+  context->set_response_version(0);
   Response response;
   response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
   response.api_keys = own;

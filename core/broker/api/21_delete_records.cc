@@ -41,10 +41,10 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   wire::Arena& arena = context->arena();
-  const Rights rights(services, *context);
+  const RequestAuthorizer auth(services, *context);
   std::vector<LogNumber> waits;
   for (const Request::Topic& topic : request.topics) {
-    const TopicImage* image = rights.quiet().find_topic(AclOperation::remove, topic.name.view()).image;
+    const TopicImage* image = auth.quiet().find_topic(AclOperation::remove, topic.name.view()).image;
     for (const Request::Partition& partition : topic.partitions) {
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
       if (access.replica != nullptr && !access.replica->ready()) waits.push_back(access.number);
@@ -53,9 +53,9 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (!waits.empty() && !last_attempt)
     return wait_until_ready(services, std::move(context), request, waits, &try_handle);
 
-  Response answer;
+  Response response;
   // Followers that confirm a question have heard of the new start, which comes to them with it.
-  std::vector<LeadershipQuestion> questions;
+  std::vector<LeadershipProbe> probes;
   std::vector<Response::Partition*> unconfirmed;  // in the request's arena, one for each question
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
@@ -63,11 +63,11 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].name = topic.name;
     topics[i].partitions = partitions;
-    const auto [may, image] = rights.find_topic(AclOperation::remove, topic.name.view());
+    const auto [allowed, image] = auth.find_topic(AclOperation::remove, topic.name.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
       const Request::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
-      ErrorCode error = may ? access.error : ErrorCode::topic_authorization_failed;
+      ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none) {
         error = access.replica->ready() ? delete_records(services, *image, *access.replica, Offset(partition.offset))
                                         : ErrorCode::not_leader_or_follower;
@@ -76,26 +76,27 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       partitions[j].error_code = static_cast<int16_t>(error);
       partitions[j].low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
-      const uint64_t question = depends ? access.replica->ask_whether_leading() : 0;
-      if (question == 0) continue;
-      questions.push_back({access.number, access.replica->leader_epoch(), question});
+      const uint64_t probe_number = depends ? access.replica->ask_whether_leading() : 0;
+      if (probe_number == 0) continue;
+      probes.push_back({access.number, access.replica->leader_epoch(), probe_number});
       unconfirmed.push_back(&partitions[j]);
     }
   }
-  answer.topics = topics;
+  response.topics = topics;
   const Duration timeout = Duration::from_ms(std::max(request.timeout_ms, 0));
-  const ErrorCode unsure =
+  const ErrorCode timeout_error =
       timeout > kConfirmationWait ? ErrorCode::not_leader_or_follower : ErrorCode::request_timed_out;
-  const auto finish = [unsure](Response::Partition& told, StillLeads heard) {
-    if (heard == StillLeads::yes) return;
-    told.error_code = static_cast<int16_t>(heard == StillLeads::no ? ErrorCode::not_leader_or_follower : unsure);
-    told.low_watermark = -1;
+  const auto finish = [timeout_error](Response::Partition& result, LeadershipStatus outcome) {
+    if (outcome == LeadershipStatus::confirmed) return;
+    result.error_code =
+        static_cast<int16_t>(outcome == LeadershipStatus::lost ? ErrorCode::not_leader_or_follower : timeout_error);
+    result.low_watermark = -1;
   };
-  answer_when_confirmed(services, std::move(questions), std::min(timeout, kConfirmationWait), false,
-                        [=, context = std::move(context)](std::span<const StillLeads> heard) {
-                          for (size_t i = 0; i < heard.size(); ++i) finish(*unconfirmed[i], heard[i]);
-                          context->respond(answer);
-                        });
+  respond_when_confirmed(services, std::move(probes), std::min(timeout, kConfirmationWait), false,
+                         [=, context = std::move(context)](std::span<const LeadershipStatus> outcomes) {
+                           for (size_t i = 0; i < outcomes.size(); ++i) finish(*unconfirmed[i], outcomes[i]);
+                           context->respond(response);
+                         });
 }
 
 }  // namespace

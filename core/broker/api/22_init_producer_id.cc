@@ -15,43 +15,44 @@ using Request = wire::InitProducerIdRequest;
 
 constexpr wire::Version kFencedSince = 4;
 
-void say(RequestContext& context, const Request&, const TransactionResult& told) {
-  wire::InitProducerIdResponse answer;
-  answer.error_code = static_cast<int16_t>(error_for(context, told.error, kFencedSince));
-  answer.producer_id = told.producer.producer.value();
-  answer.producer_epoch = told.producer.epoch.value();
-  context.respond(answer);
+void respond(RequestContext& context, const Request&, const TransactionResult& result) {
+  wire::InitProducerIdResponse response;
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
+  response.producer_id = result.producer.producer.value();
+  response.producer_epoch = result.producer.epoch.value();
+  context.respond(response);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
-    return say(*context, request, {ErrorCode::invalid_request});
+    return respond(*context, request, {ErrorCode::invalid_request});
   }
   const bool transactional = !request.transactional_id.is_null();
-  if (transactional && request.transactional_id->empty()) return say(*context, request, {ErrorCode::invalid_request});
-  const Rights rights(services, *context);
-  if (transactional && !rights.transactional_id(AclOperation::write, request.transactional_id->view()))
-    return say(*context, request, {ErrorCode::transactional_id_authorization_failed});
-  if (!transactional && !rights.writes_somewhere())
-    return say(*context, request, {ErrorCode::cluster_authorization_failed});
+  if (transactional && request.transactional_id->empty())
+    return respond(*context, request, {ErrorCode::invalid_request});
+  const RequestAuthorizer auth(services, *context);
+  if (transactional && !auth.transactional_id(AclOperation::write, request.transactional_id->view()))
+    return respond(*context, request, {ErrorCode::transactional_id_authorization_failed});
+  if (!transactional && !auth.can_write_any_topic())
+    return respond(*context, request, {ErrorCode::cluster_authorization_failed});
   const std::string_view id = request.transactional_id.or_empty().view();
   TransactionCoordinators::Access access;
   if (transactional) {
-    access = find_transaction_coordinator<Request>(services, id, context, request, &say, &try_handle, last_attempt);
+    access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
     if (access.coordinator == nullptr) return;
   }
   ProducerIds& ids = *services.producer_ids;
   if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
     // All clients retry on this error.
-    if (last_attempt) return say(*context, request, {ErrorCode::coordinator_load_in_progress});
+    if (last_attempt) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
     return ids.wait<Request>(services, std::move(context), request, &try_handle);
   }
-  if (!transactional) return say(*context, request, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
+  if (!transactional) return respond(*context, request, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
   std::optional<ProducerIdAndEpoch> known;
   if (request.producer_id != -1) known = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->init_producer_id(
       id, Duration::from_ms(request.transaction_timeout_ms), known,
-      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &say));
+      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
 }
 
 }  // namespace

@@ -21,23 +21,25 @@ using Response = wire::OffsetForLeaderEpochResponse;
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   wire::Arena& arena = context->arena();
   std::vector<LogNumber> waits;
-  const Rights rights(services, *context);
-  const bool sees_all = rights.can(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
-  const Right right = sees_all ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
-  Response answer;
+  const RequestAuthorizer auth(services, *context);
+  const bool is_cluster_authorized =
+      auth.is_allowed(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
+  const Permission permission =
+      is_cluster_authorized ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
+  Response response;
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const Request::Topic& topic = request.topics[i];
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     topics[i].topic = topic.topic;
     topics[i].partitions = partitions;
-    const auto [may, image] = rights.find_topic(right, topic.topic.view());
+    const auto [allowed, image] = auth.find_topic(permission, topic.topic.view());
     for (size_t j = 0; j < partitions.size(); ++j) {
       const Request::Partition& partition = topic.partitions[j];
       const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition),
                                                    LeaderEpoch(partition.current_leader_epoch));
       partitions[j].partition = partition.partition;
-      ErrorCode error = may ? access.error : ErrorCode::topic_authorization_failed;
+      ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none && !access.replica->ready()) {
         waits.push_back(access.number);
         error = ErrorCode::not_leader_or_follower;
@@ -51,8 +53,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   }
   if (!waits.empty() && !last_attempt)
     return wait_until_ready(services, std::move(context), request, waits, &try_handle);
-  answer.topics = topics;
-  context->respond(answer);
+  response.topics = topics;
+  context->respond(response);
 }
 
 }  // namespace

@@ -17,12 +17,12 @@ using Request = wire::AddPartitionsToTxnRequest;
 using Response = wire::AddPartitionsToTxnResponse;
 
 constexpr wire::Version kFencedSince = 2;
-constexpr wire::Version kOfBrokersSince = 4;
+constexpr wire::Version kFromBrokersSince = 4;
 constexpr wire::Version kAbortableSince = 5;
 
 // Old versions carry one transaction, which is returned in the form of the newer ones.
 std::span<const Request::Transaction> transactions_of(RequestContext& context, const Request& request) {
-  if (context.version() >= kOfBrokersSince) return {request.transactions.begin(), request.transactions.size()};
+  if (context.version() >= kFromBrokersSince) return {request.transactions.begin(), request.transactions.size()};
   const auto one = context.arena().array<Request::Transaction>(1);
   one[0].transactional_id = request.v3_and_below_transactional_id;
   one[0].producer_id = request.v3_and_below_producer_id;
@@ -32,9 +32,9 @@ std::span<const Request::Transaction> transactions_of(RequestContext& context, c
 }
 
 // The answer, shared by the replies for all transactions. It is sent when the last reply is destroyed.
-class Whole {
+class SharedResponse {
  public:
-  Whole(RequestContextPtr context, std::span<const Request::Transaction> transactions)
+  SharedResponse(RequestContextPtr context, std::span<const Request::Transaction> transactions)
       : context_(std::move(context)),
         results_(arena().array<Response::TransactionResult>(transactions.size())),
         topics_(transactions.size()) {
@@ -52,21 +52,21 @@ class Whole {
       results_[i].topic_results = topics;
     }
   }
-  ~Whole() {
+  ~SharedResponse() {
     Response response;
-    if (context_->version() >= kOfBrokersSince) {
+    if (context_->version() >= kFromBrokersSince) {
       response.results_by_transaction = results_;
     } else {
       response.results_by_topic_v3_and_below = results_[0].topic_results;
     }
     context_->respond(response);
   }
-  Whole(const Whole&) = delete;
-  Whole& operator=(const Whole&) = delete;
+  SharedResponse(const SharedResponse&) = delete;
+  SharedResponse& operator=(const SharedResponse&) = delete;
 
   // `error_of` takes a TopicPartition of the transaction, in the order of the request.
   template <class ErrorOf>
-  void tell(size_t transaction, ErrorOf&& error_of) {
+  void set_errors(size_t transaction, ErrorOf&& error_of) {
     for (const Topic& topic : topics_[transaction]) {
       for (Response::PartitionResult& partition : topic.partitions) {
         const TopicPartition which{std::string(topic.name), PartitionIndex(partition.partition_index)};
@@ -74,8 +74,8 @@ class Whole {
       }
     }
   }
-  void tell_all(size_t transaction, ErrorCode error) {
-    tell(transaction, [&](const TopicPartition&) { return error; });
+  void set_all_errors(size_t transaction, ErrorCode error) {
+    set_errors(transaction, [&](const TopicPartition&) { return error; });
   }
 
  private:
@@ -95,91 +95,91 @@ class Whole {
   std::vector<std::vector<Topic>> topics_;  // of each transaction
 };
 
-class OneAdded final : public TransactionReply {
+class AddPartitionsReply final : public TransactionReply {
  public:
-  OneAdded(Services& services, LogNumber log, std::shared_ptr<Whole> whole, size_t transaction)
-      : services_(services), log_(log), whole_(std::move(whole)), transaction_(transaction) {}
-  void prepare(const TransactionResult& answer) override { error_ = answer.error; }
+  AddPartitionsReply(Services& services, LogNumber log, std::shared_ptr<SharedResponse> shared, size_t transaction)
+      : services_(services), log_(log), shared_(std::move(shared)), transaction_(transaction) {}
+  void prepare(const TransactionResult& result) override { error_ = result.error; }
   void send() override {
-    tell_when_sure(services_, log_, error_, [whole = whole_, transaction = transaction_](ErrorCode error) {
-      whole->tell_all(transaction, error);
+    report_when_confirmed(services_, log_, error_, [shared = shared_, transaction = transaction_](ErrorCode error) {
+      shared->set_all_errors(transaction, error);
     });
   }
-  void refuse(ErrorCode error) override { whole_->tell_all(transaction_, error); }
+  void refuse(ErrorCode error) override { shared_->set_all_errors(transaction_, error); }
 
  private:
   Services& services_;
   const LogNumber log_;
-  std::shared_ptr<Whole> whole_;
+  std::shared_ptr<SharedResponse> shared_;
   size_t transaction_;
   ErrorCode error_ = ErrorCode::none;
 };
 
 // A producer needs WRITE on its transactional id and on each topic. A broker needs CLUSTER_ACTION instead.
-Right right_of(bool of_broker) {
-  return of_broker ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::write;
+Permission permission_for(bool from_broker) {
+  return from_broker ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::write;
 }
 
 // Producers may not write to internal topics; only coordinators do.
-ErrorCode check(const Rights& rights, const TopicPartition& partition, bool of_broker) {
-  if (!of_broker && is_internal_topic(partition.topic)) return ErrorCode::topic_authorization_failed;
-  const auto [may, topic] = rights.find_topic(right_of(of_broker), partition.topic);
-  if (!may) return ErrorCode::topic_authorization_failed;
-  const bool there = topic != nullptr && topic->find(partition.partition) != nullptr;
-  return there ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
+ErrorCode check(const RequestAuthorizer& auth, const TopicPartition& partition, bool from_broker) {
+  if (!from_broker && is_internal_topic(partition.topic)) return ErrorCode::topic_authorization_failed;
+  const auto [allowed, topic] = auth.find_topic(permission_for(from_broker), partition.topic);
+  if (!allowed) return ErrorCode::topic_authorization_failed;
+  const bool exists = topic != nullptr && topic->find(partition.partition) != nullptr;
+  return exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
-void act(Services& services, const Rights& rights, const Request::Transaction& transaction, bool of_broker,
-         const std::shared_ptr<Whole>& whole, size_t place) {
-  const auto access = rights.find_transaction(right_of(of_broker), transaction.transactional_id.view());
-  if (access.error != ErrorCode::none) return whole->tell_all(place, access.error);
+void act(Services& services, const RequestAuthorizer& auth, const Request::Transaction& transaction, bool from_broker,
+         const std::shared_ptr<SharedResponse>& shared, size_t slot) {
+  const auto access = auth.find_transaction(permission_for(from_broker), transaction.transactional_id.view());
+  if (access.error != ErrorCode::none) return shared->set_all_errors(slot, access.error);
   std::vector<TopicPartition> partitions;
-  bool all_there = true;
+  bool all_valid = true;
   for (const auto& topic : transaction.topics) {
     for (const int32_t index : topic.partitions) {
       partitions.push_back({std::string(topic.name.view()), PartitionIndex(index)});
-      all_there &= check(rights, partitions.back(), of_broker) == ErrorCode::none;
+      all_valid &= check(auth, partitions.back(), from_broker) == ErrorCode::none;
     }
   }
-  if (!all_there) {
-    return whole->tell(place, [&](const TopicPartition& partition) {
-      const ErrorCode error = check(rights, partition, of_broker);
+  if (!all_valid) {
+    return shared->set_errors(slot, [&](const TopicPartition& partition) {
+      const ErrorCode error = check(auth, partition, from_broker);
       return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
     });
   }
   const ProducerIdAndEpoch producer{ProducerId(transaction.producer_id), ProducerEpoch(transaction.producer_epoch)};
   if (transaction.verify_only) {
-    const auto tell = [whole, place](const TransactionCheckResult& verdict) {
-      whole->tell(place, [at = verdict.errors.begin()](const TopicPartition&) mutable { return *at++; });
+    const auto on_verified = [shared, slot](const TransactionCheckResult& result) {
+      shared->set_errors(slot, [at = result.errors.begin()](const TopicPartition&) mutable { return *at++; });
     };
     return check_transaction_here(services,
                                   {.id = std::string(transaction.transactional_id.view()),
                                    .producer = producer,
                                    .partitions = std::move(partitions)},
-                                  tell);
+                                  on_verified);
   }
   access.coordinator->add_partitions(transaction.transactional_id.view(), producer, partitions,
-                                     of_broker ? kTransactionsV2 : int16_t{0},
-                                     std::make_unique<OneAdded>(services, access.log, whole, place));
+                                     from_broker ? kTransactionsV2 : int16_t{0},
+                                     std::make_unique<AddPartitionsReply>(services, access.log, shared, slot));
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const bool of_broker = context->version() >= kOfBrokersSince;
-  const Rights rights(services, *context);
+  const bool from_broker = context->version() >= kFromBrokersSince;
+  const RequestAuthorizer auth(services, *context);
   // Brokers ask for many transactions at once, and for those of others.
-  if (of_broker && !rights.cluster(AclOperation::cluster_action)) {
+  if (from_broker && !auth.cluster(AclOperation::cluster_action)) {
     wire::AddPartitionsToTxnResponse refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return context->respond(refusal);
   }
   const auto transactions = transactions_of(*context, request);
   const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Request::Transaction& one) {
-    return rights.quiet().find_transaction(right_of(of_broker), one.transactional_id.view()).loading;
+    return auth.quiet().find_transaction(permission_for(from_broker), one.transactional_id.view()).loading;
   });
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
-  const auto whole = std::make_shared<Whole>(std::move(context), transactions);
-  for (size_t i = 0; i < transactions.size(); ++i) act(services, rights, transactions[i], of_broker, whole, i);
+  const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
+  for (size_t i = 0; i < transactions.size(); ++i) act(services, auth, transactions[i], from_broker, shared, i);
 }
 
 }  // namespace

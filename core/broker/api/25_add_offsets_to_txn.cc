@@ -14,33 +14,33 @@ using Request = wire::AddOffsetsToTxnRequest;
 
 constexpr wire::Version kFencedSince = 2;
 
-void say(RequestContext& context, const Request&, const TransactionResult& told) {
-  wire::AddOffsetsToTxnResponse answer;
-  answer.error_code = static_cast<int16_t>(error_for(context, told.error, kFencedSince));
-  context.respond(answer);
+void respond(RequestContext& context, const Request&, const TransactionResult& result) {
+  wire::AddOffsetsToTxnResponse response;
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
+  context.respond(response);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::string_view id = request.transactional_id.view();
-  const Rights rights(services, *context);
-  if (!rights.transactional_id(AclOperation::write, id))
-    return say(*context, request, {ErrorCode::transactional_id_authorization_failed});
-  if (!rights.group(AclOperation::read, request.group_id.view()))
-    return say(*context, request, {ErrorCode::group_authorization_failed});
+  const RequestAuthorizer auth(services, *context);
+  if (!auth.transactional_id(AclOperation::write, id))
+    return respond(*context, request, {ErrorCode::transactional_id_authorization_failed});
+  if (!auth.group(AclOperation::read, request.group_id.view()))
+    return respond(*context, request, {ErrorCode::group_authorization_failed});
   const TopicImage* offsets = find_internal_topic(services, kOffsetsTopic);
   if (offsets == nullptr && !last_attempt) {  // the group has no coordinator yet either
     return make_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &try_handle);
   }
-  if (offsets == nullptr) return say(*context, request, {ErrorCode::coordinator_not_available});
+  if (offsets == nullptr) return respond(*context, request, {ErrorCode::coordinator_not_available});
   const auto access =
-      find_transaction_coordinator<Request>(services, id, context, request, &say, &try_handle, last_attempt);
+      find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
   if (access.coordinator == nullptr) return;
   const TopicPartition partition{std::string(kOffsetsTopic),
                                  coordinating_partition(request.group_id.view(), offsets->partitions.size())};
   const ProducerIdAndEpoch producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->add_partitions(
       id, producer, std::span(&partition, 1), 0,
-      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &say));
+      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
 }
 
 }  // namespace

@@ -12,26 +12,26 @@ using Request = wire::EndTxnRequest;
 constexpr wire::Version kFencedSince = 2;
 constexpr wire::Version kV2Since = 5;
 
-void say(RequestContext& context, const Request&, const TransactionResult& told) {
-  wire::EndTxnResponse answer;
-  answer.error_code = static_cast<int16_t>(error_for(context, told.error, kFencedSince));
+void respond(RequestContext& context, const Request&, const TransactionResult& result) {
+  wire::EndTxnResponse response;
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
   if (context.version() >= kV2Since) {
-    answer.producer_id = told.producer.producer.value();
-    answer.producer_epoch = told.producer.epoch.value();
+    response.producer_id = result.producer.producer.value();
+    response.producer_epoch = result.producer.epoch.value();
   }
-  context.respond(answer);
+  context.respond(response);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::string_view id = request.transactional_id.view();
   const auto access =
-      find_transaction_coordinator<Request>(services, id, context, request, &say, &try_handle, last_attempt);
+      find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
   if (access.coordinator == nullptr) return;
   const int16_t client_version = context->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
   const ProducerIdAndEpoch producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->end(
       id, producer, request.committed, client_version,
-      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &say));
+      std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
 }
 
 }  // namespace

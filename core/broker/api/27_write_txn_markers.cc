@@ -19,12 +19,12 @@ namespace {
 using Request = wire::WriteTxnMarkersRequest;
 using Response = wire::WriteTxnMarkersResponse;
 
-struct Writing {
+struct SharedResponse {
   RequestContextPtr context;
   Response response;  // in the request's arena
   size_t left = 1;    // markers that are not done, and one for the handler while it begins them
 
-  void one_less() {
+  void complete_one() {
     if (--left == 0) context->respond(response);
   }
 };
@@ -42,13 +42,13 @@ Markers::Marker marker_of(const Request::Marker& marker) {
 
 void handle(Services& services, RequestContextPtr context, const wire::WriteTxnMarkersRequest& request) {
   wire::Arena& arena = context->arena();
-  const Rights rights(services, *context);
-  const bool may = rights.can(AclOperation::alter, ResourceType::cluster, kClusterResourceName) ||
-                   rights.cluster(AclOperation::cluster_action);
-  const auto writing = std::make_shared<Writing>();
-  writing->context = std::move(context);
+  const RequestAuthorizer auth(services, *context);
+  const bool allowed = auth.is_allowed(AclOperation::alter, ResourceType::cluster, kClusterResourceName) ||
+                       auth.cluster(AclOperation::cluster_action);
+  const auto shared = std::make_shared<SharedResponse>();
+  shared->context = std::move(context);
   const auto markers = arena.array<Response::Marker>(request.markers.size());
-  writing->response.markers = markers;
+  shared->response.markers = markers;
   for (size_t i = 0; i < markers.size(); ++i) {
     const Request::Marker& one = request.markers[i];
     const auto topics = arena.array<Response::Topic>(one.topics.size());
@@ -61,7 +61,7 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
       topics[j].partitions = partitions;
       for (size_t k = 0; k < partitions.size(); ++k) {
         partitions[k].partition_index = indexes[k];
-        if (!may) {
+        if (!allowed) {
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
           continue;
         }
@@ -70,15 +70,15 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
           continue;
         }
         const TopicPartition partition{std::string(one.topics[j].name.view()), PartitionIndex(indexes[k])};
-        ++writing->left;
-        services.markers->write(marker_of(one), partition, [writing, told = &partitions[k]](ErrorCode error) {
-          told->error_code = static_cast<int16_t>(error);
-          writing->one_less();
+        ++shared->left;
+        services.markers->write(marker_of(one), partition, [shared, result = &partitions[k]](ErrorCode error) {
+          result->error_code = static_cast<int16_t>(error);
+          shared->complete_one();
         });
       }
     }
   }
-  writing->one_less();
+  shared->complete_one();
 }
 
 }  // namespace ottla::api::write_txn_markers

@@ -38,13 +38,13 @@ ProducerIdAndEpoch producer_of(const Request& request) {
 // have ended.
 void commit(Services& services, RequestContextPtr context, const Request& request, VerificationGuard guard,
             bool checked) {
-  const auto access = Rights(services, *context).find_group(AclOperation::read, request.group_id.view());
+  const auto access = RequestAuthorizer(services, *context).find_group(AclOperation::read, request.group_id.view());
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
   const ProducerState& producers = services.replicas->find(access.log)->log().producers();
   const ProducerIdAndEpoch producer = producer_of(request);
-  const auto may = producers.check_verified(producer.producer, producer.epoch, guard);
-  if (!may.ok() && (checked || may.error() != LogError::invalid_transaction)) {
-    return refuse(*context, request, error_code(may.error()));
+  const auto verified = producers.check_verified(producer.producer, producer.epoch, guard);
+  if (!verified.ok() && (checked || verified.error() != LogError::invalid_transaction)) {
+    return refuse(*context, request, error_code(verified.error()));
   }
   auto reply = std::make_unique<RequestReply<Request>>(services, std::move(context), request, refuse);
   access.coordinator->commit_offsets(request, std::move(reply));
@@ -52,18 +52,20 @@ void commit(Services& services, RequestContextPtr context, const Request& reques
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const ProducerIdAndEpoch producer = producer_of(request);
-  const Rights rights(services, *context);
-  if (!rights.transactional_id(AclOperation::write, request.transactional_id.view()))
+  const RequestAuthorizer auth(services, *context);
+  if (!auth.transactional_id(AclOperation::write, request.transactional_id.view()))
     return refuse(*context, request, ErrorCode::transactional_id_authorization_failed);
-  if (!rights.group(AclOperation::read, request.group_id.view()))
+  if (!auth.group(AclOperation::read, request.group_id.view()))
     return refuse(*context, request, ErrorCode::group_authorization_failed);
   // A request that may store nothing must not begin a transaction.
-  const auto may_read = [&](const Request::Topic& topic) { return may_use_offsets(rights, AclOperation::read, topic); };
-  if (!request.topics.empty() && std::ranges::none_of(request.topics, may_read))
+  const auto can_read = [&](const Request::Topic& topic) {
+    return is_offset_topic_authorized(auth, AclOperation::read, topic);
+  };
+  if (!request.topics.empty() && std::ranges::none_of(request.topics, can_read))
     return refuse(*context, request, ErrorCode::topic_authorization_failed);
   if (producer.producer < ProducerId(0)) return refuse(*context, request, ErrorCode::invalid_producer_id_mapping);
   if (producer.epoch < ProducerEpoch(0)) return refuse(*context, request, ErrorCode::invalid_producer_epoch);
-  const GroupCoordinators::Access access = rights.find_group(AclOperation::read, request.group_id.view());
+  const GroupCoordinators::Access access = auth.find_group(AclOperation::read, request.group_id.view());
   if (access.loading && !last_attempt)
     return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
@@ -78,28 +80,29 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (guard == VerificationGuard(0)) return commit(services, std::move(context), request, guard, true);
 
   const auto kept = std::make_shared<RequestContextPtr>(std::move(context));
-  const auto told = [&services, &request, kept, guard, number = access.log](const TransactionCheckResult& verdict) {
+  const auto on_checked = [&services, &request, kept, guard,
+                           number = access.log](const TransactionCheckResult& result) {
     Replica* replica = services.replicas->find(number);
-    const ErrorCode error = replica == nullptr
-                                ? verdict.errors[0]
-                                : worth_of(verdict, 0, replica->log().producers(), ProducerId(request.producer_id));
+    const ErrorCode error =
+        replica == nullptr ? result.errors[0]
+                           : effective_error(result, 0, replica->log().producers(), ProducerId(request.producer_id));
     if (error == ErrorCode::none) {
       // The marker of the previous transaction may have ended the guard (see ProduceWork::take_checks).
-      const bool anew = replica != nullptr && (*kept)->version() >= kAddsSince;
+      const bool restarts = replica != nullptr && (*kept)->version() >= kAddsSince;
       const ProducerIdAndEpoch of = producer_of(request);
-      const VerificationGuard now = anew ? replica->log().start_verification(of.producer, of.epoch) : guard;
+      const VerificationGuard now = restarts ? replica->log().start_verification(of.producer, of.epoch) : guard;
       return commit(services, std::move(*kept), request, now, true);
     }
     if (replica != nullptr) replica->log().drop_verification(ProducerId(request.producer_id), guard);
     const bool abortable = (*kept)->version() >= kAbortableSince;
-    refuse(**kept, request, told_to_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
+    refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
   };
   check_transaction(services,
                     {.id = std::string(request.transactional_id.view()),
                      .producer = producer,
                      .adds = version >= kAddsSince,
                      .partitions = {{std::string(kOffsetsTopic), access.partition}}},
-                    told);
+                    on_checked);
 }
 
 }  // namespace

@@ -13,17 +13,17 @@ namespace ottla::api::describe_acls {
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeAclsRequest& request) {
   using Response = wire::DescribeAclsResponse;
-  if (services.rules == nullptr)
+  if (services.authorizer == nullptr)
     return refuse_whole<Response>(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
-  if (!Rights(services, *context).cluster(AclOperation::describe))
+  if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe))
     return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = context->arena();
   const StandardAclFilter filter = read_filter(request);
   std::map<ResourcePattern, std::vector<Response::Acl>> found;
-  for (const StandardAcl& rule : read_acls(*services.image)) {
-    if (!filter.matches(rule)) continue;
-    found[rule.resource].push_back({arena.copy(rule.principal.text()), arena.copy(rule.host),
-                                    static_cast<int8_t>(rule.operation), static_cast<int8_t>(rule.permission)});
+  for (const StandardAcl& acl : read_acls(*services.image)) {
+    if (!filter.matches(acl)) continue;
+    found[acl.resource].push_back({arena.copy(acl.principal.text()), arena.copy(acl.host),
+                                   static_cast<int8_t>(acl.operation), static_cast<int8_t>(acl.permission)});
   }
   const auto resources = arena.array<Response::Resource>(found.size());
   size_t count = 0;

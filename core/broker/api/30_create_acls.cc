@@ -23,7 +23,7 @@ void refuse(RequestContext& context, const wire::CreateAclsRequest& request, Err
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::CreateAclsRequest& request) {
-  if (services.rules == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+  if (services.authorizer == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
   forward<wire::CreateAclsRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 

@@ -22,7 +22,7 @@ void refuse(RequestContext& context, const wire::DeleteAclsRequest& request, Err
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DeleteAclsRequest& request) {
-  if (services.rules == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+  if (services.authorizer == nullptr) return refuse(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
   forward<wire::DeleteAclsRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
 }
 

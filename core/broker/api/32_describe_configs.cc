@@ -40,37 +40,38 @@ struct ResourceKey {
 class Describer {
  public:
   Describer(Services& services, RequestContext& context, const Request& request)
-      : services_(services), rights_(services, context), arena_(context.arena()), request_(request) {}
+      : services_(services), auth_(services, context), arena_(context.arena()), request_(request) {}
 
-  void describe(const Request::Resource& resource, Response::Resource& told) {
-    told.resource_type = resource.resource_type;
-    told.resource_name = resource.resource_name;
-    told.error_message = wire::null;
-    const ErrorCode error = why_hidden(resource);
-    if (error != ErrorCode::none) return refuse(told, error, error_info(error).meaning);
+  void describe(const Request::Resource& resource, Response::Resource& result) {
+    result.resource_type = resource.resource_type;
+    result.resource_name = resource.resource_name;
+    result.error_message = wire::null;
+    const ErrorCode error = authorize(resource);
+    if (error != ErrorCode::none) return refuse(result, error, error_info(error).meaning);
     switch (resource.resource_type) {
-      case kTopic: return describe_topic(resource, told);
-      case kBroker: return describe_broker(resource, told);
-      case kGroup: return describe_group(resource, told);
-      case kClientMetrics: return describe_client_metrics(resource, told);
-      case kBrokerLogger: return refuse(told, ErrorCode::invalid_request, "Broker loggers cannot be described or set.");
-      default: return refuse(told, ErrorCode::invalid_request, "Unknown resource type.");
+      case kTopic: return describe_topic(resource, result);
+      case kBroker: return describe_broker(resource, result);
+      case kGroup: return describe_group(resource, result);
+      case kClientMetrics: return describe_client_metrics(resource, result);
+      case kBrokerLogger:
+        return refuse(result, ErrorCode::invalid_request, "Broker loggers cannot be described or set.");
+      default: return refuse(result, ErrorCode::invalid_request, "Unknown resource type.");
     }
   }
 
-  static void refuse(Response::Resource& told, ErrorCode error, wire::Nullable<wire::String> why) {
-    told.error_code = static_cast<int16_t>(error);
-    told.error_message = why;
+  static void refuse(Response::Resource& result, ErrorCode error, wire::Nullable<wire::String> why) {
+    result.error_code = static_cast<int16_t>(error);
+    result.error_message = why;
   }
 
  private:
-  [[nodiscard]] ErrorCode why_hidden(const Request::Resource& resource) const {
+  [[nodiscard]] ErrorCode authorize(const Request::Resource& resource) const {
     constexpr AclOperation kDescribe = AclOperation::describe_configs;
     const std::string_view name = resource.resource_name.view();
     switch (resource.resource_type) {
-      case kTopic: return rights_.topic(kDescribe, name) ? ErrorCode::none : ErrorCode::topic_authorization_failed;
-      case kGroup: return rights_.group(kDescribe, name) ? ErrorCode::none : ErrorCode::group_authorization_failed;
-      default: return rights_.cluster(kDescribe) ? ErrorCode::none : ErrorCode::cluster_authorization_failed;
+      case kTopic: return auth_.topic(kDescribe, name) ? ErrorCode::none : ErrorCode::topic_authorization_failed;
+      case kGroup: return auth_.group(kDescribe, name) ? ErrorCode::none : ErrorCode::group_authorization_failed;
+      default: return auth_.cluster(kDescribe) ? ErrorCode::none : ErrorCode::cluster_authorization_failed;
     }
   }
 
@@ -94,48 +95,49 @@ class Describer {
     std::span<bool> wanted_;
   };
 
-  void describe_topic(const Request::Resource& resource, Response::Resource& told) {
+  void describe_topic(const Request::Resource& resource, Response::Resource& result) {
     if (const auto fault = topic_name_fault(resource.resource_name)) {
-      return refuse(told, ErrorCode::invalid_topic_exception, join("The topic name ", topic_name_fault_text(*fault)));
+      return refuse(result, ErrorCode::invalid_topic_exception, join("The topic name ", topic_name_fault_text(*fault)));
     }
-    const TopicImage* topic = rights_.find_topic(AclOperation::describe_configs, resource.resource_name.view()).image;
-    if (topic == nullptr) return refuse(told, ErrorCode::unknown_topic_or_partition, wire::null);
-    tell_all(services_.topic_settings(*topic), SettingScope::topic, resource, told);
+    const TopicImage* topic = auth_.find_topic(AclOperation::describe_configs, resource.resource_name.view()).image;
+    if (topic == nullptr) return refuse(result, ErrorCode::unknown_topic_or_partition, wire::null);
+    describe_all(services_.topic_settings(*topic), SettingScope::topic, resource, result);
   }
 
-  void describe_broker(const Request::Resource& resource, Response::Resource& told) {
+  void describe_broker(const Request::Resource& resource, Response::Resource& result) {
     const std::string_view name = resource.resource_name;
-    if (name.empty()) return tell_set(ConfigResource::Type::broker, SettingOrigin::all_brokers, resource, told);
+    if (name.empty())
+      return describe_overrides(ConfigResource::Type::broker, SettingOrigin::all_brokers, resource, result);
     int32_t id = 0;
     const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), id);
     if (problem != std::errc() || end != name.data() + name.size()) {
-      return refuse(told, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
+      return refuse(result, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
     }
     if (id != services_.self.value()) {
-      return refuse(told, ErrorCode::invalid_request,
+      return refuse(result, ErrorCode::invalid_request,
                     join("A broker describes only itself; this one is ", std::to_string(services_.self.value())));
     }
-    tell_all(*services_.settings, SettingScope::node, resource, told);
+    describe_all(*services_.settings, SettingScope::node, resource, result);
   }
 
-  void describe_group(const Request::Resource& resource, Response::Resource& told) {
-    if (resource.resource_name.empty()) return refuse(told, ErrorCode::invalid_request, "The group has no name.");
+  void describe_group(const Request::Resource& resource, Response::Resource& result) {
+    if (resource.resource_name.empty()) return refuse(result, ErrorCode::invalid_request, "The group has no name.");
     SettingValues values(SettingScope::group, services_.settings->profile(), services_.settings);
     if (const ConfigMap* set = services_.image->configs(ConfigResource::Type::group, resource.resource_name)) {
       // Settings that this release does not know or take are left out.
       for (const auto& [name, value] : *set) (void)values.set(name, value, SettingOrigin::group).ok();
     }
-    tell_all(values, SettingScope::group, resource, told);
+    describe_all(values, SettingScope::group, resource, result);
   }
 
-  void describe_client_metrics(const Request::Resource& resource, Response::Resource& told) {
+  void describe_client_metrics(const Request::Resource& resource, Response::Resource& result) {
     if (resource.resource_name.empty())
-      return refuse(told, ErrorCode::invalid_request, "The subscription has no name.");
-    tell_set(ConfigResource::Type::client_metrics, SettingOrigin::client_metrics, resource, told);
+      return refuse(result, ErrorCode::invalid_request, "The subscription has no name.");
+    describe_overrides(ConfigResource::Type::client_metrics, SettingOrigin::client_metrics, resource, result);
   }
 
-  void tell_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
-                Response::Resource& told) {
+  void describe_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
+                    Response::Resource& result) {
     const Filter filter(resource, scope, arena_);
     size_t count = 0;
     for (const Setting& setting : all_settings()) count += filter.takes(setting) ? 1 : 0;
@@ -146,7 +148,7 @@ class Describer {
       const SettingDescription description = values.describe(setting);
       if (setting.is_internal && description.origin == SettingOrigin::default_value) continue;
       Response::Config& config = configs[count++];
-      tell(setting, description.value, description.origin, config);
+      fill_config(setting, description.value, description.origin, config);
       config.read_only = description.read_only;
       if (!request_.include_synonyms) continue;
       const std::vector<SettingSynonym> found = values.synonyms(setting);
@@ -157,12 +159,12 @@ class Describer {
       }
       config.synonyms = synonyms;
     }
-    told.configs = configs.first(count);
+    result.configs = configs.first(count);
   }
 
   // Lists only the values that were set for the resource itself.
-  void tell_set(ConfigResource::Type type, SettingOrigin origin, const Request::Resource& resource,
-                Response::Resource& told) {
+  void describe_overrides(ConfigResource::Type type, SettingOrigin origin, const Request::Resource& resource,
+                          Response::Resource& result) {
     const ConfigMap* set = services_.image->configs(type, resource.resource_name);
     if (set == nullptr) return;
     const SettingScope scope = type == ConfigResource::Type::broker ? SettingScope::node : SettingScope::client_metrics;
@@ -173,16 +175,16 @@ class Describer {
       const Setting* setting = find_setting(scope, name);
       if (setting == nullptr || !filter.takes(*setting)) continue;
       Response::Config& config = configs[count++];
-      tell(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), origin, config);
+      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), origin, config);
       if (!request_.include_synonyms) continue;
       config.synonyms = arena_.array<Response::Synonym>(1);
       const_cast<Response::Synonym&>(config.synonyms[0]) = {config.name, config.value, config.config_source};
     }
-    told.configs = configs.first(count);
+    result.configs = configs.first(count);
   }
 
-  void tell(const Setting& setting, const std::optional<std::string>& value, SettingOrigin origin,
-            Response::Config& config) {
+  void fill_config(const Setting& setting, const std::optional<std::string>& value, SettingOrigin origin,
+                   Response::Config& config) {
     config.name = setting.name;
     config.value = copy(value);
     config.is_default = origin == SettingOrigin::default_value;
@@ -205,7 +207,7 @@ class Describer {
   }
 
   Services& services_;
-  Rights rights_;
+  RequestAuthorizer auth_;
   wire::Arena& arena_;
   const Request& request_;
 };

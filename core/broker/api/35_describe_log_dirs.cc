@@ -20,9 +20,9 @@ using Request = wire::DescribeLogDirsRequest;
 using Response = wire::DescribeLogDirsResponse;
 
 // The partitions that were asked for, sorted, so that one is found quickly among many.
-class Wanted {
+class PartitionFilter {
  public:
-  Wanted(const Request& request, wire::Arena& arena) : all_(request.topics.is_null()) {
+  PartitionFilter(const Request& request, wire::Arena& arena) : all_(request.topics.is_null()) {
     if (all_) return;
     topics_ = arena.array<Topic>(request.topics->size());
     for (size_t i = 0; i < topics_.size(); ++i) {
@@ -55,7 +55,7 @@ class Wanted {
   std::span<Topic> topics_;
 };
 
-wire::Array<Response::Topic> topics_in(LogDirectory& directory, const Wanted& wanted, wire::Arena& arena) {
+wire::Array<Response::Topic> topics_in(LogDirectory& directory, const PartitionFilter& wanted, wire::Arena& arena) {
   const std::vector<TopicPartition> all = directory.partitions();  // sorted, so those of a topic follow each other
   std::vector<Response::Topic> topics;
   std::vector<Response::Partition> partitions;
@@ -79,13 +79,13 @@ wire::Array<Response::Topic> topics_in(LogDirectory& directory, const Wanted& wa
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeLogDirsRequest& request) {
-  if (!Rights(services, *context).cluster(AclOperation::describe)) {
+  if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return context->respond(refusal);
   }
   wire::Arena& arena = context->arena();
-  const Wanted wanted(request, arena);
+  const PartitionFilter wanted(request, arena);
   const auto directories = services.replicas->directories();
   const auto results = arena.array<Response::LogDir>(directories.size());
   for (size_t i = 0; i < results.size(); ++i) {

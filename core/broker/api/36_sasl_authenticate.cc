@@ -12,7 +12,7 @@
 namespace ottla::api::sasl_authenticate {
 namespace {
 
-void tell_login_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
+void respond_with_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
   wire::SaslAuthenticateResponse response;
   const std::string refused =
       "The login with " + mechanism + " failed: " +
@@ -22,26 +22,27 @@ void tell_login_step(RequestContext& context, const std::string& mechanism, cons
     response.error_message = std::string_view(refused);
   } else {
     response.error_message = wire::null;
-    response.auth_bytes = wire::Bytes(BytesView::of(step.answer));
+    response.auth_bytes = wire::Bytes(BytesView::of(step.response));
   }
   context.respond(response);
-  if (step.outcome != SaslStep::Outcome::goes_on) context.end_login(step);
+  if (step.outcome != SaslStep::Outcome::in_progress) context.end_authentication(step);
 }
 
 }  // namespace
 
 void handle(Services&, RequestContextPtr context, const wire::SaslAuthenticateRequest& request) {
   wire::SaslAuthenticateResponse response;
-  SaslAuthenticator* login = context->login();
-  if (login == nullptr || !login->has_begun()) {
+  SaslAuthenticator* authenticator = context->authenticator();
+  if (authenticator == nullptr || !authenticator->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
-    response.error_message = login == nullptr ? "This listener does not ask for authentication."
-                                              : "SaslHandshake has to name the mechanism first.";
+    response.error_message = authenticator == nullptr ? "This listener does not ask for authentication."
+                                                      : "SaslHandshake has to name the mechanism first.";
     return context->respond(response);
   }
-  login->take(request.auth_bytes.view().text(),
-              [mechanism = login->mechanism(), kept = std::make_shared<RequestContextPtr>(std::move(context))](
-                  const SaslStep& step) { tell_login_step(**kept, mechanism, step); });
+  authenticator->evaluate(
+      request.auth_bytes.view().text(),
+      [mechanism = authenticator->mechanism(), kept = std::make_shared<RequestContextPtr>(std::move(context))](
+          const SaslStep& step) { respond_with_step(**kept, mechanism, step); });
 }
 
 }  // namespace ottla::api::sasl_authenticate

@@ -11,19 +11,19 @@ using Request = wire::DeleteGroupsRequest;
 using Response = wire::DeleteGroupsResponse;
 
 // The answer, shared by the replies for all groups. It is sent when the last reply is destroyed.
-class Deletion {
+class SharedResponse {
  public:
-  explicit Deletion(RequestContextPtr context, const Request& request)
+  explicit SharedResponse(RequestContextPtr context, const Request& request)
       : context_(std::move(context)), groups_(context_->arena().array<Response::Group>(request.groups_names.size())) {
     for (size_t i = 0; i < groups_.size(); ++i) groups_[i].group_id = request.groups_names[i];
   }
-  ~Deletion() {
+  ~SharedResponse() {
     Response response;
     response.results = groups_;
     context_->respond(response);
   }
-  Deletion(const Deletion&) = delete;
-  Deletion& operator=(const Deletion&) = delete;
+  SharedResponse(const SharedResponse&) = delete;
+  SharedResponse& operator=(const SharedResponse&) = delete;
 
   void failed(size_t group, ErrorCode error) { groups_[group].error_code = static_cast<int16_t>(error); }
 
@@ -32,30 +32,30 @@ class Deletion {
   std::span<Response::Group> groups_;
 };
 
-class OneDeleted final : public Reply {
+class DeleteGroupReply final : public Reply {
  public:
-  OneDeleted(std::shared_ptr<Deletion> whole, size_t group) : whole_(std::move(whole)), group_(group) {}
+  DeleteGroupReply(std::shared_ptr<SharedResponse> shared, size_t group) : shared_(std::move(shared)), group_(group) {}
   void send() override {}
-  void refuse(ErrorCode error) override { whole_->failed(group_, error); }
+  void refuse(ErrorCode error) override { shared_->failed(group_, error); }
 
  private:
-  std::shared_ptr<Deletion> whole_;
+  std::shared_ptr<SharedResponse> shared_;
   size_t group_;
 };
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const Rights rights(services, *context);
-  if (!last_attempt && is_any_loading(rights, AclOperation::remove, request.groups_names))
+  const RequestAuthorizer auth(services, *context);
+  if (!last_attempt && is_any_loading(auth, AclOperation::remove, request.groups_names))
     return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
-  const auto whole = std::make_shared<Deletion>(std::move(context), request);
+  const auto shared = std::make_shared<SharedResponse>(std::move(context), request);
   for (size_t i = 0; i < request.groups_names.size(); ++i) {
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::remove, request.groups_names[i].view());
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::remove, request.groups_names[i].view());
     ErrorCode error = access.error;
     if (error == ErrorCode::none) {
-      ReplyPtr reply = std::make_unique<OneDeleted>(whole, i);
+      ReplyPtr reply = std::make_unique<DeleteGroupReply>(shared, i);
       error = access.coordinator->delete_group(request.groups_names[i].view(), reply);
     }
-    if (error != ErrorCode::none) whole->failed(i, error);
+    if (error != ErrorCode::none) shared->failed(i, error);
   }
 }
 

@@ -12,17 +12,17 @@ void refuse(RequestContext& context, const wire::ElectLeadersRequest& request, E
   wire::Arena& arena = context.arena();
   Response response;
   response.error_code = static_cast<int16_t>(error);
-  const auto asked_topics = request.topic_partitions.or_empty();
-  const auto topics = arena.array<Response::ReplicaElectionResult>(asked_topics.size());
+  const auto requested_topics = request.topic_partitions.or_empty();
+  const auto topics = arena.array<Response::ReplicaElectionResult>(requested_topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
-    const auto& asked_partitions = asked_topics[i].partitions;
-    const auto partitions = arena.array<Response::PartitionResult>(asked_partitions.size());
+    const auto& requested_partitions = requested_topics[i].partitions;
+    const auto partitions = arena.array<Response::PartitionResult>(requested_partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
-      partitions[p].partition_id = asked_partitions[p];
+      partitions[p].partition_id = requested_partitions[p];
       partitions[p].error_code = static_cast<int16_t>(error);
       partitions[p].error_message = why;
     }
-    topics[i].topic = asked_topics[i].topic;
+    topics[i].topic = requested_topics[i].topic;
     topics[i].partition_result = partitions;
   }
   response.replica_election_results = topics;

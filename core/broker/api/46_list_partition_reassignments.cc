@@ -13,7 +13,9 @@ namespace {
 
 using Response = wire::ListPartitionReassignmentsResponse;
 
-bool moves(const PartitionImage& partition) { return !partition.adding().empty() || !partition.removing().empty(); }
+bool is_reassigning(const PartitionImage& partition) {
+  return !partition.adding().empty() || !partition.removing().empty();
+}
 
 void add(const TopicImage& topic, std::vector<Response::Partition> partitions, wire::Arena& arena,
          std::vector<Response::Topic>& into) {
@@ -23,9 +25,10 @@ void add(const TopicImage& topic, std::vector<Response::Partition> partitions, w
   into.push_back({std::string_view(topic.name), kept});
 }
 
-void add_if_moving(const TopicImage& topic, size_t index, wire::Arena& arena, std::vector<Response::Partition>& into) {
+void add_if_reassigning(const TopicImage& topic, size_t index, wire::Arena& arena,
+                        std::vector<Response::Partition>& into) {
   const PartitionImage& partition = topic.partitions[index];
-  if (!moves(partition)) return;
+  if (!is_reassigning(partition)) return;
   into.push_back({static_cast<int32_t>(index), broker_numbers(partition.replicas(), arena),
                   broker_numbers(partition.adding(), arena), broker_numbers(partition.removing(), arena)});
 }
@@ -33,32 +36,32 @@ void add_if_moving(const TopicImage& topic, size_t index, wire::Arena& arena, st
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListPartitionReassignmentsRequest& request) {
-  constexpr Right kRight = Right::on_cluster(AclOperation::describe);
-  const Rights rights(services, *context);
-  if (!rights.cluster(kRight.operation))
+  constexpr Permission kPermission = Permission::on_cluster(AclOperation::describe);
+  const RequestAuthorizer auth(services, *context);
+  if (!auth.cluster(kPermission.operation))
     return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = context->arena();
   std::vector<Response::Topic> topics;
   if (request.topics.is_null()) {
-    rights.for_each_topic(kRight, [&](const TopicImage& topic) {
-      std::vector<Response::Partition> moving;
-      for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_moving(topic, i, arena, moving);
-      add(topic, std::move(moving), arena, topics);
+    auth.for_each_topic(kPermission, [&](const TopicImage& topic) {
+      std::vector<Response::Partition> reassigning;
+      for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_reassigning(topic, i, arena, reassigning);
+      add(topic, std::move(reassigning), arena, topics);
       return true;
     });
   } else {
     for (const auto& wanted : *request.topics) {
-      const TopicImage* topic = rights.find_topic(kRight, wanted.name.view()).image;
+      const TopicImage* topic = auth.find_topic(kPermission, wanted.name.view()).image;
       if (topic == nullptr) continue;
       const std::span<int32_t> indexes = arena.array<int32_t>(wanted.partition_indexes.size());
       std::copy(wanted.partition_indexes.begin(), wanted.partition_indexes.end(), indexes.begin());
-      std::vector<Response::Partition> moving;
+      std::vector<Response::Partition> reassigning;
       for (const int32_t index : each_once(indexes, arena)) {
         if (topic->find(PartitionIndex(index)) != nullptr) {
-          add_if_moving(*topic, static_cast<size_t>(index), arena, moving);
+          add_if_reassigning(*topic, static_cast<size_t>(index), arena, reassigning);
         }
       }
-      add(*topic, std::move(moving), arena, topics);
+      add(*topic, std::move(reassigning), arena, topics);
     }
   }
   Response response;

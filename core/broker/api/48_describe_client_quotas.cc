@@ -43,8 +43,8 @@ Refusal check(const Request& request) {
 void handle(Services& services, RequestContextPtr context, const wire::DescribeClientQuotasRequest& request) {
   wire::DescribeClientQuotasResponse response;
   response.error_message = wire::null;
-  const bool may = Rights(services, *context).cluster(AclOperation::describe_configs);
-  const Refusal refusal = may ? check(request) : Refusal{ErrorCode::cluster_authorization_failed, {}};
+  const bool allowed = RequestAuthorizer(services, *context).cluster(AclOperation::describe_configs);
+  const Refusal refusal = allowed ? check(request) : Refusal{ErrorCode::cluster_authorization_failed, {}};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;

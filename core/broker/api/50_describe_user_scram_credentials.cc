@@ -15,7 +15,7 @@ namespace ottla::api::describe_user_scram_credentials {
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeUserScramCredentialsRequest& request) {
   using Response = wire::DescribeUserScramCredentialsResponse;
-  if (!Rights(services, *context).cluster(AclOperation::describe)) {
+  if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     const auto results = context->arena().array<Response::User>(request.users.or_empty().size());

@@ -28,11 +28,11 @@ void refuse(RequestContext& context, ErrorCode error, std::string_view why) {
 void refuse_mismatch(const Services& services, RequestContext& context, int8_t wanted) {
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
                                            : "This port is the controller's, not one for clients.";
-  const auto right = std::find_if(services.listeners->begin(), services.listeners->end(), [&](const auto& listener) {
+  const auto correct = std::find_if(services.listeners->begin(), services.listeners->end(), [&](const auto& listener) {
     return listener.is_controllers == (wanted == kControllers);
   });
-  if (right != services.listeners->end()) {
-    why += " Ask at " + right->advertised_host + ":" + std::to_string(right->advertised_port) + ".";
+  if (correct != services.listeners->end()) {
+    why += " Ask at " + correct->advertised_host + ":" + std::to_string(correct->advertised_port) + ".";
   }
   refuse(context, ErrorCode::mismatched_endpoint_type, why);
 }
@@ -57,12 +57,12 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
     const ListenerImage* endpoint = broker->listener(listener.name);
     const bool is_wanted = !broker->fenced || request.include_fenced_brokers || listener.is_controllers;
     if (endpoint == nullptr || !is_wanted) continue;
-    auto& told = nodes[count++];
-    told.broker_id = id.value();
-    told.host = std::string_view(endpoint->host);
-    told.port = endpoint->port;
-    if (broker->rack) told.rack = std::string_view(*broker->rack);
-    told.is_fenced = broker->fenced && !listener.is_controllers;
+    auto& result = nodes[count++];
+    result.broker_id = id.value();
+    result.host = std::string_view(endpoint->host);
+    result.port = endpoint->port;
+    if (broker->rack) result.rack = std::string_view(*broker->rack);
+    result.is_fenced = broker->fenced && !listener.is_controllers;
   }
 
   wire::DescribeClusterResponse response;
@@ -71,7 +71,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   response.controller_id = (listener.is_controllers ? services.quorum_leader : view.controller(services.self)).value();
   response.brokers = nodes.first(count);
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = cluster_operations(Rights(services, *context));
+    response.cluster_authorized_operations = cluster_operations(RequestAuthorizer(services, *context));
   context->respond(response);
 }
 

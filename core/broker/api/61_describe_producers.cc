@@ -38,33 +38,34 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   wire::Arena& arena = context->arena();
   std::vector<LogNumber> waits;
   std::set<std::pair<std::string_view, int32_t>> named;
-  Response answer;
+  Response response;
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const Request::Topic& topic = request.topics[i];
     const auto partitions = arena.array<Response::Partition>(topic.partition_indexes.size());
     size_t count = 0;
-    const auto [may, image] = Rights(services, *context).find_topic(AclOperation::read, topic.name.view());
+    const auto [allowed, image] =
+        RequestAuthorizer(services, *context).find_topic(AclOperation::read, topic.name.view());
     for (const int32_t index : topic.partition_indexes) {
       if (!named.emplace(topic.name.view(), index).second) continue;
-      Response::Partition& told = partitions[count++];
-      told.partition_index = index;
+      Response::Partition& result = partitions[count++];
+      result.partition_index = index;
       const PartitionAccess access = access_leader(services, image, PartitionIndex(index));
-      ErrorCode error = may ? access.error : ErrorCode::topic_authorization_failed;
+      ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none && !access.replica->ready()) {
         waits.push_back(access.number);
         error = ErrorCode::not_leader_or_follower;
       }
-      told.error_code = static_cast<int16_t>(error);
-      if (error == ErrorCode::none) told.active_producers = describe(access.replica->log().producers(), arena);
+      result.error_code = static_cast<int16_t>(error);
+      if (error == ErrorCode::none) result.active_producers = describe(access.replica->log().producers(), arena);
     }
     topics[i].name = topic.name;
     topics[i].partitions = partitions.first(count);
   }
   if (!waits.empty() && !last_attempt)
     return wait_until_ready(services, std::move(context), request, waits, &try_handle);
-  answer.topics = topics;
-  context->respond(answer);
+  response.topics = topics;
+  context->respond(response);
 }
 
 }  // namespace

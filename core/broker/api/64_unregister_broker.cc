@@ -8,7 +8,7 @@ namespace ottla::api::unregister_broker {
 
 void handle(Services& services, RequestContextPtr context, const wire::UnregisterBrokerRequest& request) {
   // The quorum may refuse before the controller has judged the client, and strangers must not learn who votes.
-  if (!Rights(services, *context).cluster(AclOperation::alter)) {
+  if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
     return refuse_whole<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
                                                         "This needs permission to ALTER the cluster.");
   }

@@ -13,19 +13,19 @@ namespace {
 using Request = wire::DescribeTransactionsRequest;
 using Response = wire::DescribeTransactionsResponse;
 
-void hide_topics(const Rights& rights, wire::Arena& arena, Response::TransactionState& told) {
-  const auto kept = arena.array<std::remove_cvref_t<decltype(told.topics[0])>>(told.topics.size());
+void filter_unauthorized_topics(const RequestAuthorizer& auth, wire::Arena& arena, Response::TransactionState& result) {
+  const auto kept = arena.array<std::remove_cvref_t<decltype(result.topics[0])>>(result.topics.size());
   size_t count = 0;
-  for (const auto& topic : told.topics) {
-    if (rights.sees(ResourceType::topic, topic.topic.view())) kept[count++] = topic;
+  for (const auto& topic : result.topics) {
+    if (auth.can_describe(ResourceType::topic, topic.topic.view())) kept[count++] = topic;
   }
-  told.topics = kept.first(count);
+  result.topics = kept.first(count);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const Rights rights(services, *context);
+  const RequestAuthorizer auth(services, *context);
   const bool loading = std::ranges::any_of(request.transactional_ids, [&](const wire::String& id) {
-    return rights.quiet().find_transaction(AclOperation::describe, id.view()).loading;
+    return auth.quiet().find_transaction(AclOperation::describe, id.view()).loading;
   });
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
@@ -34,19 +34,19 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   std::transform(request.transactional_ids.begin(), request.transactional_ids.end(), ids.begin(),
                  [](const wire::String& id) { return id.view(); });
   ids = each_once(ids, arena);
-  const auto told = arena.array<Response::TransactionState>(ids.size());
-  for (size_t i = 0; i < told.size(); ++i) {
-    const TransactionCoordinators::Access access = rights.find_transaction(AclOperation::describe, ids[i]);
+  const auto result = arena.array<Response::TransactionState>(ids.size());
+  for (size_t i = 0; i < result.size(); ++i) {
+    const TransactionCoordinators::Access access = auth.find_transaction(AclOperation::describe, ids[i]);
     if (access.error == ErrorCode::none) {
-      access.coordinator->describe(ids[i], arena, told[i]);
-      hide_topics(rights, arena, told[i]);
+      access.coordinator->describe(ids[i], arena, result[i]);
+      filter_unauthorized_topics(auth, arena, result[i]);
     } else {
-      told[i].transactional_id = ids[i];
-      told[i].error_code = static_cast<int16_t>(access.error);
+      result[i].transactional_id = ids[i];
+      result[i].error_code = static_cast<int16_t>(access.error);
     }
   }
   Response response;
-  response.transaction_states = told;
+  response.transaction_states = result;
   context->respond(response);
 }
 

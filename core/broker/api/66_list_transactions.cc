@@ -53,20 +53,20 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   std::copy_if(request.state_filters.begin(), request.state_filters.end(), std::back_inserter(unknown),
                [](const wire::String& name) { return !transaction_status(name.view()); });
   response.unknown_state_filters = unknown;
-  std::vector<Response::TransactionState> told;
-  const Rights rights(services, *context);
+  std::vector<Response::TransactionState> result;
+  const RequestAuthorizer auth(services, *context);
   for (const TransactionCoordinators::Access& access : coordinators) {
     if (access.error != ErrorCode::none) {
       response.error_code = static_cast<int16_t>(access.error);
       continue;
     }
     access.coordinator->list([&](const std::string& id, const Transaction& transaction) {
-      if (!rights.sees(ResourceType::transactional_id, id)) return;
+      if (!auth.can_describe(ResourceType::transactional_id, id)) return;
       if (!passes(request, transaction, services.wall) || (wanted && !wanted->matches(id))) return;
-      told.push_back({arena.copy(id), transaction.producer.value(), name_of(transaction.status)});
+      result.push_back({arena.copy(id), transaction.producer.value(), name_of(transaction.status)});
     });
   }
-  response.transaction_states = told;
+  response.transaction_states = result;
   context->respond(response);
 }
 

@@ -15,23 +15,23 @@ using Request = wire::ConsumerGroupDescribeRequest;
 using Response = wire::ConsumerGroupDescribeResponse;
 
 // A description of a group names its topics, so the client must be allowed to know all of them.
-bool sees_topics(const Rights& rights, const Response::Group& group) {
-  const auto sees = [&](const Response::Assignment& assignment) {
+bool can_describe_topics(const RequestAuthorizer& auth, const Response::Group& group) {
+  const auto can_describe = [&](const Response::Assignment& assignment) {
     return std::ranges::all_of(assignment.topic_partitions, [&](const Response::TopicPartitions& topic) {
-      return rights.sees(ResourceType::topic, topic.topic_name.view());
+      return auth.can_describe(ResourceType::topic, topic.topic_name.view());
     });
   };
   return std::ranges::all_of(group.members, [&](const Response::Member& member) {
-    return sees(member.assignment) && sees(member.target_assignment) &&
+    return can_describe(member.assignment) && can_describe(member.target_assignment) &&
            std::ranges::all_of(member.subscribed_topic_names, [&](const wire::String& topic) {
-             return rights.sees(ResourceType::topic, topic.view());
+             return auth.can_describe(ResourceType::topic, topic.view());
            });
   });
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const Rights rights(services, *context);
-  if (!last_attempt && is_any_loading(rights, AclOperation::describe, request.group_ids))
+  const RequestAuthorizer auth(services, *context);
+  if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.group_ids))
     return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
   wire::Arena& arena = context->arena();
   std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
@@ -39,11 +39,11 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   names = each_once(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
-    const GroupCoordinators::Access access = rights.find_group(AclOperation::describe, names[i].view());
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());
     groups[i].group_id = names[i];
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), arena, groups[i]);
-      if (!sees_topics(rights, groups[i])) {
+      if (!can_describe_topics(auth, groups[i])) {
         groups[i] = {};
         groups[i].group_id = names[i];
         groups[i].error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
@@ -54,7 +54,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       groups[i].error_code = static_cast<int16_t>(access.error);
     }
     if (request.include_authorized_operations && groups[i].error_code == 0)
-      groups[i].authorized_operations = rights.operations(ResourceType::group, names[i].view());
+      groups[i].authorized_operations = auth.authorized_operations(ResourceType::group, names[i].view());
   }
   Response response;
   response.groups = groups;

@@ -19,11 +19,11 @@ using Response = wire::ListConfigResourcesResponse;
 enum : int8_t { kTopic = 2, kBroker = 4, kBrokerLogger = 8, kClientMetrics = 16, kGroup = 32 };
 constexpr int8_t kTypes[] = {kTopic, kBroker, kBrokerLogger, kClientMetrics, kGroup};
 
-void add(const Rights& rights, const MetadataImage& image, int8_t type, wire::Arena& arena,
+void add(const RequestAuthorizer& auth, const MetadataImage& image, int8_t type, wire::Arena& arena,
          std::vector<Response::ConfigResource>& into) {
   switch (type) {
     case kTopic:
-      rights.for_each_topic(Right::on_cluster(AclOperation::describe_configs), [&](const TopicImage& topic) {
+      auth.for_each_topic(Permission::on_cluster(AclOperation::describe_configs), [&](const TopicImage& topic) {
         into.push_back({std::string_view(topic.name), type});
         return true;
       });
@@ -50,8 +50,8 @@ void handle(Services& services, RequestContextPtr context, const wire::ListConfi
   uint64_t known = 0;
   for (const int8_t type : kTypes) known |= uint64_t{1} << type;
   Response response;
-  const Rights rights(services, *context);
-  if (!rights.cluster(AclOperation::describe_configs)) {
+  const RequestAuthorizer auth(services, *context);
+  if (!auth.cluster(AclOperation::describe_configs)) {
     response.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return context->respond(response);
   }
@@ -69,7 +69,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ListConfi
   }
   std::vector<Response::ConfigResource> resources;
   for (const int8_t type : kTypes) {
-    if ((wanted >> type & 1) != 0) add(rights, *services.image, type, context->arena(), resources);
+    if ((wanted >> type & 1) != 0) add(auth, *services.image, type, context->arena(), resources);
   }
   response.config_resources = resources;
   context->respond(response);

@@ -19,21 +19,21 @@ using Response = wire::DescribeTopicPartitionsResponse;
 
 class Page {
  public:
-  Page(ClusterView view, const Rights& rights, wire::Arena& arena, size_t room)
-      : view_(view), rights_(rights), arena_(arena), room_(room) {}
+  Page(ClusterView view, const RequestAuthorizer& auth, wire::Arena& arena, size_t capacity)
+      : view_(view), auth_(auth), arena_(arena), capacity_(capacity) {}
 
   // False: the page is full before the end of this topic.
   bool add(const TopicImage& topic, size_t from) {
-    if (room_ == 0) return end_at(topic.name, 0);
+    if (capacity_ == 0) return end_at(topic.name, 0);
     const size_t size = topic.partitions.size();
     from = std::min(from, size);
-    const size_t end = from + std::min(room_, size - from);
-    Response::Topic& told = add(topic.name);
-    told.topic_id = topic.id;
+    const size_t end = from + std::min(capacity_, size - from);
+    Response::Topic& result = add(topic.name);
+    result.topic_id = topic.id;
     const auto partitions = arena_.array<Response::Partition>(end - from);
-    for (size_t i = from; i < end; ++i) tell(topic.partitions[i], i, partitions[i - from]);
-    told.partitions = partitions;
-    room_ -= partitions.size();
+    for (size_t i = from; i < end; ++i) describe(topic.partitions[i], i, partitions[i - from]);
+    result.partitions = partitions;
+    capacity_ -= partitions.size();
     return end == size || end_at(topic.name, end);
   }
   bool add_unknown(std::string_view name) {
@@ -41,7 +41,7 @@ class Page {
         name, topic_name_fault(name) ? ErrorCode::invalid_topic_exception : ErrorCode::unknown_topic_or_partition);
   }
   bool add_refused(std::string_view name, ErrorCode error) {
-    if (room_ == 0) return end_at(name, 0);
+    if (capacity_ == 0) return end_at(name, 0);
     add(name).error_code = static_cast<int16_t>(error);
     return true;
   }
@@ -54,32 +54,32 @@ class Page {
 
  private:
   Response::Topic& add(std::string_view name) {
-    Response::Topic& told = topics_.emplace_back();
-    told.name = name;
-    told.is_internal = is_internal_topic(name);
-    if (rights_.sees(ResourceType::topic, name))
-      told.topic_authorized_operations = rights_.operations(ResourceType::topic, name);
-    return told;
+    Response::Topic& result = topics_.emplace_back();
+    result.name = name;
+    result.is_internal = is_internal_topic(name);
+    if (auth_.can_describe(ResourceType::topic, name))
+      result.topic_authorized_operations = auth_.authorized_operations(ResourceType::topic, name);
+    return result;
   }
   bool end_at(std::string_view name, size_t partition) {
     response_.next_cursor = arena_.make(Response::Cursor{name, static_cast<int32_t>(partition)});
     return false;
   }
-  void tell(const PartitionImage& partition, size_t index, Response::Partition& told) {
-    told.partition_index = static_cast<int32_t>(index);
-    told.leader_id = view_.leader(partition).value();
-    told.leader_epoch = partition.leader_epoch.value();
-    told.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    told.isr_nodes = broker_numbers(partition.isr(), arena_);
-    told.eligible_leader_replicas = broker_numbers(partition.elr(), arena_);
-    told.last_known_elr = broker_numbers(partition.last_known_elr(), arena_);
-    told.offline_replicas = view_.offline_replicas(partition, arena_);
+  void describe(const PartitionImage& partition, size_t index, Response::Partition& result) {
+    result.partition_index = static_cast<int32_t>(index);
+    result.leader_id = view_.leader(partition).value();
+    result.leader_epoch = partition.leader_epoch.value();
+    result.replica_nodes = broker_numbers(partition.replicas(), arena_);
+    result.isr_nodes = broker_numbers(partition.isr(), arena_);
+    result.eligible_leader_replicas = broker_numbers(partition.elr(), arena_);
+    result.last_known_elr = broker_numbers(partition.last_known_elr(), arena_);
+    result.offline_replicas = view_.offline_replicas(partition, arena_);
   }
 
   ClusterView view_;
-  const Rights& rights_;
+  const RequestAuthorizer& auth_;
   wire::Arena& arena_;
-  size_t room_;
+  size_t capacity_;
   std::vector<Response::Topic> topics_;
   Response response_;
 };
@@ -106,16 +106,16 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeT
   const auto start_in = [&](std::string_view name) {
     return request.cursor && name == from ? from_partition : size_t{0};
   };
-  const int64_t room = std::clamp<int64_t>(request.response_partition_limit, 1,
-                                           services.settings->get(settings::kMaxRequestPartitionSizeLimit));
+  const int64_t capacity = std::clamp<int64_t>(request.response_partition_limit, 1,
+                                               services.settings->get(settings::kMaxRequestPartitionSizeLimit));
   const ClusterView view = ClusterView::of(services, *context);
-  const Rights rights(services, *context);
-  Page page(view, rights, arena, static_cast<size_t>(room));
+  const RequestAuthorizer auth(services, *context);
+  Page page(view, auth, arena, static_cast<size_t>(capacity));
   const bool negative = request.cursor && request.cursor->partition_index < 0;
 
   if (request.topics.empty()) {
     if (negative) return refuse(*context, request);
-    rights.for_each_topic(
+    auth.for_each_topic(
         AclOperation::describe, [&](const TopicImage& topic) { return page.add(topic, start_in(topic.name)); }, from);
     return context->respond(page.finish());
   }
@@ -131,8 +131,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeT
   const bool stray = request.cursor && (names.empty() || names.front().view() != from);
   if (negative || stray) return refuse(*context, request);
   for (const wire::String name : names) {
-    const auto [may, topic] = rights.find_topic(AclOperation::describe, name.view());
-    if (!may) {
+    const auto [allowed, topic] = auth.find_topic(AclOperation::describe, name.view());
+    if (!allowed) {
       if (!page.add_refused(name, ErrorCode::topic_authorization_failed)) break;
       continue;
     }

@@ -7,7 +7,7 @@
 namespace ottla::api::add_raft_voter {
 
 void handle(Services& services, RequestContextPtr context, const wire::AddRaftVoterRequest& request) {
-  if (!Rights(services, *context).cluster(AclOperation::alter))
+  if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
     return refuse_whole<wire::AddRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
   forward<wire::AddRaftVoterRequest, refuse_whole<wire::AddRaftVoterResponse>>(services, std::move(context), request,
                                                                                request.timeout_ms);

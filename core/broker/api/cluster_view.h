@@ -17,8 +17,8 @@
 namespace ottla {
 
 // What the client may do with the cluster, a bit for each operation. Who may not describe it is told nothing.
-inline int32_t cluster_operations(const Rights& rights) {
-  return rights.sees_cluster() ? rights.operations(ResourceType::cluster, kClusterResourceName) : 0;
+inline int32_t cluster_operations(const RequestAuthorizer& auth) {
+  return auth.can_describe_cluster() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName) : 0;
 }
 
 class ClusterView {

@@ -18,11 +18,11 @@ class Forwarded final : public Parked {
     return true;
   }
 
-  bool answered(const ControllerResponse& answer) override {
-    if (answer.error == ErrorCode::none) {
-      context_->answer_body(answer.body);
+  bool on_response(const ControllerResponse& reply) override {
+    if (reply.error == ErrorCode::none) {
+      context_->respond_with_body(reply.body);
     } else {
-      refuse_(*context_, request_, answer.error, context_->arena().copy(answer.message));
+      refuse_(*context_, request_, reply.error, context_->arena().copy(reply.message));
     }
     return true;
   }
@@ -46,7 +46,7 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_id = context->client_id();
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->ask_controller(
+  services.parking->send_to_controller(
       {std::move(forwarded)}, std::make_unique<Forwarded>(std::move(context), request, refuse), services.now + wait);
 }
 

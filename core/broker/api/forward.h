@@ -37,8 +37,8 @@ void refuse_whole(RequestContext& context, const Request&, ErrorCode error, std:
 template <class Request, void (*refuse)(RequestContext&, const Request&, ErrorCode, std::string_view)>
 void forward(Services& services, RequestContextPtr context, const Request& request, int64_t timeout_ms) {
   forward(services, std::move(context), &request, timeout_ms,
-          [](RequestContext& of, const void* what, ErrorCode error, std::string_view why) {
-            refuse(of, *static_cast<const Request*>(what), error, why);
+          [](RequestContext& refused, const void* what, ErrorCode error, std::string_view why) {
+            refuse(refused, *static_cast<const Request*>(what), error, why);
           });
 }
 

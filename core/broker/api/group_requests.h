@@ -25,34 +25,34 @@ using RefuseGroup = void (*)(RequestContext& context, const M& request, ErrorCod
 template <class M>
 class RequestReply final : public GroupReply {
  public:
-  RequestReply(const Services& services, RequestContextPtr context, const M& request, RefuseGroup<M> say_no)
-      : services_(services), context_(std::move(context)), request_(request), say_no_(say_no) {}
+  RequestReply(const Services& services, RequestContextPtr context, const M& request, RefuseGroup<M> refuse_request)
+      : services_(services), context_(std::move(context)), request_(request), refuse_request_(refuse_request) {}
 
   [[nodiscard]] wire::Version version() const override { return context_->version(); }
   wire::Arena& arena() override { return context_->arena(); }
   [[nodiscard]] bool is_topic_authorized(TopicUse use, std::string_view topic) const override {
-    const Rights rights(services_, *context_);
-    if (use == TopicUse::pattern) return rights.sees(ResourceType::topic, topic);
-    return rights.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);
+    const RequestAuthorizer auth(services_, *context_);
+    if (use == TopicUse::pattern) return auth.can_describe(ResourceType::topic, topic);
+    return auth.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);
   }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer body;
-    sayable_ = wire::encode(message, response, context_->version(), body).ok();
+    encodable_ = wire::encode(message, response, context_->version(), body).ok();
     body_ = body.freeze();
   }
   void send() override {
-    if (sayable_) return context_->answer_body(body_);
+    if (encodable_) return context_->respond_with_body(body_);
     context_->close_connection("an answer that the request's version cannot express");
   }
-  void refuse(ErrorCode error) override { say_no_(*context_, request_, error); }
+  void refuse(ErrorCode error) override { refuse_request_(*context_, request_, error); }
 
  private:
   const Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  RefuseGroup<M> say_no_;
-  bool sayable_ = true;
+  RefuseGroup<M> refuse_request_;
+  bool encodable_ = true;
   Bytes body_;
 };
 
@@ -65,17 +65,18 @@ void wait_for_groups(Services& services, RequestContextPtr context, const M& req
 }
 
 // Whether a request about these groups has to wait for a load.
-inline bool is_any_loading(const Rights& rights, AclOperation operation, const wire::Array<wire::String>& groups) {
+inline bool is_any_loading(const RequestAuthorizer& auth, AclOperation operation,
+                           const wire::Array<wire::String>& groups) {
   return std::ranges::any_of(
-      groups, [&](const wire::String& id) { return rights.quiet().find_group(operation, id.view()).loading; });
+      groups, [&](const wire::String& id) { return auth.quiet().find_group(operation, id.view()).loading; });
 }
 
 // Offsets name their topic by its id, its name or both. A deleted topic may have left only its name.
 template <class Topic>
-bool may_use_offsets(const Rights& rights, AclOperation operation, const Topic& topic) {
-  const FoundTopic found = rights.find_topic(operation, topic.topic_id);
+bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation operation, const Topic& topic) {
+  const FoundTopic found = auth.find_topic(operation, topic.topic_id);
   if (!found.allowed || found.image != nullptr || topic.name.empty()) return found.allowed;
-  return rights.topic(operation, topic.name.view());
+  return auth.topic(operation, topic.name.view());
 }
 
 // For APIs that ask about one group, `request.group_id`. `act` is called with its coordinator. The client needs the
@@ -86,7 +87,8 @@ struct OneGroup {
 
   template <Act act, RefuseGroup<M> refuse>
   static void handle(Services& services, RequestContextPtr context, const M& request, bool last_attempt) {
-    const GroupCoordinators::Access access = Rights(services, *context).find_group(operation, request.group_id.view());
+    const GroupCoordinators::Access access =
+        RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());
     if (access.loading && !last_attempt) {
       return wait_for_groups<M>(services, std::move(context), request, &handle<act, refuse>);
     }

@@ -20,20 +20,20 @@ struct Plan {
 };
 
 Plan plan_of(const SettingValues& node, std::string_view topic, int64_t replicas_max) {
-  const auto replicas = [&](const settings::IntegerSetting& setting) {
+  const auto capped = [&](const settings::IntegerSetting& setting) {
     return std::min<int64_t>(node.get(setting), std::max<int64_t>(1, replicas_max));
   };
   if (topic == kOffsetsTopic) {
     return {node.get(settings::kOffsetsTopicNumPartitions),
-            replicas(settings::kOffsetsTopicReplicationFactor),
+            capped(settings::kOffsetsTopicReplicationFactor),
             {{"cleanup.policy", "compact"},
              {"compression.type", "producer"},
              {"segment.bytes", std::to_string(node.get(settings::kOffsetsTopicSegmentBytes))}}};
   }
   OTTLA_ASSERT(topic == kTransactionsTopic);
-  const int64_t copies = replicas(settings::kTransactionStateLogReplicationFactor);
+  const int64_t replication_factor = capped(settings::kTransactionStateLogReplicationFactor);
   return {node.get(settings::kTransactionStateLogNumPartitions),
-          copies,
+          replication_factor,
           {{"cleanup.policy", "compact"},
            {"compression.type", "uncompressed"},
            {"min.insync.replicas", std::to_string(node.get(settings::kTransactionStateLogMinIsr))},

@@ -49,9 +49,9 @@ void make_internal_topic(Services& services, std::string_view topic, RequestCont
                          HandleAgain<M> again) {
   if (!may_make_internal_topic(services, topic)) return again(services, std::move(context), request, true);
   ForwardedRequest creation = internal_topic_creation(services, *context, topic);
-  services.parking->ask_controller({std::move(creation)},
-                                   std::make_unique<WaitingForTopic<M>>(services, std::move(context), request, again),
-                                   services.now + kInternalTopicWait);
+  services.parking->send_to_controller(
+      {std::move(creation)}, std::make_unique<WaitingForTopic<M>>(services, std::move(context), request, again),
+      services.now + kInternalTopicWait);
 }
 
 }  // namespace ottla

@@ -20,32 +20,32 @@ inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
 
 // Answers a request in its API's own form, with an error or without.
 template <class M>
-using SayTransaction = void (*)(RequestContext& context, const M& request, const TransactionResult& answer);
+using RespondToTransaction = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
 
 template <class M>
 class TransactionRequest final : public TransactionReply {
  public:
   // `log` is the one of the coordinator's partition.
   TransactionRequest(Services& services, LogNumber log, RequestContextPtr context, const M& request,
-                     SayTransaction<M> say)
-      : services_(services), log_(log), context_(std::move(context)), request_(request), say_(say) {}
-  void prepare(const TransactionResult& answer) override { answer_ = answer; }
+                     RespondToTransaction<M> respond)
+      : services_(services), log_(log), context_(std::move(context)), request_(request), respond_(respond) {}
+  void prepare(const TransactionResult& result) override { result_ = result; }
   void send() override {
-    if (answer_.error == ErrorCode::none) return say_(*context_, request_, answer_);
-    tell_when_sure(services_, log_, answer_.error,
-                   [context = std::move(context_), &request = request_, say = say_](ErrorCode error) {
-                     say(*context, request, {error});
-                   });
+    if (result_.error == ErrorCode::none) return respond_(*context_, request_, result_);
+    report_when_confirmed(services_, log_, result_.error,
+                          [context = std::move(context_), &request = request_, respond = respond_](ErrorCode error) {
+                            respond(*context, request, {error});
+                          });
   }
-  void refuse(ErrorCode error) override { say_(*context_, request_, {error}); }
+  void refuse(ErrorCode error) override { respond_(*context_, request_, {error}); }
 
  private:
   Services& services_;
   const LogNumber log_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  SayTransaction<M> say_;
-  TransactionResult answer_;
+  RespondToTransaction<M> respond_;
+  TransactionResult result_;
 };
 
 // Parks the request until some load has ended, and then begins it again.
@@ -60,15 +60,16 @@ void wait_for_transactions(Services& services, RequestContextPtr context, const 
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,
-                                                             SayTransaction<M> say, HandleAgain<M> again,
+                                                             RespondToTransaction<M> respond, HandleAgain<M> again,
                                                              bool last_attempt) {
-  const TransactionCoordinators::Access access = Rights(services, *context).find_transaction(AclOperation::write, id);
+  const TransactionCoordinators::Access access =
+      RequestAuthorizer(services, *context).find_transaction(AclOperation::write, id);
   if (access.loading && !last_attempt) {
     wait_for_transactions<M>(services, std::move(context), request, again);
     return {};
   }
   if (access.error == ErrorCode::none) return access;
-  say(*context, request, {access.error});
+  respond(*context, request, {access.error});
   context.reset();
   return {};
 }

@@ -25,11 +25,11 @@ class PasswordCheck final : public Job {
 
 }  // namespace
 
-void PasswordChecks::add(const std::string& address, std::weak_ptr<SaslAuthenticator> login) {
+void PasswordChecks::add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator) {
   const auto [at, is_new] = waiting_.try_emplace(address);
   if (is_new) turns_.push_back(address);
   std::erase_if(at->second, [](const auto& other) { return other.expired(); });
-  at->second.push_back(std::move(login));
+  at->second.push_back(std::move(authenticator));
   begin_next();
 }
 
@@ -44,14 +44,15 @@ void PasswordChecks::begin_next() {
     } else {
       turns_.push_back(at->first);
     }
-    if (const auto login = checked_.lock()) job_ = jobs_.start(std::make_unique<PasswordCheck>(login->take_work()));
+    if (const auto authenticator = checked_.lock())
+      job_ = jobs_.start(std::make_unique<PasswordCheck>(authenticator->take_work()));
   }
 }
 
 bool PasswordChecks::completed(JobId id, const Job& job) {
   if (job_ != id) return false;
   job_.reset();
-  if (const auto login = checked_.lock()) login->worked(finished<PasswordCheck>(job).result());
+  if (const auto authenticator = checked_.lock()) authenticator->work_done(finished<PasswordCheck>(job).result());
   begin_next();
   return true;
 }

@@ -20,7 +20,7 @@ class PasswordChecks {
   explicit PasswordChecks(Jobs& jobs) : jobs_(jobs) {}
 
   // Does the login's work when its turn comes, unless the login is gone by then.
-  void add(const std::string& address, std::weak_ptr<SaslAuthenticator> login);
+  void add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator);
   // False: the job is somebody else's.
   bool completed(JobId id, const Job& job);
 
@@ -31,7 +31,7 @@ class PasswordChecks {
 
   Jobs& jobs_;
   std::map<std::string, std::deque<std::weak_ptr<SaslAuthenticator>>> waiting_;  // by address
-  std::deque<std::string> turns_;                                          // of these addresses
+  std::deque<std::string> turns_;                                                // of these addresses
   std::optional<JobId> job_;
   std::weak_ptr<SaslAuthenticator> checked_;  // by that job
 };

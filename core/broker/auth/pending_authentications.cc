@@ -6,32 +6,32 @@
 
 namespace ottla {
 
-void Lobby::enter(ConnectionId connection, const std::string& address, Instant now) {
-  if (find(connection) != guests_.end()) return;
+void PendingAuthentications::add(ConnectionId connection, const std::string& address, Instant now) {
+  if (find(connection) != entries_.end()) return;
   const auto count = by_address_.try_emplace(address, 0).first;
   ++count->second;
-  guests_.push_back({connection, now + kStayMax, count});
+  entries_.push_back({connection, now + kTimeout, count});
 }
 
-void Lobby::leave(ConnectionId connection) {
-  if (const auto place = find(connection); place != guests_.end()) remove(place);
+void PendingAuthentications::erase(ConnectionId connection) {
+  if (const auto at = find(connection); at != entries_.end()) remove(at);
 }
 
-std::optional<ConnectionId> Lobby::turn_one_away(Instant now) {
-  if (next_deadline() <= now) return remove(guests_.begin());
-  if (guests_.size() <= limits::kLoginsMax) return std::nullopt;
-  const auto has_fewer = [](const Guest& a, const Guest& b) { return a.address->second < b.address->second; };
-  return remove(std::max_element(guests_.begin() + limits::kLoginsMax / 2, guests_.end(), has_fewer));
+std::optional<ConnectionId> PendingAuthentications::evict_one(Instant now) {
+  if (next_deadline() <= now) return remove(entries_.begin());
+  if (entries_.size() <= limits::kLoginsMax) return std::nullopt;
+  const auto has_fewer = [](const Entry& a, const Entry& b) { return a.address->second < b.address->second; };
+  return remove(std::max_element(entries_.begin() + limits::kLoginsMax / 2, entries_.end(), has_fewer));
 }
 
-Lobby::Place Lobby::find(ConnectionId connection) {
-  return std::find_if(guests_.begin(), guests_.end(), [&](const Guest& one) { return one.connection == connection; });
+PendingAuthentications::Iterator PendingAuthentications::find(ConnectionId connection) {
+  return std::find_if(entries_.begin(), entries_.end(), [&](const Entry& one) { return one.connection == connection; });
 }
 
-ConnectionId Lobby::remove(Place place) {
-  const ConnectionId connection = place->connection;
-  if (--place->address->second == 0) by_address_.erase(place->address);
-  guests_.erase(place);
+ConnectionId PendingAuthentications::remove(Iterator at) {
+  const ConnectionId connection = at->connection;
+  if (--at->address->second == 0) by_address_.erase(at->address);
+  entries_.erase(at);
   return connection;
 }
 

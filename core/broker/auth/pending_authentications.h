@@ -15,32 +15,34 @@
 
 namespace ottla {
 
-class Lobby {
+class PendingAuthentications {
  public:
-  static constexpr Duration kStayMax = Duration::from_s(10);
+  static constexpr Duration kTimeout = Duration::from_s(10);
 
   // A connection that is here already keeps its place and its deadline.
-  void enter(ConnectionId connection, const std::string& address, Instant now);
+  void add(ConnectionId connection, const std::string& address, Instant now);
   // Does nothing for a connection that is not here.
-  void leave(ConnectionId connection);
+  void erase(ConnectionId connection);
   // Removes and returns a connection that has to be closed, because it is late or one too many.
-  std::optional<ConnectionId> turn_one_away(Instant now);
+  std::optional<ConnectionId> evict_one(Instant now);
 
-  [[nodiscard]] Instant next_deadline() const { return guests_.empty() ? Instant::never() : guests_.front().deadline; }
+  [[nodiscard]] Instant next_deadline() const {
+    return entries_.empty() ? Instant::never() : entries_.front().deadline;
+  }
 
  private:
   using Counts = std::map<std::string, size_t>;
-  struct Guest {
+  struct Entry {
     ConnectionId connection;
     Instant deadline;
     Counts::iterator address;
   };
-  using Place = std::vector<Guest>::iterator;
+  using Iterator = std::vector<Entry>::iterator;
 
-  Place find(ConnectionId connection);
-  ConnectionId remove(Place place);
+  Iterator find(ConnectionId connection);
+  ConnectionId remove(Iterator at);
 
-  std::vector<Guest> guests_;  // the oldest first
+  std::vector<Entry> entries_;  // the oldest first
   Counts by_address_;
 };
 

@@ -20,11 +20,12 @@
 namespace ottla {
 
 // The right that a look-up needs: an operation on the resource itself, or one on the cluster.
-struct Right {
-  enum class On : uint8_t { itself, cluster };
+struct Permission {
+  enum class On : uint8_t { resource, cluster };
 
-  constexpr Right(AclOperation needed, On where = On::itself) : operation(needed), on(where) {}  // NOLINT(*-explicit-*)
-  static constexpr Right on_cluster(AclOperation operation) { return {operation, On::cluster}; }
+  constexpr Permission(AclOperation needed, On where = On::resource)
+      : operation(needed), on(where) {}  // NOLINT(*-explicit-*)
+  static constexpr Permission on_cluster(AclOperation operation) { return {operation, On::cluster}; }
 
   AclOperation operation;
   On on;
@@ -35,63 +36,66 @@ struct FoundTopic {
   const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client lacks the right
 };
 
-class Rights {
+class RequestAuthorizer {
  public:
-  Rights(const Services& services, const RequestContext& context) : services_(&services), context_(&context) {}
+  RequestAuthorizer(const Services& services, const RequestContext& context)
+      : services_(&services), context_(&context) {}
 
   // --- Look-ups
   // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to
   // hide.
-  [[nodiscard]] FoundTopic find_topic(Right right, std::string_view name) const;
-  [[nodiscard]] FoundTopic find_topic(Right right, const TopicId& id) const;
+  [[nodiscard]] FoundTopic find_topic(Permission permission, std::string_view name) const;
+  [[nodiscard]] FoundTopic find_topic(Permission permission, const TopicId& id) const;
   // Visits the topics on which the client has the right, as MetadataImage::for_each_topic() does.
   template <class Visit>
-  void for_each_topic(Right right, Visit&& visit, std::string_view from = {}) const {
-    const Rights silent = quiet();
+  void for_each_topic(Permission permission, Visit&& visit, std::string_view from = {}) const {
+    const RequestAuthorizer unlogged = quiet();
     services_->image->for_each_topic(
-        [&](const TopicImage& topic) { return !silent.has(right, ResourceType::topic, topic.name) || visit(topic); },
+        [&](const TopicImage& topic) {
+          return !unlogged.has_permission(permission, ResourceType::topic, topic.name) || visit(topic);
+        },
         from);
   }
   // Without the right, the error is the one that the client is told.
-  [[nodiscard]] GroupCoordinators::Access find_group(Right right, std::string_view id) const;
-  [[nodiscard]] TransactionCoordinators::Access find_transaction(Right right, std::string_view id) const;
+  [[nodiscard]] GroupCoordinators::Access find_group(Permission permission, std::string_view id) const;
+  [[nodiscard]] TransactionCoordinators::Access find_transaction(Permission permission, std::string_view id) const;
   // The same client, but refusals are not logged. Use it where another look-up of the request logs them.
-  [[nodiscard]] Rights quiet() const {
-    Rights copy = *this;
+  [[nodiscard]] RequestAuthorizer quiet() const {
+    RequestAuthorizer copy = *this;
     copy.is_quiet_ = true;
     return copy;
   }
 
   // --- Questions
   [[nodiscard]] bool topic(AclOperation operation, std::string_view name) const {
-    return may(operation, ResourceType::topic, name);
+    return authorize(operation, ResourceType::topic, name);
   }
   [[nodiscard]] bool group(AclOperation operation, std::string_view id) const {
-    return may(operation, ResourceType::group, id);
+    return authorize(operation, ResourceType::group, id);
   }
   [[nodiscard]] bool transactional_id(AclOperation operation, std::string_view id) const {
-    return may(operation, ResourceType::transactional_id, id);
+    return authorize(operation, ResourceType::transactional_id, id);
   }
   [[nodiscard]] bool cluster(AclOperation operation) const {
-    return may(operation, ResourceType::cluster, kClusterResourceName);
+    return authorize(operation, ResourceType::cluster, kClusterResourceName);
   }
   // A producer without transactions may begin if there may be a topic for it.
-  [[nodiscard]] bool writes_somewhere() const;
+  [[nodiscard]] bool can_write_any_topic() const;
 
   // The same without a line in the log: lists leave out what the client may not see.
-  [[nodiscard]] bool can(AclOperation operation, ResourceType type, std::string_view name) const;
-  [[nodiscard]] bool sees(ResourceType type, std::string_view name) const {
-    return can(AclOperation::describe, type, name);
+  [[nodiscard]] bool is_allowed(AclOperation operation, ResourceType type, std::string_view name) const;
+  [[nodiscard]] bool can_describe(ResourceType type, std::string_view name) const {
+    return is_allowed(AclOperation::describe, type, name);
   }
-  [[nodiscard]] bool sees_cluster() const { return sees(ResourceType::cluster, kClusterResourceName); }
+  [[nodiscard]] bool can_describe_cluster() const { return can_describe(ResourceType::cluster, kClusterResourceName); }
   // A bit for each operation that it may do.
-  [[nodiscard]] int32_t operations(ResourceType type, std::string_view name) const;
+  [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const;
 
  private:
-  [[nodiscard]] bool has(Right right, ResourceType type, std::string_view name) const;
-  [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) const;
-  [[nodiscard]] const Authorizer* rules() const { return services_->rules; }
-  [[nodiscard]] Authorizer::Asker asker() const { return {context_->principal(), context_->client_host()}; }
+  [[nodiscard]] bool has_permission(Permission permission, ResourceType type, std::string_view name) const;
+  [[nodiscard]] bool authorize(AclOperation operation, ResourceType type, std::string_view name) const;
+  [[nodiscard]] const Authorizer* authorizer() const { return services_->authorizer; }
+  [[nodiscard]] Authorizer::Client client() const { return {context_->principal(), context_->client_host()}; }
 
   const Services* services_;
   const RequestContext* context_;

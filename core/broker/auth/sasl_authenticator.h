@@ -2,7 +2,7 @@
 // SaslHandshake and SaslAuthenticate, in small frames.
 //
 // SaslHandshake names the mechanism, whose messages follow in SaslAuthenticate. Old clients send them without Kafka's
-// headers (`bare`).
+// headers (`raw_tokens`).
 #pragma once
 
 #include <functional>
@@ -21,21 +21,21 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
  public:
   explicit SaslAuthenticator(std::string address) : address_(std::move(address)) {}
 
-  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordChecks& checks, bool bare) {
+  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordChecks& checks, bool raw_tokens) {
     mechanism_ = std::move(mechanism);
     server_ = std::move(server);
     checks_ = &checks;
-    bare_ = bare;
+    raw_tokens_ = raw_tokens;
   }
   [[nodiscard]] bool has_begun() const { return server_ != nullptr; }
-  [[nodiscard]] bool takes_bare_messages() const { return has_begun() && bare_; }
+  [[nodiscard]] bool takes_raw_tokens() const { return has_begun() && raw_tokens_; }
 
   // `reply` gets what the client is to hear: at once, or when its password was checked. It may end this login.
   using Reply = std::function<void(const SaslStep&)>;
-  void take(std::string_view said, Reply reply) {
+  void evaluate(std::string_view message, Reply reply) {
     OTTLA_ASSERT(!waits());
-    SaslStep step = server_->take(said);
-    if (step.outcome != SaslStep::Outcome::works) return reply(step);
+    SaslStep step = server_->evaluate(message);
+    if (step.outcome != SaslStep::Outcome::needs_work) return reply(step);
     work_ = std::move(step.work);
     reply_ = std::move(reply);
     checks_->add(address_, weak_from_this());
@@ -44,13 +44,13 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   [[nodiscard]] bool waits() const { return reply_ != nullptr; }
   // For PasswordChecks.
   std::function<std::string()> take_work() { return std::move(work_); }
-  void worked(std::string_view result) { take(result, std::exchange(reply_, nullptr)); }
+  void work_done(std::string_view result) { evaluate(result, std::exchange(reply_, nullptr)); }
 
   [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
   [[nodiscard]] std::string_view user() const { return has_begun() ? server_->user() : std::string_view(); }
 
   // Whether a client that is not known yet may send this request.
-  static bool may_ask(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
+  static bool is_allowed_api(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
   // Counts a request. False: the client has sent too many.
   [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kRequestsBeforeLoginMax; }
 
@@ -62,7 +62,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   std::function<std::string()> work_;
   Reply reply_;
   size_t request_count_ = 0;
-  bool bare_ = false;
+  bool raw_tokens_ = false;
 };
 
 }  // namespace ottla

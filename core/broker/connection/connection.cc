@@ -21,9 +21,9 @@ constexpr size_t kKeyAndVersion = sizeof(int16_t) + sizeof(wire::Version);
 
 // Receives into the rest of the present block if that is large enough. Otherwise the bytes of an unfinished frame move
 // to a larger block.
-std::span<uint8_t> Connection::room() {
+std::span<uint8_t> Connection::free_space() {
   if (!open_ || stop_reading_) return {};
-  constexpr size_t kRoomMin = limits::kFrameCopiedMax;
+  constexpr size_t kFreeSizeMin = limits::kFrameCopiedMax;
   const size_t size = receive_.size();
   size_t frame_left = 0;
   if (size >= wire::kFramePrefixSize) {
@@ -32,8 +32,8 @@ std::span<uint8_t> Connection::room() {
       frame_left = **frame + wire::kFramePrefixSize - size;
     }
   }
-  if (receive_.room_size() >= kRoomMin || (receive_.room_size() > 0 && receive_.room_size() >= frame_left)) {
-    return receive_.room();
+  if (receive_.free_size() >= kFreeSizeMin || (receive_.free_size() > 0 && receive_.free_size() >= frame_left)) {
+    return receive_.free_space();
   }
 
   size_t capacity = std::max(limits::kReceiveBufferMin, 2 * size);
@@ -45,12 +45,12 @@ std::span<uint8_t> Connection::room() {
   OTTLA_ASSERT(capacity > size, capacity, size);
   receive_.move_to(capacity, all_.blocks_);
   count_receive_buffer();
-  return receive_.room();
+  return receive_.free_space();
 }
 
 void Connection::received(size_t size) {
   receive_.received(size);
-  all_.moved_now(*this);
+  all_.mark_active(*this);
   if (!open_) return;
   process();
 }
@@ -88,7 +88,7 @@ bool Connection::check_header_so_far(BytesView frame) {
 }
 
 bool Connection::begin_next() {
-  if (has_failed_login_) {
+  if (has_failed_authentication_) {
     blocked_ = true;
     return false;
   }
@@ -101,10 +101,10 @@ bool Connection::begin_next() {
   if (!size->has_value()) return false;
   const BytesView rest = receive_.view().from(wire::kFramePrefixSize);
   const BytesView so_far = rest.first(std::min(rest.size(), **size));
-  if (login_ != nullptr && login_->takes_bare_messages()) {
-    blocked_ = in_flight() > 0 || login_->waits();
+  if (authenticator_ != nullptr && authenticator_->takes_raw_tokens()) {
+    blocked_ = in_flight() > 0 || authenticator_->waits();
     if (blocked_ || so_far.size() < **size) return false;
-    take_bare_message(**size);
+    take_raw_token(**size);
     return open_;
   }
   if (so_far.size() < **size) {
@@ -121,7 +121,7 @@ bool Connection::begin_next() {
     fail("an API or version that is not served");
     return false;
   }
-  if (login_ != nullptr && !SaslAuthenticator::may_ask(key)) {
+  if (authenticator_ != nullptr && !SaslAuthenticator::is_allowed_api(key)) {
     fail("a request before the login");
     return false;
   }
@@ -129,7 +129,7 @@ bool Connection::begin_next() {
     blocked_ = true;
     return false;
   }
-  if (login_ != nullptr && !login_->count_request()) {
+  if (authenticator_ != nullptr && !authenticator_->count_request()) {
     fail("too many requests before the login");
     return false;
   }
@@ -148,7 +148,7 @@ bool Connection::begin_next() {
   start.api = &served->api();
   start.body = *body;
   start.received = all_.now_;
-  start.place = first_place_ + in_flight();
+  start.sequence = first_sequence_ + in_flight();
   slots_.push_back(all_.take_slot());
   ++all_.in_flight_;
   last_api_key_ = key;
@@ -159,21 +159,21 @@ bool Connection::begin_next() {
 }
 
 // The answer has its size in front, as the message has.
-void Connection::take_bare_message(size_t size) {
+void Connection::take_raw_token(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
-  login_->take(message.view().text(), [this](const SaslStep& step) {
+  authenticator_->evaluate(message.view().text(), [this](const SaslStep& step) {
     if (step.outcome != SaslStep::Outcome::refused) {
       const size_t begin = wire::begin_frame(out_);
-      out_.append(BytesView::of(step.answer));
+      out_.append(BytesView::of(step.response));
       wire::end_frame(out_, begin, 0);
     }
     touch();
-    if (step.outcome != SaslStep::Outcome::goes_on) end_login(step);
+    if (step.outcome != SaslStep::Outcome::in_progress) end_authentication(step);
   });
 }
 
 // A user that changes its own password must hear that this has worked.
-void Connection::log_out() {
+void Connection::revoke_session() {
   constexpr int16_t kAlterUserScramCredentials = 51;
   is_logged_out_ = true;
   if (in_flight() == 0 || last_api_key_ != kAlterUserScramCredentials) close("its user's password has changed");
@@ -181,84 +181,86 @@ void Connection::log_out() {
 
 size_t Connection::frame_size_max() const {
   const size_t most = all_.options_.frame_size_max;
-  return login_ == nullptr ? most : std::min(most, all_.options_.frame_size_before_login_max);
+  return authenticator_ == nullptr ? most : std::min(most, all_.options_.unauthenticated_frame_size_max);
 }
 
-void Connection::end_login(const SaslStep& step) {
+void Connection::end_authentication(const SaslStep& step) {
   if (!open_) return;
-  const std::shared_ptr<SaslAuthenticator> login = login_;
-  all_.login_ended(*this, *login, step);
+  const std::shared_ptr<SaslAuthenticator> authenticator = authenticator_;
+  all_.authentication_ended(*this, *authenticator, step);
   if (step.outcome == SaslStep::Outcome::done) {
-    principal_ = {"User", std::string(login->user())};
+    principal_ = {"User", std::string(authenticator->user())};
     has_logged_in_ = true;
-    login_.reset();
-  } else if (all_.options_.failed_login_delay == Duration()) {
+    authenticator_.reset();
+  } else if (all_.options_.failed_authentication_delay == Duration()) {
     close("a refused login");
   } else {
     // The connection stays in the lobby, so the limits for unknown clients hold for it meanwhile.
-    has_failed_login_ = true;
-    all_.failed_logins_.emplace_back(all_.now_ + std::min(all_.options_.failed_login_delay, Lobby::kStayMax), id_);
+    has_failed_authentication_ = true;
+    all_.failed_authentications_.emplace_back(
+        all_.now_ + std::min(all_.options_.failed_authentication_delay, PendingAuthentications::kTimeout), id_);
   }
 }
 
 bool Connection::may_begin(const ServedApi& api) const {
-  if (!all_.running_ || held_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
+  if (!all_.running_ || mute_count_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
   if (output_size() > limits::kOutputUnsentMax || is_logged_out_) return false;
-  if (login_ != nullptr) return in_flight() == 0;
+  if (authenticator_ != nullptr) return in_flight() == 0;
   return in_flight() == 0 || (!alone_ && api.order == ApiOrder::pipelined);
 }
 
-void Connection::let_go(RequestContext&) {
-  OTTLA_ASSERT(held_ > 0);
-  --held_;
+void Connection::unmute(RequestContext&) {
+  OTTLA_ASSERT(mute_count_ > 0);
+  --mute_count_;
   touch();
 }
 
 // --- Answering
 
-void Connection::respond(RequestContext& context, const Answer& answer) {
-  if (context.holding_) context.let_connection_go();
+void Connection::respond(RequestContext& context, const OutgoingResponse& response) {
+  if (context.mutes_) context.unmute_connection();
   if (!open_) return;
-  const uint64_t place = context.start_.place - first_place_;
-  OTTLA_ASSERT(place < in_flight(), place, in_flight());
-  Slot& slot = *slots_[first_slot_ + place];
-  OTTLA_ASSERT(!slot.answered);
-  const bool first = place == 0;
-  if (!first && answer.message != nullptr) slot.out = all_.blocks_.buffer(BlockPool::kSizes[0]);
-  if (!encode(context, answer, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
-  slot.answered = true;
+  const uint64_t index = context.start_.sequence - first_sequence_;
+  OTTLA_ASSERT(index < in_flight(), index, in_flight());
+  Slot& slot = *slots_[first_slot_ + index];
+  OTTLA_ASSERT(!slot.responded);
+  const bool first = index == 0;
+  if (!first && response.message != nullptr) slot.out = all_.blocks_.buffer(BlockPool::kSizes[0]);
+  if (!encode(context, response, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
+  slot.responded = true;
   slot.size = slot.out.size();
-  for (const AnswerGap& gap : slot.gaps) slot.size += gap.size();
+  for (const ResponseGap& gap : slot.gaps) slot.size += gap.size();
   waiting_size_ += slot.size;
-  if (first) give_out_answered();
-  if (is_logged_out_) log_out();
+  if (first) release_completed();
+  if (is_logged_out_) revoke_session();
   touch();
 }
 
-bool Connection::encode(RequestContext& context, const Answer& answer, BytesBuffer& out, std::vector<AnswerGap>& gaps) {
+bool Connection::encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
+                        std::vector<ResponseGap>& gaps) {
   if (out.capacity() == 0) out = all_.blocks_.buffer(out_expected_);
   const size_t size_before = out.size();
   const size_t gaps_before = gaps.size();
-  if (!all_.encoder_.encode(context, answer, out, gaps)) {
+  if (!all_.encoder_.encode(context, response, out, gaps)) {
     fail("an answer that the request's version cannot express");
     return false;
   }
   size_t size = out.size() - size_before;
   for (size_t i = gaps_before; i < gaps.size(); ++i) size += gaps[i].size();
   if (&out == &out_) gap_bytes_ += size - (out.size() - size_before);
-  if (all_.metrics_ != nullptr) all_.metrics_->answered(context.header().api_key, context.received(), size);
+  if (all_.metrics_ != nullptr) all_.metrics_->responded(context.header().api_key, context.received(), size);
   return true;
 }
 
 // The first request was answered into out_. The requests after it may have been answered before, and follow now.
-void Connection::give_out_answered() {
-  while (in_flight() > 0 && slots_[first_slot_]->answered) {
+void Connection::release_completed() {
+  while (in_flight() > 0 && slots_[first_slot_]->responded) {
     Slot* slot = slots_[first_slot_];
     if (!slot->out.empty()) {
       const size_t begin = out_.size();
       if (out_.capacity() == 0) out_ = all_.blocks_.buffer(out_expected_);
       out_.append(slot->out.view());
-      for (AnswerGap& gap : slot->gaps) {
+      for (ResponseGap& gap : slot->gaps) {
         gap_bytes_ += gap.size();
         gap.position += begin;
         gaps_.push_back(std::move(gap));
@@ -268,7 +270,7 @@ void Connection::give_out_answered() {
     all_.give_back(slot);
     --all_.in_flight_;
     ++first_slot_;
-    ++first_place_;
+    ++first_sequence_;
   }
   if (in_flight() == 0) {
     slots_.clear();
@@ -285,7 +287,7 @@ void Connection::flush(Effects& effects) {
   out_expected_ = std::min(out_.size(), BlockPool::kSizes[2]);
   const Bytes bytes = out_.freeze();
   size_t at = 0;
-  for (AnswerGap& gap : gaps_) {
+  for (ResponseGap& gap : gaps_) {
     if (gap.position > at) push(effects, {.connection = id_, .bytes = bytes.slice(at, gap.position - at), .slice = {}});
     push(effects, {.connection = id_, .bytes = std::move(gap.bytes), .slice = std::move(gap.slice)});
     at = gap.position;
@@ -305,7 +307,7 @@ void Connection::sent(size_t size) {
   OTTLA_ASSERT(size <= unsent_, size, unsent_);
   unsent_ -= size;
   all_.unsent_ -= size;
-  all_.moved_now(*this);
+  all_.mark_active(*this);
   if (blocked_ || stop_reading_) touch();
 }
 
@@ -352,8 +354,8 @@ void Connection::forget() {
   first_slot_ = 0;
   if (!processing_) receive_.clear();
   count_receive_buffer();
-  if (login_ != nullptr) all_.lobby_.leave(id_);
-  login_.reset();  // it may hold a request, which holds this connection
+  if (authenticator_ != nullptr) all_.pending_.erase(id_);
+  authenticator_.reset();  // it may hold a request, which holds this connection
   all_.unlink(*this);
 }
 

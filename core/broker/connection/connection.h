@@ -42,12 +42,12 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   [[nodiscard]] const Principal& principal() const override { return principal_; }
   [[nodiscard]] std::string_view host() const override { return host_; }
   [[nodiscard]] bool open() const override { return open_; }
-  void respond(RequestContext& context, const Answer& response) override;
+  void respond(RequestContext& context, const OutgoingResponse& response) override;
   void close(std::string_view reason) override;
-  void hold(RequestContext&) override { ++held_; }
-  void let_go(RequestContext&) override;
-  SaslAuthenticator* login() override { return login_.get(); }
-  void end_login(const SaslStep& step) override;
+  void mute(RequestContext&) override { ++mute_count_; }
+  void unmute(RequestContext&) override;
+  SaslAuthenticator* authenticator() override { return authenticator_.get(); }
+  void end_authentication(const SaslStep& step) override;
 
   [[nodiscard]] size_t in_flight() const { return slots_.size() - first_slot_; }
   [[nodiscard]] size_t memory() const { return receive_.capacity() + out_.capacity(); }
@@ -58,25 +58,26 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   // Keeps the answer of a request until all earlier requests are answered.
   struct Slot {
     BytesBuffer out;
-    std::vector<AnswerGap> gaps;
+    std::vector<ResponseGap> gaps;
     size_t size = 0;  // including the gaps
-    bool answered = false;
+    bool responded = false;
   };
 
-  std::span<uint8_t> room();
+  std::span<uint8_t> free_space();
   void received(size_t size);
   void sent(size_t size);
   void forget();  // the connection is closed
 
   void process();
   bool begin_next();
-  void take_bare_message(size_t size);
-  void log_out();
+  void take_raw_token(size_t size);
+  void revoke_session();
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const ServedApi& api) const;
   bool check_header_so_far(BytesView frame);
-  bool encode(RequestContext& context, const Answer& response, BytesBuffer& out, std::vector<AnswerGap>& gaps);
-  void give_out_answered();
+  bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
+              std::vector<ResponseGap>& gaps);
+  void release_completed();
   // Hands the answers to the host: the bytes in pieces, with the slices of files between them.
   void flush(Effects& effects);
   void push(Effects& effects, Output output);
@@ -92,10 +93,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::shared_ptr<SaslAuthenticator> login_;  // while the client still has to log in
+  std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client still has to log in
   bool has_logged_in_ = false;
-  bool has_failed_login_ = false;  // it begins no request, and gets its answer only when it is closed
-  bool is_logged_out_ = false;     // it gets the answer that it waits for, and is closed then
+  bool has_failed_authentication_ = false;  // it begins no request, and gets its answer only when it is closed
+  bool is_logged_out_ = false;              // it gets the answer that it waits for, and is closed then
   int16_t last_api_key_ = -1;
   bool open_ = true;
   bool closing_ = false;  // closed by the broker; the host hears it with this turn's effects
@@ -112,13 +113,13 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   ReceiveBuffer receive_;
   size_t last_frame_size_ = 0;
   size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
-  uint32_t held_ = 0;
-  uint64_t first_place_ = 0;  // RequestContext::Start::place of the first slot
+  uint32_t mute_count_ = 0;
+  uint64_t first_sequence_ = 0;  // RequestContext::Start::sequence of the first slot
   std::vector<Slot*> slots_;
   size_t first_slot_ = 0;
 
   BytesBuffer out_;
-  std::vector<AnswerGap> gaps_;
+  std::vector<ResponseGap> gaps_;
   size_t gap_bytes_ = 0;
   size_t out_expected_ = 0;
   size_t waiting_size_ = 0;  // bytes of answers in slots

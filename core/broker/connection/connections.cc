@@ -18,31 +18,32 @@ Connections::~Connections() {
 }
 
 void Connections::opened(ConnectionId id, ListenerId listener, std::string host, Principal principal,
-                         bool has_to_log_in) {
+                         bool requires_sasl) {
   auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal));
   append_newest(*connection);
-  if (has_to_log_in) {
-    connection->login_ = std::make_shared<SaslAuthenticator>(connection->host_);
-    lobby_.enter(id, connection->host_, now_);
+  if (requires_sasl) {
+    connection->authenticator_ = std::make_shared<SaslAuthenticator>(connection->host_);
+    pending_.add(id, connection->host_, now_);
   } else {
-    lobby_.leave(id);
+    pending_.erase(id);
   }
   const bool made = connections_.try_emplace(id, std::move(connection)).second;
   OTTLA_ASSERT(made, id);
   if (metrics_ != nullptr) metrics_->connection_opened();
 }
 
-void Connections::login_ended(const Connection& connection, const SaslAuthenticator& login, const SaslStep& step) {
-  if (step.outcome == SaslStep::Outcome::done) return lobby_.leave(connection.id_);
-  if (!refused_logins_.may_log(now_)) return;
-  sink_.warn("refused a login", {{"user", login.user()},
+void Connections::authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator,
+                                       const SaslStep& step) {
+  if (step.outcome == SaslStep::Outcome::done) return pending_.erase(connection.id_);
+  if (!failure_log_.may_log(now_)) return;
+  sink_.warn("refused a login", {{"user", authenticator.user()},
                                  {"client", connection.host_},
                                  {"why", step.why},
-                                 {"untold", refused_logins_.take_suppressed_count()}});
+                                 {"untold", failure_log_.take_suppressed_count()}});
 }
 
-void Connections::turn_strangers_away(Effects& effects) {
-  while (const auto id = lobby_.turn_one_away(now_)) {
+void Connections::evict_unauthenticated(Effects& effects) {
+  while (const auto id = pending_.evict_one(now_)) {
     if (const auto* found = connections_.find(*id)) {
       (*found)->close("it did not log in");
     } else {
@@ -54,9 +55,9 @@ void Connections::turn_strangers_away(Effects& effects) {
 std::span<uint8_t> Connections::receive_buffer(ConnectionId id) {
   const auto* connection = connections_.find(id);
   if (connection == nullptr) return {};
-  const std::span<uint8_t> room = (*connection)->room();
-  if (!room.empty()) (*connection)->touch();  // the buffer is given back at the end of the turn if nothing comes
-  return room;
+  const std::span<uint8_t> buffer = (*connection)->free_space();
+  if (!buffer.empty()) (*connection)->touch();  // the buffer is given back at the end of the turn if nothing comes
+  return buffer;
 }
 
 void Connections::received(ConnectionId id, size_t size) {
@@ -73,7 +74,7 @@ void Connections::sent(ConnectionId id, size_t size) {
 
 void Connections::closed(ConnectionId id) {
   const auto* found = connections_.find(id);
-  if (found == nullptr) return lobby_.leave(id);
+  if (found == nullptr) return pending_.erase(id);
   const std::shared_ptr<Connection> connection = *found;
   connection->forget();
   unsent_ -= connection->unsent_;
@@ -100,12 +101,12 @@ bool Connections::run() {
 }
 
 void Connections::collect(Effects& effects) {
-  turn_strangers_away(effects);
+  evict_unauthenticated(effects);
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
     if (connections_.find(connection.id_) == nullptr) continue;
-    if (!connection.has_failed_login_ || connection.closing_) connection.flush(effects);
+    if (!connection.has_failed_authentication_ || connection.closing_) connection.flush(effects);
     if (connection.closing_) {
       effects.close.push_back(connection.id_);
       unsent_ -= std::exchange(connection.unsent_, 0);
@@ -128,13 +129,15 @@ void Connections::collect(Effects& effects) {
 
 void Connections::tick(Instant now) {
   now_ = now;
-  for (; !failed_logins_.empty() && failed_logins_.front().first <= now; failed_logins_.pop_front()) {
-    if (const auto* found = connections_.find(failed_logins_.front().second)) (*found)->close("a refused login");
+  for (; !failed_authentications_.empty() && failed_authentications_.front().first <= now;
+       failed_authentications_.pop_front()) {
+    if (const auto* found = connections_.find(failed_authentications_.front().second))
+      (*found)->close("a refused login");
   }
   while (idle_at() <= now) {
     Connection& connection = *oldest_;
     if (connection.in_flight() > 0) {  // the client waits for an answer
-      moved_now(connection);
+      mark_active(connection);
       continue;
     }
     if (metrics_ != nullptr) metrics_->closed_idle();
@@ -154,11 +157,11 @@ Instant Connections::idle_at() const {
 }
 
 Instant Connections::next_deadline() const {
-  const Instant delay_end = failed_logins_.empty() ? Instant::never() : failed_logins_.front().first;
-  return std::min({idle_at(), delay_end, lobby_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
+  return std::min({idle_at(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
-void Connections::moved_now(Connection& connection) {
+void Connections::mark_active(Connection& connection) {
   if (!connection.open_) return;
   unlink(connection);
   append_newest(connection);
@@ -185,11 +188,12 @@ void Connections::close_all(std::string_view reason) {
   }
 }
 
-void Connections::log_out(const std::function<bool(std::string_view user)>& is_meant) {
+void Connections::revoke_sessions(const std::function<bool(std::string_view user)>& matches) {
   for (Connection* next = oldest_; next != nullptr;) {
     Connection& one = *std::exchange(next, next->newer_);
-    if (one.login_ != nullptr ? is_meant(one.login_->user()) : one.has_logged_in_ && is_meant(one.principal_.name))
-      one.log_out();
+    if (one.authenticator_ != nullptr ? matches(one.authenticator_->user())
+                                      : one.has_logged_in_ && matches(one.principal_.name))
+      one.revoke_session();
   }
 }
 
@@ -209,7 +213,7 @@ void Connections::give_back(Connection::Slot* slot) {
   slot->out = BytesBuffer();
   slot->gaps.clear();
   slot->size = 0;
-  slot->answered = false;
+  slot->responded = false;
   free_slots_.push_back(slot);
 }
 

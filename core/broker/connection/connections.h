@@ -36,8 +36,8 @@ class Connections {
   struct Options {
     size_t frame_size_max = limits::kFrameSizeMax;
     std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
-    size_t frame_size_before_login_max = limits::kFrameSizeBeforeLoginMax;
-    Duration failed_login_delay{};  // until the client gets the answer, and its connection is closed
+    size_t unauthenticated_frame_size_max = limits::kFrameSizeBeforeLoginMax;
+    Duration failed_authentication_delay{};  // until the client gets the answer, and its connection is closed
   };
 
   Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics)
@@ -47,8 +47,8 @@ class Connections {
   Connections& operator=(const Connections&) = delete;
 
   // These do the work of Broker's client_ functions.
-  void arrived(ConnectionId id, const std::string& host) { lobby_.enter(id, host, now_); }
-  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool has_to_log_in = false);
+  void arrived(ConnectionId id, const std::string& host) { pending_.add(id, host, now_); }
+  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false);
   std::span<uint8_t> receive_buffer(ConnectionId id);
   void received(ConnectionId id, size_t size);
   void sent(ConnectionId id, size_t size);
@@ -66,7 +66,7 @@ class Connections {
   void collect(Effects& effects);
   void close_all(std::string_view reason);
   // Ends the connections of these users, also those that are still logging in.
-  void log_out(const std::function<bool(std::string_view user)>& is_meant);
+  void revoke_sessions(const std::function<bool(std::string_view user)>& matches);
 
   // A turn has something to do here.
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }
@@ -82,12 +82,12 @@ class Connections {
  private:
   friend class Connection;
 
-  void login_ended(const Connection& connection, const SaslAuthenticator& login, const SaslStep& step);
-  void turn_strangers_away(Effects& effects);
+  void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
+  void evict_unauthenticated(Effects& effects);
   [[nodiscard]] Instant idle_at() const;
   void append_newest(Connection& connection);
   void unlink(Connection& connection);
-  void moved_now(Connection& connection);
+  void mark_active(Connection& connection);
   Connection::Slot* take_slot();
   void give_back(Connection::Slot* slot);
 
@@ -99,7 +99,7 @@ class Connections {
   Instant now_;
   BlockPool blocks_;
   RequestPool request_pool_;
-  AnswerEncoder encoder_;
+  ResponseEncoder encoder_;
   HashMap<ConnectionId, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> touched_;
   std::vector<std::shared_ptr<Connection>> runnable_;
@@ -108,9 +108,10 @@ class Connections {
   std::vector<Connection::Slot*> free_slots_;
   Connection* oldest_ = nullptr;
   Connection* newest_ = nullptr;
-  Lobby lobby_;
-  LogRateLimiter refused_logins_;
-  std::deque<std::pair<Instant, ConnectionId>> failed_logins_;  // each with the end of its delay, the earliest first
+  PendingAuthentications pending_;
+  LogRateLimiter failure_log_;
+  std::deque<std::pair<Instant, ConnectionId>>
+      failed_authentications_;  // each with the end of its delay, the earliest first
   size_t in_flight_ = 0;
   size_t unsent_ = 0;
   size_t received_capacity_ = 0;  // bytes of all receive buffers

@@ -8,7 +8,7 @@
 namespace ottla {
 
 void ReceiveBuffer::received(size_t size) {
-  OTTLA_ASSERT(size > 0 && size <= room_size(), size, room_size());
+  OTTLA_ASSERT(size > 0 && size <= free_size(), size, free_size());
   end_ += size;
 }
 
@@ -27,7 +27,7 @@ Bytes ReceiveBuffer::take(size_t skip, size_t size, BlockPool& pool) {
     // The bytes of a slice must never change, so the block is filled from its beginning again only if no slice is left.
     if (block_->references.load(std::memory_order_acquire) == 1) {
       begin_ = end_ = 0;
-    } else if (room_size() < limits::kFrameCopiedMax) {
+    } else if (free_size() < limits::kFrameCopiedMax) {
       clear();
     }
   }

@@ -20,9 +20,9 @@ class ReceiveBuffer {
   [[nodiscard]] BytesView view() const { return whole_.view().slice(begin_, size()); }
   [[nodiscard]] size_t size() const { return end_ - begin_; }
   [[nodiscard]] size_t capacity() const { return whole_.size(); }
-  [[nodiscard]] size_t room_size() const { return whole_.size() - end_; }
+  [[nodiscard]] size_t free_size() const { return whole_.size() - end_; }
 
-  [[nodiscard]] std::span<uint8_t> room() const { return {block_->data + end_, room_size()}; }
+  [[nodiscard]] std::span<uint8_t> free_space() const { return {block_->data + end_, free_size()}; }
   void received(size_t size);
 
   // Drops the first `skip` bytes and takes the next `size`: a small frame as a copy, a large one as a slice of the

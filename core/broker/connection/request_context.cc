@@ -9,37 +9,37 @@
 namespace ottla {
 
 void RequestContext::respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices) {
-  OTTLA_ASSERT(!answered_);
-  answered_ = true;
+  OTTLA_ASSERT(!responded_);
+  responded_ = true;
   start_.owner->respond(*this, {.message = &message, .response = response, .slices = slices});
 }
 
-void RequestContext::answer_body(const Bytes& body) {
-  OTTLA_ASSERT(!answered_);
-  answered_ = true;
+void RequestContext::respond_with_body(const Bytes& body) {
+  OTTLA_ASSERT(!responded_);
+  responded_ = true;
   start_.owner->respond(*this, {.slices = {}, .body = &body});
 }
 
-void RequestContext::answer_nothing() {
-  OTTLA_ASSERT(!answered_);
-  answered_ = true;
+void RequestContext::finish_without_response() {
+  OTTLA_ASSERT(!responded_);
+  responded_ = true;
   start_.owner->respond(*this, {});
 }
 
 void RequestContext::close_connection(std::string_view reason) {
-  OTTLA_ASSERT(!answered_);
-  answered_ = true;
+  OTTLA_ASSERT(!responded_);
+  responded_ = true;
   start_.owner->close(reason);
 }
 
-void RequestContext::hold_connection() {
-  if (std::exchange(holding_, true)) return;
-  start_.owner->hold(*this);
+void RequestContext::mute_connection() {
+  if (std::exchange(mutes_, true)) return;
+  start_.owner->mute(*this);
 }
 
-void RequestContext::let_connection_go() {
-  if (!std::exchange(holding_, false)) return;
-  start_.owner->let_go(*this);
+void RequestContext::unmute_connection() {
+  if (!std::exchange(mutes_, false)) return;
+  start_.owner->unmute(*this);
 }
 
 void RequestDeleter::operator()(RequestContext* context) const { context->pool_->give_back(context); }
@@ -59,9 +59,9 @@ RequestContextPtr RequestPool::take(Start start) {
     free_.pop_back();
   }
   ++out_;
-  context->answer_version_ = start.header.api_version;
-  context->answered_ = false;
-  context->holding_ = false;
+  context->response_version_ = start.header.api_version;
+  context->responded_ = false;
+  context->mutes_ = false;
   context->start_ = std::move(start);
   return RequestContextPtr(context);
 }
@@ -80,7 +80,7 @@ RequestContextPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes f
 }
 
 void RequestPool::give_back(RequestContext* context) {
-  OTTLA_ASSERT(context->answered_ || !context->open(), context->start_.header.api_key);
+  OTTLA_ASSERT(context->responded_ || !context->open(), context->start_.header.api_key);
   --out_;
   context->start_ = {};
   context->arena_.reset();
@@ -91,11 +91,11 @@ void RequestPool::give_back(RequestContext* context) {
   }
 }
 
-bool AnswerEncoder::encode(const RequestContext& context, const Answer& response, BytesBuffer& out,
-                           std::vector<AnswerGap>& gaps) {
+bool ResponseEncoder::encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
+                             std::vector<ResponseGap>& gaps) {
   const int32_t correlation_id = context.header().correlation_id;
   const int16_t key = context.header().api_key;
-  const wire::Version version = context.answer_version();
+  const wire::Version version = context.response_version();
   if (response.body != nullptr) {
     const size_t begin = wire::begin_frame(out);
     wire::encode_response_header(key, version, correlation_id, out);

@@ -30,7 +30,7 @@ class RequestPool;
 struct SaslStep;
 
 // An answer has either a message or a body. With neither, nothing is sent.
-struct Answer {
+struct OutgoingResponse {
   const wire::Message* message = nullptr;  // the type of `response`
   const void* response = nullptr;
   std::span<const FileSlice> slices = {};  // the response's records that are in files
@@ -46,14 +46,14 @@ class RequestOwner {
   [[nodiscard]] virtual const Principal& principal() const = 0;
   [[nodiscard]] virtual std::string_view host() const { return {}; }  // "127.0.0.1"
   [[nodiscard]] virtual bool open() const = 0;
-  virtual void respond(RequestContext& context, const Answer& response) = 0;
+  virtual void respond(RequestContext& context, const OutgoingResponse& response) = 0;
   virtual void close(std::string_view reason) = 0;
-  virtual void hold(RequestContext& context) = 0;
-  virtual void let_go(RequestContext& context) = 0;
+  virtual void mute(RequestContext& context) = 0;
+  virtual void unmute(RequestContext& context) = 0;
   // Null if the client is known, or need not be.
-  virtual SaslAuthenticator* login() { return nullptr; }
+  virtual SaslAuthenticator* authenticator() { return nullptr; }
   // The client is known now, or was refused. Then the connection ends, too.
-  virtual void end_login(const SaslStep&) {}
+  virtual void end_authentication(const SaslStep&) {}
 };
 
 class RequestContext {
@@ -69,16 +69,16 @@ class RequestContext {
   [[nodiscard]] Instant received() const { return start_.received; }
   [[nodiscard]] wire::Arena& arena() { return arena_; }
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
-  [[nodiscard]] SaslAuthenticator* login() { return start_.owner->login(); }
-  void end_login(const SaslStep& step) { start_.owner->end_login(step); }  // after the answer
+  [[nodiscard]] SaslAuthenticator* authenticator() { return start_.owner->authenticator(); }
+  void end_authentication(const SaslStep& step) { start_.owner->end_authentication(step); }  // after the answer
   [[nodiscard]] ListenerId listener() const { return start_.owner->listener(); }
   [[nodiscard]] ConnectionId connection() const { return start_.owner->id(); }
   [[nodiscard]] bool open() const { return start_.owner->open(); }  // the connection is still there
 
   // The version that the answer is encoded in. It is the request's, unless the handler chooses another one, as
   // ApiVersions does for clients of later releases.
-  [[nodiscard]] wire::Version answer_version() const { return answer_version_; }
-  void set_answer_version(wire::Version version) { answer_version_ = version; }
+  [[nodiscard]] wire::Version response_version() const { return response_version_; }
+  void set_response_version(wire::Version version) { response_version_ = version; }
 
   // Encodes the response into the connection's output. Each of its wire::Records::elsewhere() is filled from `slices`,
   // in their order.
@@ -88,17 +88,17 @@ class RequestContext {
   }
   void respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
   // For a body that is encoded already in this request's version.
-  void answer_body(const Bytes& body);
+  void respond_with_body(const Bytes& body);
   // Sends nothing. Only Produce with acks=0 may do that.
-  void answer_nothing();
+  void finish_without_response();
   // Closes the connection, as Kafka does where a request cannot be answered. The reason is logged at debug.
   void close_connection(std::string_view reason);
-  [[nodiscard]] bool answered() const { return answered_; }
+  [[nodiscard]] bool responded() const { return responded_; }
 
   // While a connection is held, none of its later requests is begun. This keeps the order of a producer's batches when
   // the first one has to wait before it is appended. The answer ends it too.
-  void hold_connection();
-  void let_connection_go();
+  void mute_connection();
+  void unmute_connection();
 
  private:
   friend class RequestPool;
@@ -113,13 +113,13 @@ class RequestContext {
     Bytes frame;
     BytesView body;
     Instant received;
-    uint64_t place = 0;  // among the requests of its connection
+    uint64_t sequence = 0;  // among the requests of its connection
   };
 
   Start start_;
-  wire::Version answer_version_ = 0;
-  bool answered_ = false;
-  bool holding_ = false;
+  wire::Version response_version_ = 0;
+  bool responded_ = false;
+  bool mutes_ = false;
   wire::Arena arena_;
   RequestPool* pool_ = nullptr;
 };
@@ -155,18 +155,19 @@ class RequestPool {
 };
 
 // A place in an answer where bytes have to be inserted that are not in its buffer.
-struct AnswerGap {
+struct ResponseGap {
   size_t position;  // bytes of the buffer before it
   Bytes bytes;
   FileSlice slice;
   [[nodiscard]] size_t size() const { return slice.file ? static_cast<size_t>(slice.size) : bytes.size(); }
 };
 
-class AnswerEncoder {
+class ResponseEncoder {
  public:
   // Appends the frame of an answer to `out`, and its gaps to `gaps`. False if the request's version cannot express the
   // answer, for example because a string is too long for it; then nothing was appended.
-  bool encode(const RequestContext& context, const Answer& response, BytesBuffer& out, std::vector<AnswerGap>& gaps);
+  bool encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
+              std::vector<ResponseGap>& gaps);
 
  private:
   std::vector<wire::Gap> left_out_;  // used during one call; kept for its memory

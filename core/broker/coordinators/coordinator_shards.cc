@@ -55,11 +55,11 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
   const TopicImage& topic = *image->find_topic(options_.topic);
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
-    if (topic.partitions[i].leader == options_.self && !has_nothing(topic, index)) (void)shard(topic, index);
+    if (topic.partitions[i].leader == options_.self && !is_empty(topic, index)) (void)shard(topic, index);
   }
 }
 
-bool CoordinatorShards::has_nothing(const TopicImage& topic, PartitionIndex index) const {
+bool CoordinatorShards::is_empty(const TopicImage& topic, PartitionIndex index) const {
   const Log* log = options_.replicas->find_log(topic, index);
   return log == nullptr || (log->ends_known() && log->log_start() == log->log_end());
 }
@@ -118,7 +118,7 @@ std::vector<CoordinatorShards::Access> CoordinatorShards::all() {
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
     if (topic->partitions[i].leader != options_.self) continue;
-    if (!shards_.contains(index) && has_nothing(*topic, index)) continue;  // it was never used
+    if (!shards_.contains(index) && is_empty(*topic, index)) continue;  // it was never used
     found.push_back(access(*topic, index));
   }
   return found;
@@ -133,7 +133,7 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
   return found;
 }
 
-std::string CoordinatorShards::trouble() const {
+std::string CoordinatorShards::error() const {
   for (const auto& [index, shard] : shards_) {
     if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
     return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->failure();
@@ -188,13 +188,13 @@ bool CoordinatorShards::turn() {
   }
   if (!std::exchange(load_ended_, false) || waiting_.empty()) return moved;
   for (const ParkedId waiting : std::exchange(waiting_, {})) {
-    options_.parking->wake(waiting, Parked::Wake::answered);
+    options_.parking->wake(waiting, Parked::Wake::completed);
   }
   return true;
 }
 
 void CoordinatorShards::stop_waiting() {
-  for (CoordinatorShard* tenant : serving()) tenant->rolled_back(ErrorCode::not_coordinator);
+  for (CoordinatorShard* coordinator : serving()) coordinator->rolled_back(ErrorCode::not_coordinator);
 }
 
 void CoordinatorShards::stop() {

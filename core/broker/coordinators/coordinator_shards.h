@@ -3,8 +3,8 @@
 // A tenant is loaded when the broker begins to lead its partition, or at first use if the partition is empty: one that
 // was never used costs nothing. Requests for a tenant that is still loading wait for it (wake_after_load).
 //
-// Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to do at
-// once.
+// Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to
+// do at once.
 #pragma once
 
 #include <map>
@@ -38,7 +38,7 @@ class CoordinatorShards {
   // The tenant of a key, or the error that answers its request.
   struct Access {
     ErrorCode error = ErrorCode::none;
-    CoordinatorShard* tenant = nullptr;
+    CoordinatorShard* coordinator = nullptr;
     bool loading = false;
     LogNumber log{0};  // the log of the tenant's partition; 0: there is no tenant
     PartitionIndex partition{0};
@@ -66,7 +66,7 @@ class CoordinatorShards {
   // The tenants that can serve now.
   std::vector<CoordinatorShard*> serving();
   // Why a tenant cannot follow its log any more; empty if all can.
-  [[nodiscard]] std::string trouble() const;
+  [[nodiscard]] std::string error() const;
   // Wakes the request (Parked::Wake::answered) when any tenant has loaded.
   void wake_after_load(ParkedId waiting) { waiting_.push_back(waiting); }
 
@@ -84,7 +84,7 @@ class CoordinatorShards {
 
   Access access(const TopicImage& topic, PartitionIndex index);
   Shard* shard(const TopicImage& topic, PartitionIndex index);
-  [[nodiscard]] bool has_nothing(const TopicImage& topic, PartitionIndex index) const;
+  [[nodiscard]] bool is_empty(const TopicImage& topic, PartitionIndex index) const;
   void drop_gone();
 
   const Options options_;

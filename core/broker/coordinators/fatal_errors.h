@@ -11,22 +11,22 @@
 
 namespace ottla {
 
-inline bool is_final(ErrorCode error) { return error != ErrorCode::none && !is_retriable(error); }
+inline bool is_non_retriable(ErrorCode error) { return error != ErrorCode::none && !is_retriable(error); }
 
 // Calls tell(error) once: at once if the client may ask again, or if there was no error. If nobody confirms in time,
 // the error is coordinator_not_available. `log` is the one of the coordinator's partition.
-template <class Tell>
-void tell_when_sure(Services& services, LogNumber log, ErrorCode error, Tell tell) {
-  std::vector<LeadershipQuestion> questions;
-  if (is_final(error)) {
+template <class Report>
+void report_when_confirmed(Services& services, LogNumber log, ErrorCode error, Report report) {
+  std::vector<LeadershipProbe> probes;
+  if (is_non_retriable(error)) {
     Replica* replica = services.replicas->find(log);
-    const uint64_t question = replica == nullptr ? 0 : replica->ask_whether_leading();
-    if (question != 0) questions.push_back({log, replica->leader_epoch(), question});
+    const uint64_t probe_number = replica == nullptr ? 0 : replica->ask_whether_leading();
+    if (probe_number != 0) probes.push_back({log, replica->leader_epoch(), probe_number});
   }
-  answer_when_confirmed(services, std::move(questions), kConfirmationWait, true,
-                        [tell = std::move(tell), error](std::span<const StillLeads> heard) mutable {
-                          tell(all_confirmed(heard) ? error : ErrorCode::coordinator_not_available);
-                        });
+  respond_when_confirmed(services, std::move(probes), kConfirmationWait, true,
+                         [report = std::move(report), error](std::span<const LeadershipStatus> outcomes) mutable {
+                           report(all_confirmed(outcomes) ? error : ErrorCode::coordinator_not_available);
+                         });
 }
 
 }  // namespace ottla

@@ -40,13 +40,14 @@ void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta)
     }
   }
   if (!gone.empty()) {
-    for (CoordinatorShard* tenant : shards_.serving()) static_cast<GroupCoordinator*>(tenant)->topics_deleted(gone);
+    for (CoordinatorShard* coordinator : shards_.serving())
+      static_cast<GroupCoordinator*>(coordinator)->topics_deleted(gone);
   }
   shards_.apply(image, delta);
 }
 
 GroupCoordinators::Access GroupCoordinators::access(const CoordinatorShards::Access& found) {
-  return {found.error, static_cast<GroupCoordinator*>(found.tenant), found.loading, found.log, found.partition};
+  return {found.error, static_cast<GroupCoordinator*>(found.coordinator), found.loading, found.log, found.partition};
 }
 
 std::vector<GroupCoordinators::Access> GroupCoordinators::all() {

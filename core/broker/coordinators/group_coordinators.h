@@ -50,7 +50,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
   void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
-  [[nodiscard]] std::string trouble() const { return shards_.trouble(); }
+  [[nodiscard]] std::string error() const { return shards_.error(); }
 
   // Refuses requests that wait for other members. Requests that wait for a commit are still answered.
   void stop_waiting() { shards_.stop_waiting(); }

@@ -15,9 +15,9 @@ namespace {
 constexpr Duration kMarkerWaitMax = Duration::from_s(30);
 
 // Translates the codes of a group's coordinator into those of a partition's leader.
-class OfGroups final : public Reply {
+class GroupMarkerReply final : public Reply {
  public:
-  explicit OfGroups(Markers::Done done) : done_(std::move(done)) {}
+  explicit GroupMarkerReply(Markers::Done done) : done_(std::move(done)) {}
   void send() override { done_(ErrorCode::none); }
   void refuse(ErrorCode error) override {
     const bool elsewhere = error == ErrorCode::not_coordinator || error == ErrorCode::coordinator_not_available ||
@@ -32,22 +32,22 @@ class OfGroups final : public Reply {
 }  // namespace
 
 // Waits for the log to be ready, appends the marker, waits for its commit.
-class Markers::Writing final : public Parked {
+class Markers::DelayedWrite final : public Parked {
  public:
-  Writing(Markers& markers, const Marker& marker, TopicPartition partition, Done done)
+  DelayedWrite(Markers& markers, const Marker& marker, TopicPartition partition, Done done)
       : markers_(markers), marker_(marker), partition_(std::move(partition)), done_(std::move(done)) {}
 
   // True: `done` was called.
-  bool go_on() { return (end_ != Offset(0) || append()) && look(); }
+  bool advance() { return (end_ != Offset(0) || append()) && check_committed(); }
   [[nodiscard]] LogNumber log() const { return log_; }
   [[nodiscard]] bool abandoned() const override { return end_ == Offset(0) && marker_.is_dropped(); }
 
   bool wake(Wake why, LogNumber) override {
     switch (why) {
       case Wake::noticed:
-      case Wake::answered: return go_on();
-      case Wake::deadline: return tell(ErrorCode::request_timed_out);
-      case Wake::stopping: return tell(ErrorCode::not_leader_or_follower);
+      case Wake::completed: return advance();
+      case Wake::deadline: return finish(ErrorCode::request_timed_out);
+      case Wake::stopping: return finish(ErrorCode::not_leader_or_follower);
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
@@ -55,33 +55,33 @@ class Markers::Writing final : public Parked {
  private:
   // False: not yet.
   bool append() {
-    if (marker_.is_dropped()) return tell(ErrorCode::network_exception);
+    if (marker_.is_dropped()) return finish(ErrorCode::network_exception);
     Services& services = markers_.services_;
     const TopicImage* topic = services.image->find_topic(partition_.topic);
     const PartitionAccess access = access_leader(services, topic, partition_.partition, marker_.leader_epoch);
     log_ = access.number;
-    if (access.error != ErrorCode::none) return tell(access.error);
+    if (access.error != ErrorCode::none) return finish(access.error);
     if (!access.replica->ready()) return false;  // the log's notice wakes it
-    if (!access.replica->has_min_isr()) return tell(ErrorCode::not_enough_replicas);
+    if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
     const auto appended = markers_.append(marker_, *access.replica);
-    if (!appended.ok()) return tell(error_code(appended.error()));
+    if (!appended.ok()) return finish(error_code(appended.error()));
     epoch_ = access.replica->leader_epoch();
     end_ = appended->last_offset + 1;
     return true;
   }
-  bool look() {
-    if (told_) return true;
+  bool check_committed() {
+    if (finished_) return true;
     const Replica* replica = markers_.services_.replicas->find(log_);
-    if (replica == nullptr) return tell(ErrorCode::not_leader_or_follower);
+    if (replica == nullptr) return finish(ErrorCode::not_leader_or_follower);
     // The epoch comes first: after a change of the leader the marker may be cut off, and the high watermark may rise
     // past its offset nevertheless.
-    if (replica->leader_epoch() != epoch_) return tell(ErrorCode::not_leader_or_follower);
-    if (replica->high_watermark() >= end_) return tell(ErrorCode::none);
+    if (replica->leader_epoch() != epoch_) return finish(ErrorCode::not_leader_or_follower);
+    if (replica->high_watermark() >= end_) return finish(ErrorCode::none);
     const ErrorCode error = replica->check_leader(kNoLeaderEpoch);
-    return error != ErrorCode::none && tell(error);
+    return error != ErrorCode::none && finish(error);
   }
-  bool tell(ErrorCode error) {
-    told_ = true;
+  bool finish(ErrorCode error) {
+    finished_ = true;
     std::exchange(done_, nullptr)(error);
     return true;
   }
@@ -90,7 +90,7 @@ class Markers::Writing final : public Parked {
   const Marker marker_;
   const TopicPartition partition_;
   Done done_;
-  bool told_ = false;
+  bool finished_ = false;
   LogNumber log_{0};
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   Offset end_{0};  // after the marker; 0: not appended yet
@@ -107,9 +107,9 @@ Markers::Marker Markers::Marker::of(const TransactionMarkers& markers) {
 
 void Markers::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
   const Marker marker = Marker::of(markers);
-  const std::shared_ptr<MarkerReply> asker = std::move(reply);
+  const std::shared_ptr<MarkerReply> shared_reply = std::move(reply);
   for (const TopicPartition& partition : markers.partitions) {
-    write(marker, partition, [asker, partition](ErrorCode error) { asker->on_result(partition, error); });
+    write(marker, partition, [shared_reply, partition](ErrorCode error) { shared_reply->on_result(partition, error); });
   }
 }
 
@@ -121,12 +121,12 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
       if (error != ErrorCode::none) return done(error);
     }
     return services_.groups->end_transaction(partition.partition, marker.end, marker.transaction_version,
-                                             std::make_unique<OfGroups>(std::move(done)));
+                                             std::make_unique<GroupMarkerReply>(std::move(done)));
   }
-  auto writing = std::make_unique<Writing>(*this, marker, partition, std::move(done));
-  if (writing->go_on()) return;
-  const LogNumber log = writing->log();
-  services_.parking->park(std::move(writing), services_.now + kMarkerWaitMax, {&log, 1});
+  auto delayed = std::make_unique<DelayedWrite>(*this, marker, partition, std::move(done));
+  if (delayed->advance()) return;
+  const LogNumber log = delayed->log();
+  services_.parking->park(std::move(delayed), services_.now + kMarkerWaitMax, {&log, 1});
 }
 
 LogResult<AppendedBatch> Markers::append(const Marker& marker, Replica& replica) {

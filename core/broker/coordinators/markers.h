@@ -43,7 +43,7 @@ class Markers final : public MarkerChannel {
   void write(const Marker& marker, const TopicPartition& partition, Done done);
 
  private:
-  class Writing;
+  class DelayedWrite;
 
   [[nodiscard]] LogResult<AppendedBatch> append(const Marker& marker, Replica& replica);
 

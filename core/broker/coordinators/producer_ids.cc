@@ -2,19 +2,19 @@
 
 namespace ottla {
 
-class ProducerIds::AskingForBlock final : public Parked {
+class ProducerIds::BlockRequest final : public Parked {
  public:
-  AskingForBlock(ProducerIds& ids, Services& services) : ids_(ids), services_(services) {}
+  BlockRequest(ProducerIds& ids, Services& services) : ids_(ids), services_(services) {}
 
   bool wake(Wake, LogNumber) override {
-    ids_.end_asking(services_, Wake::deadline);
+    ids_.end_request(services_, Wake::deadline);
     return true;
   }
-  bool answered(const ControllerResponse& response) override {
+  bool on_response(const ControllerResponse& response) override {
     const auto* block = std::get_if<ProducerIdBlock>(&response.what);
     const bool given = response.error == ErrorCode::none && block != nullptr && block->count > 0;
     if (given) ids_.blocks_.push_back(*block);
-    ids_.end_asking(services_, given ? Wake::noticed : Wake::deadline);
+    ids_.end_request(services_, given ? Wake::noticed : Wake::deadline);
     return true;
   }
 
@@ -32,15 +32,15 @@ std::optional<ProducerId> ProducerIds::take() {
   return id;
 }
 
-void ProducerIds::ask(Services& services) {
-  if (std::exchange(asking_, true)) return;
-  services.parking->ask_controller({.what = AllocateProducerIds{.id = services.self, .epoch = services.broker_epoch}},
-                                   std::make_unique<AskingForBlock>(*this, services),
-                                   services.now + kProducerIdWaitMax);
+void ProducerIds::request_block(Services& services) {
+  if (std::exchange(requesting_, true)) return;
+  services.parking->send_to_controller(
+      {.what = AllocateProducerIds{.id = services.self, .epoch = services.broker_epoch}},
+      std::make_unique<BlockRequest>(*this, services), services.now + kProducerIdWaitMax);
 }
 
-void ProducerIds::end_asking(Services& services, Parked::Wake why) {
-  asking_ = false;
+void ProducerIds::end_request(Services& services, Parked::Wake why) {
+  requesting_ = false;
   for (const ParkedId id : std::exchange(waiting_, {})) services.parking->wake(id, why);
 }
 

@@ -21,10 +21,10 @@ inline constexpr Duration kProducerIdWaitMax = Duration::from_s(10);
 class ProducerIds {
  public:
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
-  // Nothing if all blocks are used up: then ask() for another.
+  // Nothing if all blocks are used up: then request_block() for another.
   std::optional<ProducerId> take();
   // Asks the controller for a block, unless it has been asked already.
-  void ask(Services& services);
+  void request_block(Services& services);
 
   // Begins the request again when a block has come. If none could be had, that is the last attempt.
   template <class M>
@@ -32,15 +32,15 @@ class ProducerIds {
     const Instant deadline = context->received() + kProducerIdWaitMax;
     waiting_.push_back(services.parking->park(
         std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
-    ask(services);
+    request_block(services);
   }
 
  private:
-  class AskingForBlock;
-  void end_asking(Services& services, Parked::Wake why);
+  class BlockRequest;
+  void end_request(Services& services, Parked::Wake why);
 
   std::deque<ProducerIdBlock> blocks_;  // none is empty
-  bool asking_ = false;
+  bool requesting_ = false;
   std::vector<ParkedId> waiting_;
 };
 

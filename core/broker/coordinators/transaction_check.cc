@@ -13,84 +13,85 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kFirstPause = Duration::from_ms(1);
+constexpr Duration kFirstBackoff = Duration::from_ms(1);
 
-class Checking : public std::enable_shared_from_this<Checking> {
+class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
  public:
-  Checking(Services& services, TransactionCheck check, TransactionChecked checked)
+  PendingCheck(Services& services, TransactionCheck check, TransactionChecked checked)
       : services_(services),
         check_(std::move(check)),
         checked_(std::move(checked)),
         until_(services.now + span(settings::kAddPartitionsToTxnRetryBackoffMaxMs)) {}
 
-  void ask() {
+  void attempt() {
     const TransactionCoordinators::Access access = services_.transactions->find(check_.id);
-    if (access.error != ErrorCode::none) return tell(access.error);
-    verdict_.coordinator_epoch = access.coordinator->epoch();
+    if (access.error != ErrorCode::none) return finish(access.error);
+    result_.coordinator_epoch = access.coordinator->epoch();
     log_ = access.log;
     if (check_.adds) {
       return access.coordinator->add_partitions(check_.id, check_.producer, check_.partitions, kTransactionsV2,
                                                 std::make_unique<Added>(shared_from_this()));
     }
     for (const TopicPartition& partition : check_.partitions) {
-      verdict_.errors.push_back(access.coordinator->verify(check_.id, check_.producer, partition));
+      result_.errors.push_back(access.coordinator->verify(check_.id, check_.producer, partition));
     }
-    tell();
+    finish();
   }
-  void tell(ErrorCode error) {
-    verdict_.errors.assign(check_.partitions.size(), error);
-    tell();
+  void finish(ErrorCode error) {
+    result_.errors.assign(check_.partitions.size(), error);
+    finish();
   }
 
  private:
-  void tell() {
-    const auto refused = std::ranges::find_if(verdict_.errors, is_final);
-    const ErrorCode error = refused == verdict_.errors.end() ? ErrorCode::none : *refused;
-    tell_when_sure(services_, log_, error, [self = shared_from_this(), error](ErrorCode now) {
-      if (now != error) std::ranges::replace_if(self->verdict_.errors, is_final, now);
-      self->checked_(self->verdict_);
+  void finish() {
+    const auto refused = std::ranges::find_if(result_.errors, is_non_retriable);
+    const ErrorCode error = refused == result_.errors.end() ? ErrorCode::none : *refused;
+    report_when_confirmed(services_, log_, error, [self = shared_from_this(), error](ErrorCode now) {
+      if (now != error) std::ranges::replace_if(self->result_.errors, is_non_retriable, now);
+      self->checked_(self->result_);
     });
   }
 
   class Added final : public TransactionReply {
    public:
-    explicit Added(std::shared_ptr<Checking> asker) : asker_(std::move(asker)) {}
-    void prepare(const TransactionResult& answer) override { error_ = answer.error; }
-    void send() override { asker_->added(error_); }
-    void refuse(ErrorCode error) override { asker_->added(error); }
+    explicit Added(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
+    void prepare(const TransactionResult& result) override { error_ = result.error; }
+    void send() override { owner_->added(error_); }
+    void refuse(ErrorCode error) override { owner_->added(error); }
 
    private:
-    std::shared_ptr<Checking> asker_;
+    std::shared_ptr<PendingCheck> owner_;
     ErrorCode error_ = ErrorCode::none;
   };
-  class Again final : public Parked {
+  class Retry final : public Parked {
    public:
-    explicit Again(std::shared_ptr<Checking> asker) : asker_(std::move(asker)) {}
+    explicit Retry(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
     bool wake(Wake why, LogNumber) override {
-      why == Wake::deadline ? asker_->ask() : asker_->tell(ErrorCode::coordinator_not_available);
+      why == Wake::deadline ? owner_->attempt() : owner_->finish(ErrorCode::coordinator_not_available);
       return true;
     }
 
    private:
-    std::shared_ptr<Checking> asker_;
+    std::shared_ptr<PendingCheck> owner_;
   };
 
   [[nodiscard]] Duration span(const settings::IntegerSetting& handle) const {
     return Duration::from_ms(services_.settings->get(handle));
   }
   void added(ErrorCode error) {
-    if (error != ErrorCode::concurrent_transactions || services_.now >= until_) return tell(error);
-    const Instant at = services_.now + pause_;
-    pause_ = std::min(pause_ + pause_, std::max(span(settings::kAddPartitionsToTxnRetryBackoffMs), kFirstPause));
-    services_.parking->park(std::make_unique<Again>(shared_from_this()), std::min(at, until_), {});
+    if (error != ErrorCode::concurrent_transactions || services_.now >= until_) return finish(error);
+    const Instant at = services_.now + backoff_;
+    backoff_ =
+        std::min(backoff_ + backoff_, std::max(span(settings::kAddPartitionsToTxnRetryBackoffMs), kFirstBackoff));
+    services_.parking->park(std::make_unique<Retry>(shared_from_this()), std::min(at, until_), {});
   }
 
   Services& services_;
   const TransactionCheck check_;
   const TransactionChecked checked_;
   const Instant until_;
-  Duration pause_ = kFirstPause;
-  TransactionCheckResult verdict_;
+  Duration backoff_ = kFirstBackoff;
+  TransactionCheckResult result_;
   LogNumber log_{0};  // of the coordinator's partition
 };
 
@@ -102,19 +103,19 @@ void check_transaction(Services& services, TransactionCheck check, TransactionCh
 }
 
 void check_transaction_here(Services& services, TransactionCheck check, TransactionChecked checked) {
-  std::make_shared<Checking>(services, std::move(check), std::move(checked))->ask();
+  std::make_shared<PendingCheck>(services, std::move(check), std::move(checked))->attempt();
 }
 
-ErrorCode worth_of(const TransactionCheckResult& verdict, size_t partition, const ProducerState& producers,
-                   ProducerId producer) {
-  if (verdict.coordinator_epoch != kNoLeaderEpoch) {
+ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,
+                          ProducerId producer) {
+  if (result.coordinator_epoch != kNoLeaderEpoch) {
     const auto known = producers.find(producer);
-    if (known && verdict.coordinator_epoch.value() < known->coordinator_epoch) return ErrorCode::not_coordinator;
+    if (known && result.coordinator_epoch.value() < known->coordinator_epoch) return ErrorCode::not_coordinator;
   }
-  return verdict.errors[partition];
+  return result.errors[partition];
 }
 
-ErrorCode told_to_producer(ErrorCode error, bool abortable, ErrorCode again) {
+ErrorCode error_for_producer(ErrorCode error, bool abortable, ErrorCode retriable) {
   switch (error) {
     case ErrorCode::producer_fenced: return ErrorCode::invalid_producer_epoch;
     case ErrorCode::transaction_abortable: return abortable ? error : ErrorCode::invalid_txn_state;
@@ -122,7 +123,7 @@ ErrorCode told_to_producer(ErrorCode error, bool abortable, ErrorCode again) {
     case ErrorCode::coordinator_load_in_progress:
     case ErrorCode::coordinator_not_available:
     case ErrorCode::network_exception:
-    case ErrorCode::not_coordinator: return again;
+    case ErrorCode::not_coordinator: return retriable;
     default: return error;
   }
 }

@@ -9,7 +9,7 @@
 // decided, and goes on at once. In that case the coordinator is asked again for a moment.
 //
 // The coordinator may be on another node (peers/transaction_route.h). Its answer may come late, and it may have been
-// replaced without knowing it yet. So whoever hears it looks at worth_of().
+// replaced without knowing it yet. So whoever hears it looks at effective_error().
 #pragma once
 
 #include <functional>
@@ -45,14 +45,14 @@ void check_transaction_here(Services& services, TransactionCheck check, Transact
 // What the answer for one partition is worth there, by what the partition knows of the producer. A coordinator that was
 // replaced may take a transaction for open that the next one has ended. If this partition has that end already, its
 // word counts for nothing: nobody would ever end what is written after it.
-ErrorCode worth_of(const TransactionCheckResult& verdict, size_t partition, const ProducerState& producers,
-                   ProducerId producer);
+ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,
+                          ProducerId producer);
 
 // Translates the coordinator's code for clients of Produce and TxnOffsetCommit.
 //
-// `abortable`: the version has TRANSACTION_ABORTABLE. If the coordinator cannot be asked now, the client hears `again`,
-// which makes it repeat the request to the same broker. The coordinator's own code would make it look for another
-// broker.
-ErrorCode told_to_producer(ErrorCode error, bool abortable, ErrorCode again);
+// `abortable`: the version has TRANSACTION_ABORTABLE. If the coordinator cannot be asked now, the client hears
+// `retriable`, which makes it repeat the request to the same broker. The coordinator's own code would make it look for
+// another broker.
+ErrorCode error_for_producer(ErrorCode error, bool abortable, ErrorCode retriable);
 
 }  // namespace ottla

@@ -38,7 +38,7 @@ std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeli
 
 std::optional<ProducerId> TransactionCoordinators::take() {
   const auto id = options_.services->producer_ids->take();
-  if (!id) options_.services->producer_ids->ask(*options_.services);
+  if (!id) options_.services->producer_ids->request_block(*options_.services);
   return id;
 }
 
@@ -50,7 +50,7 @@ void TransactionCoordinators::apply(const ImagePtr& image, const MetadataDelta& 
 }
 
 TransactionCoordinators::Access TransactionCoordinators::access(const CoordinatorShards::Access& found) {
-  return {found.error, static_cast<TransactionCoordinator*>(found.tenant), found.loading, found.log};
+  return {found.error, static_cast<TransactionCoordinator*>(found.coordinator), found.loading, found.log};
 }
 
 std::vector<TransactionCoordinators::Access> TransactionCoordinators::all() {

@@ -1,6 +1,6 @@
 // The coordinators of transactions on this broker: one for each partition of __transaction_state that it leads
-// (core/broker/coordinators/coordinator_shards.h). A coordinator that finds a decided transaction in its log while it loads finishes it
-// without being asked.
+// (core/broker/coordinators/coordinator_shards.h). A coordinator that finds a decided transaction in its log while it
+// loads finishes it without being asked.
 #pragma once
 
 #include <string_view>
@@ -46,7 +46,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
   void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
-  [[nodiscard]] std::string trouble() const { return shards_.trouble(); }
+  [[nodiscard]] std::string error() const { return shards_.error(); }
   void stop() { shards_.stop(); }
 
  private:

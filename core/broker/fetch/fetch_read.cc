@@ -15,11 +15,11 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorSince) {
     error = ErrorCode::not_leader_or_follower;  // an older client knows how to retry on this one
   }
-  read.answer.error_code = static_cast<int16_t>(error);
-  read.answer.high_watermark = -1;
-  read.answer.last_stable_offset = -1;
-  read.answer.log_start_offset = -1;
-  read.answer.records = wire::empty;
+  read.response.error_code = static_cast<int16_t>(error);
+  read.response.high_watermark = -1;
+  read.response.last_stable_offset = -1;
+  read.response.log_start_offset = -1;
+  read.response.records = wire::empty;
   read.records = {};
   read.refused = true;
 }
@@ -29,11 +29,11 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
 bool may_be_replaced(Replica& replica, FetchItem& item) {
   const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
   if (!is_ahead || !replica.leads()) return false;
-  if (item.asked_in != replica.leader_epoch()) {
-    item.asked_in = replica.leader_epoch();
-    item.question = replica.ask_whether_leading();
+  if (item.probe_epoch != replica.leader_epoch()) {
+    item.probe_epoch = replica.leader_epoch();
+    item.probe_number = replica.ask_whether_leading();
   }
-  return !replica.has_confirmed(item.question);
+  return !replica.has_confirmed(item.probe_number);
 }
 
 // KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
@@ -45,7 +45,7 @@ bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const Fetc
     return true;
   }
   if (end.epoch >= item.last_fetched && end.end_offset >= item.offset) return false;
-  read.answer.diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.end_offset.value()};
+  read.response.diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.end_offset.value()};
   read.refused = true;  // the reader has to cut its log first
   return true;
 }
@@ -69,7 +69,7 @@ bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset en
     aborted[i] = {.producer_id = found->aborted[i].producer_id.value(),
                   .first_offset = found->aborted[i].first_offset.value()};
   }
-  read.answer.aborted_transactions = wire::Array<wire::FetchResponse::AbortedTransaction>(aborted);
+  read.response.aborted_transactions = wire::Array<wire::FetchResponse::AbortedTransaction>(aborted);
   return true;
 }
 
@@ -103,8 +103,8 @@ void read_records(Services& services, Log& log, FetchItem& item, Offset end, Fet
 }
 
 // A replica in the consumer's rack that is up, in sync, and has what the consumer wants. kNoBroker: the leader will do.
-BrokerId closest_copy(const Services& services, const PartitionImage& partition, const Replica& leader, Offset offset,
-                      std::string_view rack) {
+BrokerId preferred_read_replica(const Services& services, const PartitionImage& partition, const Replica& leader,
+                                Offset offset, std::string_view rack) {
   BrokerId found = kNoBroker;
   for (const BrokerId id : partition.isr()) {
     const BrokerImage* broker = services.image->find_broker(id);
@@ -125,17 +125,18 @@ bool serves_as_follower(const Services& services, const TopicImage* topic, Parti
 }  // namespace
 
 FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item) {
-  const Right right = limits.from_follower ? Right::on_cluster(AclOperation::cluster_action) : AclOperation::read;
-  return limits.version >= kFetchByIdSince ? limits.rights.find_topic(right, item.topic_id)
-                                           : limits.rights.find_topic(right, item.name);
+  const Permission permission =
+      limits.from_follower ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::read;
+  return limits.version >= kFetchByIdSince ? limits.auth.find_topic(permission, item.topic_id)
+                                           : limits.auth.find_topic(permission, item.name);
 }
 
 FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits) {
   constexpr wire::Version kZstdSince = 10;
   FetchRead read;
-  read.answer.partition_index = item.index;
-  read.answer.records = wire::empty;
-  read.answer.aborted_transactions = wire::null;
+  read.response.partition_index = item.index;
+  read.response.records = wire::empty;
+  read.response.aborted_transactions = wire::null;
   const bool by_id = limits.version >= kFetchByIdSince;
   const auto [allowed, topic] = find_fetched_topic(limits, item);
   if (!allowed) {
@@ -143,10 +144,11 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     return read;
   }
   const PartitionIndex index(item.index);
-  const bool any_copy = !limits.rack.empty() && serves_as_follower(services, topic, index);
-  const PartitionAccess access = (any_copy ? access_copy : access_leader)(services, topic, index, item.claimed);
+  const bool any_replica = !limits.rack.empty() && serves_as_follower(services, topic, index);
+  const PartitionAccess access =
+      (any_replica ? access_replica : access_leader)(services, topic, index, item.current_leader_epoch);
   read.log = access.number;
-  if (read.log != item.log) item.asked_in = kNoLeaderEpoch;  // a topic that is made anew has the same epochs again
+  if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;  // a topic that is made anew has the same epochs again
   if (access.error != ErrorCode::none) {
     const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
     refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);
@@ -167,7 +169,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   }
   if (may_be_replaced(replica, item)) {
     refuse(read, ErrorCode::not_leader_or_follower, limits);
-    read.unsure = true;
+    read.unconfirmed = true;
     return read;
   }
   Log& log = replica.log();
@@ -175,10 +177,10 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     refuse(read, ErrorCode::offset_out_of_range, limits);
     return read;
   }
-  read.answer.high_watermark = replica.high_watermark().value();
-  read.answer.last_stable_offset = replica.stable_end().value();
-  read.answer.log_start_offset = log.log_start().value();
-  if (limits.isolation == Isolation::committed) read.answer.aborted_transactions = wire::empty;
+  read.response.high_watermark = replica.high_watermark().value();
+  read.response.last_stable_offset = replica.stable_end().value();
+  read.response.log_start_offset = log.log_start().value();
+  if (limits.isolation == Isolation::committed) read.response.aborted_transactions = wire::empty;
   // This comes before the check against the log's end: a reader whose epoch ended earlier hears where, even if it is
   // beyond that end.
   if (diverges(item, log, read, limits)) return read;
@@ -188,9 +190,9 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   }
   if (replica.leads() && !limits.rack.empty()) {
     const BrokerId closest =
-        closest_copy(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
+        preferred_read_replica(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
     if (closest != kNoBroker) {
-      read.answer.preferred_read_replica = closest.value();
+      read.response.preferred_read_replica = closest.value();
       read.refused = true;
       read.more =
           true;  // a consumer that cannot read there comes back in the same session without naming the partition

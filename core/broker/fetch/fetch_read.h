@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/services.h"
 #include "core/io/file.h"
 #include "core/replica/replica.h"
@@ -18,7 +18,7 @@ namespace ottla {
 inline constexpr wire::Version kFetchByIdSince = 13;
 
 struct FetchLimits {
-  Rights rights;
+  RequestAuthorizer auth;
   Isolation isolation = Isolation::uncommitted;
   wire::Version version = 0;
   bool from_follower = false;
@@ -31,13 +31,14 @@ struct FetchLimits {
 FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item);
 
 struct FetchRead {
-  wire::FetchResponse::Partition answer;  // without the records
+  wire::FetchResponse::Partition response;  // without the records
   FileSlice records;
   LogNumber log{0};   // the log to watch; 0: none
   bool cold = false;  // a cold read runs; the log's notice tells when it has ended
   bool more = false;  // there may be records that were not given: no room, not in memory, or another replica has them
   bool loading = false;  // the log is being recovered
-  bool unsure = false;   // the offset is out of range if this broker still leads, and the other copies are being asked
+  bool unconfirmed =
+      false;             // the offset is out of range if this broker still leads, and the other copies are being asked
   bool refused = false;  // an error, or another replica to read from, which is answered at once
 };
 

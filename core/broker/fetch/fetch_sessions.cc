@@ -12,27 +12,27 @@ namespace ottla {
 void FetchSession::begin_fetch(Instant now) {
   epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   used_ = now;
-  moved.clear();
-  for (const uint32_t place : dirty_) items[place].tally = {};  // it was of the fetch before
+  advanced.clear();
+  for (const uint32_t slot : dirty_) items[slot].tally = {};  // it was of the fetch before
 }
 
-void FetchSession::mark_dirty(uint32_t place) {
-  FetchItem& item = items[place];
+void FetchSession::mark_dirty(uint32_t slot) {
+  FetchItem& item = items[slot];
   if (std::exchange(item.dirty, true)) return;
   item.tally = {};
-  dirty_.push_back(place);
+  dirty_.push_back(slot);
 }
 
-void FetchSession::answered() {
+void FetchSession::responded() {
   const size_t count = dirty_.size();
   size_t kept = 0;
   for (size_t at = 0; at < count; ++at) {
-    const uint32_t place = dirty_[at];
-    FetchItem& item = items[place];
-    if (std::exchange(item.gave, false)) {
-      dirty_.push_back(place);
+    const uint32_t slot = dirty_[at];
+    FetchItem& item = items[slot];
+    if (std::exchange(item.returned_records, false)) {
+      dirty_.push_back(slot);
     } else if (item.failed || item.cold_started || item.more) {
-      dirty_[kept++] = place;
+      dirty_[kept++] = slot;
     } else {
       item.dirty = false;
     }
@@ -41,7 +41,7 @@ void FetchSession::answered() {
 }
 
 FetchSession* FetchSessions::create(std::span<const FetchItem> items, bool by_id, Instant now) {
-  if (sessions_max_ == 0 || !make_room(items.size(), now)) return nullptr;
+  if (sessions_max_ == 0 || !evict_for(items.size(), now)) return nullptr;
   auto made = std::make_unique<FetchSession>();
   FetchSession& session = *made;
   session.id = new_id();
@@ -67,7 +67,7 @@ int32_t FetchSessions::new_id() {
   }
 }
 
-bool FetchSessions::make_room(size_t size, Instant now) {
+bool FetchSessions::evict_for(size_t size, Instant now) {
   if (partition_count_ + size > limits::kFetchSessionPartitionsMax) return false;
   if (sessions_.size() < sessions_max_) return true;
   const FetchSession* unused = nullptr;
@@ -96,8 +96,8 @@ FetchSession* FetchSessions::find(int32_t id) {
 void FetchSessions::remove(int32_t id) {
   FetchSession* session = find(id);
   if (session == nullptr) return;
-  for (uint32_t place = 0; place < session->items.size(); ++place) {
-    if (session->items[place].used) unwatch(*session, place);
+  for (uint32_t slot = 0; slot < session->items.size(); ++slot) {
+    if (session->items[slot].used) unwatch(*session, slot);
   }
   partition_count_ -= session->size();
   sessions_.erase(id);
@@ -105,31 +105,31 @@ void FetchSessions::remove(int32_t id) {
 
 bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
   const FetchSession::Key key{.topic_id = item.topic_id, .name = item.name, .index = item.index};
-  if (const uint32_t* place = session.places_.find(key); place != nullptr) {
-    FetchItem& known = session.items[*place];
+  if (const uint32_t* slot = session.slots_.find(key); slot != nullptr) {
+    FetchItem& known = session.items[*slot];
     known.size_max = item.size_max;
     known.offset = item.offset;
-    known.claimed = item.claimed;
+    known.current_leader_epoch = item.current_leader_epoch;
     known.last_fetched = item.last_fetched;
     known.cold_started = false;
-    known.asked_in = kNoLeaderEpoch;
+    known.probe_epoch = kNoLeaderEpoch;
     // Only in a session's first fetch do these say anything here. If that names a partition twice, the last one counts.
-    known.gave = item.gave;
+    known.returned_records = item.returned_records;
     known.more = item.more;
     known.failed = item.failed;
-    session.mark_dirty(*place);
+    session.mark_dirty(*slot);
     return true;
   }
   if (partition_count_ >= limits::kFetchSessionPartitionsMax) return false;
-  uint32_t place = 0;
+  uint32_t slot = 0;
   if (session.free_.empty()) {
-    place = static_cast<uint32_t>(session.items.size());
+    slot = static_cast<uint32_t>(session.items.size());
     session.items.emplace_back();
   } else {
-    place = session.free_.back();
+    slot = session.free_.back();
     session.free_.pop_back();
   }
-  FetchItem& added = session.items[place];
+  FetchItem& added = session.items[slot];
   const bool listed = added.dirty;  // the place may still stand in the list, from the item that was here before
   added = item;
   added.used = true;
@@ -139,43 +139,43 @@ bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
   if (name == session.names_.end()) name = session.names_.emplace(item.name, 0).first;
   ++name->second;
   added.name = name->first;
-  session.places_[{.topic_id = added.topic_id, .name = added.name, .index = added.index}] = place;
+  session.slots_[{.topic_id = added.topic_id, .name = added.name, .index = added.index}] = slot;
   ++partition_count_;
-  session.mark_dirty(place);
+  session.mark_dirty(slot);
   watch(session, added, item.log);
   return true;
 }
 
 void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) {
-  const uint32_t* found = session.places_.find(key);
+  const uint32_t* found = session.slots_.find(key);
   if (found == nullptr) return;
-  const uint32_t place = *found;
-  unwatch(session, place);
-  FetchItem& item = session.items[place];
+  const uint32_t slot = *found;
+  unwatch(session, slot);
+  FetchItem& item = session.items[slot];
   const auto name = session.names_.find(item.name);
   const bool listed = item.dirty;  // the next fetch takes unused places off the list
   item = FetchItem();
   item.used = false;
   item.dirty = listed;
-  session.places_.erase(key);
+  session.slots_.erase(key);
   if (--name->second == 0) session.names_.erase(name);
-  session.free_.push_back(place);
+  session.free_.push_back(slot);
   --partition_count_;
 }
 
 void FetchSessions::watch(FetchSession& session, FetchItem& item, LogNumber log) {
   if (item.log == log) return;
-  const auto place = static_cast<uint32_t>(&item - session.items.data());
-  unwatch(session, place);
+  const auto slot = static_cast<uint32_t>(&item - session.items.data());
+  unwatch(session, slot);
   item.log = log;
-  if (log != LogNumber(0)) watchers_[log].push_back({.session = session.id, .item = place});
+  if (log != LogNumber(0)) watchers_[log].push_back({.session = session.id, .item = slot});
 }
 
-void FetchSessions::unwatch(const FetchSession& session, uint32_t place) {
-  const LogNumber log = session.items[place].log;
+void FetchSessions::unwatch(const FetchSession& session, uint32_t slot) {
+  const LogNumber log = session.items[slot].log;
   std::vector<Watcher>* watchers = watchers_.find(log);
   if (log == LogNumber(0) || watchers == nullptr) return;
-  std::erase_if(*watchers, [&](const Watcher& one) { return one.session == session.id && one.item == place; });
+  std::erase_if(*watchers, [&](const Watcher& one) { return one.session == session.id && one.item == slot; });
   if (watchers->empty()) watchers_.erase(log);
 }
 
@@ -188,7 +188,7 @@ void FetchSessions::noticed(LogNumber log) {
     FetchSession& session = *find(watcher.session);
     session.mark_dirty(watcher.item);
     if (session.parked.value() == 0) continue;
-    session.moved.push_back(watcher.item);
+    session.advanced.push_back(watcher.item);
     waking.push_back(session.parked);
   }
   for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
@@ -199,14 +199,14 @@ void FetchSessions::noticed(LogNumber log) {
 void FetchSessions::image_changed() {
   std::vector<ParkedId> waking;
   for (const auto& [id, session] : sessions_) {
-    const size_t moved = session->moved.size();
-    for (uint32_t place = 0; place < session->items.size(); ++place) {
-      const FetchItem& item = session->items[place];
+    const size_t advanced = session->advanced.size();
+    for (uint32_t slot = 0; slot < session->items.size(); ++slot) {
+      const FetchItem& item = session->items[slot];
       if (!item.used || item.log != LogNumber(0)) continue;
-      session->mark_dirty(place);
-      if (session->parked.value() != 0) session->moved.push_back(place);
+      session->mark_dirty(slot);
+      if (session->parked.value() != 0) session->advanced.push_back(slot);
     }
-    if (session->moved.size() > moved) waking.push_back(session->parked);
+    if (session->advanced.size() > advanced) waking.push_back(session->parked);
   }
   for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
 }

@@ -28,10 +28,10 @@ namespace ottla {
 
 // What a fetch found in one partition when it last looked there. The fetch keeps sums of these.
 struct FetchTally {
-  int64_t size = 0;      // of the records
-  bool cold = false;     // the records are being read from the disk, or the log is being loaded
-  bool hopeful = false;  // records may come
-  bool unsure = false;   // as FetchRead::unsure
+  int64_t size = 0;          // of the records
+  bool cold = false;         // the records are being read from the disk, or the log is being loaded
+  bool readable = false;     // records may come
+  bool unconfirmed = false;  // as FetchRead::unconfirmed
 };
 
 // What a client wants of one partition, and what it was told of it last.
@@ -41,18 +41,18 @@ struct FetchItem {
   int32_t index = 0;
   int32_t size_max = 0;
   Offset offset;
-  LeaderEpoch claimed = kNoLeaderEpoch;
+  LeaderEpoch current_leader_epoch = kNoLeaderEpoch;
   LeaderEpoch last_fetched = kNoLeaderEpoch;
   LogNumber log{0};  // where the partition was found last; 0: nowhere
   // For an offset beyond the log's end: in which epoch the other copies were asked whether this broker still leads.
-  LeaderEpoch asked_in = kNoLeaderEpoch;
-  uint64_t question = 0;
-  bool cold_started = false;  // a cold read was started for this offset
-  bool more = false;          // there were records that could not be given
-  bool gave = false;          // the answer has records of it
-  bool failed = false;        // the answer has an error for it
-  int64_t told_high_watermark = -1;
-  int64_t told_log_start = -1;
+  LeaderEpoch probe_epoch = kNoLeaderEpoch;
+  uint64_t probe_number = 0;
+  bool cold_started = false;      // a cold read was started for this offset
+  bool more = false;              // there were records that could not be given
+  bool returned_records = false;  // the answer has records of it
+  bool failed = false;            // the answer has an error for it
+  int64_t sent_high_watermark = -1;
+  int64_t sent_log_start = -1;
   FetchTally tally;
 
   // In a session:
@@ -80,9 +80,9 @@ class FetchSession {
   bool by_id = false;  // the client names topics by id
   ParkedId parked{0};  // the fetch that waits in this session; 0: none
   std::vector<FetchItem> items;
-  std::vector<uint32_t> moved;  // places of items whose logs moved while a fetch waited, until it has looked at them
+  std::vector<uint32_t> advanced;  // places of items whose logs moved while a fetch waited, until it has looked at them
 
-  [[nodiscard]] size_t size() const { return places_.size(); }
+  [[nodiscard]] size_t size() const { return slots_.size(); }
 
   // The next request of the session is here.
   void begin_fetch(Instant now);
@@ -91,17 +91,17 @@ class FetchSession {
   template <class Stays>
   void keep_dirty(Stays&& stays);
   // An answer was made, and each of its items says what it gave. Items that gave records go behind the others.
-  void answered();
+  void responded();
 
  private:
   friend class FetchSessions;
 
-  void mark_dirty(uint32_t place);
+  void mark_dirty(uint32_t slot);
 
   Instant created_;
   Instant used_;
   std::vector<uint32_t> dirty_;  // places of dirty items in the order of their turns; some may be unused by now
-  HashMap<Key, uint32_t, KeyHash> places_;
+  HashMap<Key, uint32_t, KeyHash> slots_;
   std::vector<uint32_t> free_;
   std::map<std::string, uint32_t, std::less<>> names_;  // the names that items point to, with the number of items
 };
@@ -110,10 +110,10 @@ template <class Stays>
 void FetchSession::keep_dirty(Stays&& stays) {
   size_t kept = 0;
   for (size_t at = 0; at < dirty_.size(); ++at) {
-    const uint32_t place = dirty_[at];
-    FetchItem& item = items[place];
+    const uint32_t slot = dirty_[at];
+    FetchItem& item = items[slot];
     item.dirty = item.used && stays(item);
-    if (item.dirty) dirty_[kept++] = place;
+    if (item.dirty) dirty_[kept++] = slot;
   }
   dirty_.resize(kept);
 }
@@ -149,8 +149,8 @@ class FetchSessions {
     uint32_t item;
   };
 
-  bool make_room(size_t size, Instant now);
-  void unwatch(const FetchSession& session, uint32_t place);
+  bool evict_for(size_t size, Instant now);
+  void unwatch(const FetchSession& session, uint32_t slot);
   [[nodiscard]] int32_t new_id();
 
   size_t sessions_max_;

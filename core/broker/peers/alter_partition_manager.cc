@@ -7,7 +7,7 @@ namespace ottla {
 namespace {
 
 // An error that speaks of the whole request says nothing of a partition: it may have been carried out.
-AlterIsrResult answer_of(ErrorCode error) {
+AlterIsrResult result_of(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
     case ErrorCode::fenced_leader_epoch:
@@ -22,11 +22,11 @@ AlterIsrResult answer_of(ErrorCode error) {
 
 }  // namespace
 
-void InSyncRequests::turn(int64_t broker_epoch) {
-  std::vector<AlterIsrRequest> wanted = replicas_.take_alter_isr_requests();
-  if (wanted.empty()) return;
+void AlterPartitionManager::turn(int64_t broker_epoch) {
+  std::vector<AlterIsrRequest> proposals = replicas_.take_alter_isr_requests();
+  if (proposals.empty()) return;
   AlterPartition request{.id = self_, .epoch = broker_epoch, .partitions = {}};
-  for (const AlterIsrRequest& one : wanted) {
+  for (const AlterIsrRequest& one : proposals) {
     std::vector<AlterPartition::Replica> members;
     for (const AlterIsrRequest::Member& member : one.members) members.push_back({member.id, member.broker_epoch});
     request.partitions.push_back({.topic = one.topic,
@@ -36,16 +36,16 @@ void InSyncRequests::turn(int64_t broker_epoch) {
                                   .isr = std::move(members),
                                   .on_disk = one.on_disk});
   }
-  under_way_.emplace(controller_.send({.what = std::move(request)}), std::move(wanted));
+  in_flight_.emplace(controller_.send({.what = std::move(request)}), std::move(proposals));
 }
 
-bool InSyncRequests::answered(const ControllerReply& answer) {
-  const auto asked = under_way_.extract(answer.id);
-  if (asked.empty()) return false;
-  const auto* taken = std::get_if<AlterPartitionResult>(&answer.response.what);
-  for (size_t i = 0; i < asked.mapped().size(); ++i) {
-    const bool is_told = answer.response.error == ErrorCode::none && taken != nullptr && i < taken->errors.size();
-    replicas_.on_alter_isr_result(asked.mapped()[i], is_told ? answer_of(taken->errors[i]) : AlterIsrResult::none);
+bool AlterPartitionManager::on_response(const ControllerReply& reply) {
+  const auto sent = in_flight_.extract(reply.id);
+  if (sent.empty()) return false;
+  const auto* taken = std::get_if<AlterPartitionResult>(&reply.response.what);
+  for (size_t i = 0; i < sent.mapped().size(); ++i) {
+    const bool has_result = reply.response.error == ErrorCode::none && taken != nullptr && i < taken->errors.size();
+    replicas_.on_alter_isr_result(sent.mapped()[i], has_result ? result_of(taken->errors[i]) : AlterIsrResult::none);
   }
   return true;
 }

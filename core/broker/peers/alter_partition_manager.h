@@ -9,21 +9,21 @@
 
 namespace ottla {
 
-class InSyncRequests {
+class AlterPartitionManager {
  public:
-  InSyncRequests(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
+  AlterPartitionManager(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
       : self_(self), replicas_(replicas), controller_(controller) {}
 
   // Sends what is wanted now as one request. `broker_epoch`: this broker's registration.
   void turn(int64_t broker_epoch);
   // False: the answer is for another sender.
-  bool answered(const ControllerReply& answer);
+  bool on_response(const ControllerReply& reply);
 
  private:
   const BrokerId self_;
   ReplicaManager& replicas_;
   ControllerChannel& controller_;
-  std::map<ControllerRequestId, std::vector<AlterIsrRequest>> under_way_;
+  std::map<ControllerRequestId, std::vector<AlterIsrRequest>> in_flight_;
 };
 
 }  // namespace ottla

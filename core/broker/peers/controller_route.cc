@@ -10,11 +10,11 @@ namespace {
 // How long to wait before a node that does not decide yet is asked again. It may just have been elected.
 constexpr Duration kRetryDelay = Duration::from_ms(20);
 // What a broker asks for itself it can ask again, so it need not wait long for an answer that may be lost.
-constexpr Duration kOwnTimeout = Duration::from_s(2);
+constexpr Duration kInternalTimeout = Duration::from_s(2);
 
 Duration timeout_of(const ControllerRequest& request) {
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
-  return forwarded == nullptr ? kOwnTimeout : Duration::from_ms(forwarded->timeout_ms);
+  return forwarded == nullptr ? kInternalTimeout : Duration::from_ms(forwarded->timeout_ms);
 }
 
 bool is_for(const PeerMessage& message, LeaderEpoch epoch) {
@@ -37,13 +37,13 @@ BrokerId ControllerRoute::controller() const {
 
 void ControllerRoute::tick(Instant now) {
   now_ = now;
-  for (auto at = questions_.begin(); at != questions_.end();) {
-    const auto& [number, question] = *at++;
-    if (question.deadline > now) continue;
-    if (question.asked == kNoBroker) {
-      take_final(number, refusal(ErrorCode::not_controller, "No controller was found in time."));
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    const auto& [correlation_id, pending] = *at++;
+    if (pending.deadline > now) continue;
+    if (pending.sent_to == kNoBroker) {
+      take_final(correlation_id, refusal(ErrorCode::not_controller, "No controller was found in time."));
     } else {
-      take_final(number, refusal(ErrorCode::request_timed_out, "The controller did not answer in time."));
+      take_final(correlation_id, refusal(ErrorCode::request_timed_out, "The controller did not answer in time."));
     }
   }
 }
@@ -51,53 +51,54 @@ void ControllerRoute::tick(Instant now) {
 // A question that nothing holds back waits for a leader, and that comes with a turn of its own.
 Instant ControllerRoute::next_deadline() const {
   Instant next = Instant::never();
-  for (const auto& [number, question] : questions_) {
-    const bool is_held = question.asked == kNoBroker && question.next_try > now_;
-    next = std::min(next, is_held ? std::min(question.next_try, question.deadline) : question.deadline);
+  for (const auto& [correlation_id, pending] : pending_) {
+    const bool is_held = pending.sent_to == kNoBroker && pending.next_try > now_;
+    next = std::min(next, is_held ? std::min(pending.next_try, pending.deadline) : pending.deadline);
   }
   return next;
 }
 
 ControllerRequestId ControllerRoute::send(ControllerRequest request) {
   if (options_.alone) return options_.controller->send(std::move(request));
-  const uint64_t number = ++last_question_;
-  if (questions_.size() >= limits::kControllerRequestsMax) {
-    answers_.push_back({ControllerRequestId(number),
+  const uint64_t correlation_id = ++last_correlation_id_;
+  if (pending_.size() >= limits::kControllerRequestsMax) {
+    replies_.push_back({ControllerRequestId(correlation_id),
                         refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});
   } else {
     const Instant deadline = now_ + timeout_of(request);
-    questions_.emplace(number, Question{.request = std::move(request), .deadline = deadline, .next_try = now_});
+    pending_.emplace(correlation_id,
+                     PendingRequest{.request = std::move(request), .deadline = deadline, .next_try = now_});
   }
-  return ControllerRequestId(number);
+  return ControllerRequestId(correlation_id);
 }
 
 bool ControllerRoute::turn() {
-  if (questions_.empty()) return false;
+  if (pending_.empty()) return false;
   const BrokerId controller_now = controller();
   if (controller_now == kNoBroker) return false;
-  bool asked_here = false;
-  for (auto& [number, question] : questions_) {
+  bool sent_locally = false;
+  for (auto& [correlation_id, pending] : pending_) {
     const bool waits_for_former =
-        question.asked != kNoBroker && question.asked != controller_now && question.asked != options_.self;
-    if (waits_for_former && !std::holds_alternative<ForwardedRequest>(question.request.what)) {
-      question.asked = kNoBroker;
-      question.deadline = now_ + kOwnTimeout;
+        pending.sent_to != kNoBroker && pending.sent_to != controller_now && pending.sent_to != options_.self;
+    if (waits_for_former && !std::holds_alternative<ForwardedRequest>(pending.request.what)) {
+      pending.sent_to = kNoBroker;
+      pending.deadline = now_ + kInternalTimeout;
     }
-    if (question.asked != kNoBroker || question.next_try > now_) continue;
-    question.asked = controller_now;
-    question.asked_in = options_.controller->epoch();
+    if (pending.sent_to != kNoBroker || pending.next_try > now_) continue;
+    pending.sent_to = controller_now;
+    pending.sent_in = options_.controller->epoch();
     if (controller_now == options_.self) {
-      askers_[options_.controller->send(question.request)] = {.node = options_.self, .question = number};
-      asked_here = true;
+      senders_[options_.controller->send(pending.request)] = {.node = options_.self, .correlation_id = correlation_id};
+      sent_locally = true;
     } else {
       outgoing_.push_back({.to = controller_now,
-                           .message = {.question = number,
-                                       .timeout = question.deadline - now_,
-                                       .quorum_epoch = question.asked_in,
-                                       .what = question.request}});
+                           .message = {.correlation_id = correlation_id,
+                                       .timeout = pending.deadline - now_,
+                                       .quorum_epoch = pending.sent_in,
+                                       .what = pending.request}});
     }
   }
-  return asked_here;
+  return sent_locally;
 }
 
 void ControllerRoute::receive(BrokerId from, PeerMessage message) {
@@ -105,59 +106,60 @@ void ControllerRoute::receive(BrokerId from, PeerMessage message) {
     if (!is_for(message, options_.controller->epoch())) {
       const ControllerResponse no = refusal(ErrorCode::not_controller, "The question was for another controller.");
       return outgoing_.push_back(
-          {.to = from, .message = {.question = message.question, .quorum_epoch = message.quorum_epoch, .what = no}});
+          {.to = from,
+           .message = {.correlation_id = message.correlation_id, .quorum_epoch = message.quorum_epoch, .what = no}});
     }
-    askers_[options_.controller->send(std::move(*request))] = {
-        .node = from, .question = message.question, .epoch = message.quorum_epoch};
+    senders_[options_.controller->send(std::move(*request))] = {
+        .node = from, .correlation_id = message.correlation_id, .epoch = message.quorum_epoch};
   } else if (auto* response = std::get_if<ControllerResponse>(&message.what)) {
-    const auto found = questions_.find(message.question);
-    if (found == questions_.end() || found->second.asked != from) return;
-    if (is_for(message, found->second.asked_in)) take(message.question, std::move(*response));
+    const auto found = pending_.find(message.correlation_id);
+    if (found == pending_.end() || found->second.sent_to != from) return;
+    if (is_for(message, found->second.sent_in)) take(message.correlation_id, std::move(*response));
   }
 }
 
 // The node forgets its questions too, and may use their numbers again after a restart.
 void ControllerRoute::peer_closed(BrokerId peer) {
-  std::erase_if(askers_, [&](const auto& each) { return each.second.node == peer; });
-  for (auto at = questions_.begin(); at != questions_.end();) {
-    const auto& [number, question] = *at++;
-    if (question.asked != peer) continue;
-    take_final(number, refusal(ErrorCode::request_timed_out,
-                               "The connection to the controller was lost, and the request may be done."));
+  std::erase_if(senders_, [&](const auto& each) { return each.second.node == peer; });
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    const auto& [correlation_id, pending] = *at++;
+    if (pending.sent_to != peer) continue;
+    take_final(correlation_id, refusal(ErrorCode::request_timed_out,
+                                       "The connection to the controller was lost, and the request may be done."));
   }
 }
 
-void ControllerRoute::take(uint64_t number, ControllerResponse response) {
-  if (response.error != ErrorCode::not_controller) return take_final(number, std::move(response));
-  Question& question = questions_.at(number);
-  question.asked = kNoBroker;
-  question.next_try = now_ + kRetryDelay;
+void ControllerRoute::take(uint64_t correlation_id, ControllerResponse response) {
+  if (response.error != ErrorCode::not_controller) return take_final(correlation_id, std::move(response));
+  PendingRequest& pending = pending_.at(correlation_id);
+  pending.sent_to = kNoBroker;
+  pending.next_try = now_ + kRetryDelay;
 }
 
-void ControllerRoute::take_final(uint64_t number, ControllerResponse response) {
-  answers_.push_back({ControllerRequestId(number), std::move(response)});
-  questions_.erase(number);
+void ControllerRoute::take_final(uint64_t correlation_id, ControllerResponse response) {
+  replies_.push_back({ControllerRequestId(correlation_id), std::move(response)});
+  pending_.erase(correlation_id);
 }
 
 std::span<const ControllerReply> ControllerRoute::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (options_.alone) return decided;
-  for (const ControllerReply& answer : decided) {
-    const auto found = askers_.find(answer.id);
-    if (found == askers_.end()) continue;  // the link to the node that asked has ended
-    const Asker asker = found->second;
-    askers_.erase(found);
-    if (asker.node != options_.self) {
+  for (const ControllerReply& reply : decided) {
+    const auto found = senders_.find(reply.id);
+    if (found == senders_.end()) continue;  // the link to the node that asked has ended
+    const Sender sender = found->second;
+    senders_.erase(found);
+    if (sender.node != options_.self) {
       outgoing_.push_back(
-          {.to = asker.node,
-           .message = {.question = asker.question, .quorum_epoch = asker.epoch, .what = answer.response}});
-    } else if (questions_.contains(asker.question)) {
-      take(asker.question, answer.response);
+          {.to = sender.node,
+           .message = {.correlation_id = sender.correlation_id, .quorum_epoch = sender.epoch, .what = reply.response}});
+    } else if (pending_.contains(sender.correlation_id)) {
+      take(sender.correlation_id, reply.response);
     }
   }
-  given_.clear();
-  std::swap(given_, answers_);
-  return given_;
+  returned_.clear();
+  std::swap(returned_, replies_);
+  return returned_;
 }
 
 void ControllerRoute::collect(std::vector<PeerEnvelope>& messages) {

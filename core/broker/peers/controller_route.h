@@ -62,30 +62,30 @@ class ControllerRoute final : public ControllerChannel {
   void collect(std::vector<PeerEnvelope>& messages);
 
  private:
-  struct Question {
+  struct PendingRequest {
     ControllerRequest request;
     Instant deadline;
     Instant next_try;
-    BrokerId asked = kNoBroker;  // who may have it now
-    LeaderEpoch asked_in = kNoLeaderEpoch;
+    BrokerId sent_to = kNoBroker;  // who may have it now
+    LeaderEpoch sent_in = kNoLeaderEpoch;
   };
-  struct Asker {
+  struct Sender {
     BrokerId node = kNoBroker;
-    uint64_t question = 0;
+    uint64_t correlation_id = 0;
     LeaderEpoch epoch = kNoLeaderEpoch;  // that the question named
   };
 
-  void take(uint64_t number, ControllerResponse response);
-  void take_final(uint64_t number, ControllerResponse response);
+  void take(uint64_t correlation_id, ControllerResponse response);
+  void take_final(uint64_t correlation_id, ControllerResponse response);
 
   const Options options_;
   Instant now_;
-  uint64_t last_question_ = 0;
-  std::map<uint64_t, Question> questions_;       // of this node, by number
-  std::map<ControllerRequestId, Asker> askers_;  // of what the controller on this node is asked
+  uint64_t last_correlation_id_ = 0;
+  std::map<uint64_t, PendingRequest> pending_;     // of this node, by number
+  std::map<ControllerRequestId, Sender> senders_;  // of what the controller on this node is asked
   std::vector<PeerEnvelope> outgoing_;
-  std::vector<ControllerReply> answers_;
-  std::vector<ControllerReply> given_;
+  std::vector<ControllerReply> replies_;
+  std::vector<ControllerReply> returned_;
 };
 
 }  // namespace ottla

@@ -16,22 +16,22 @@ std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequests::listener
                        [&](const BrokerListener& own) { return own.is_controllers && own.name == listener.name; });
   };
   const bool has_any = std::any_of(broker.listeners.begin(), broker.listeners.end(), is_controllers);
-  const auto told = arena.array<wire::DescribeQuorumResponse::Listener>(broker.listeners.size());
+  const auto result = arena.array<wire::DescribeQuorumResponse::Listener>(broker.listeners.size());
   size_t count = 0;
   for (const ListenerImage& listener : broker.listeners) {
     if (has_any && !is_controllers(listener)) continue;
-    told[count++] = {std::string_view(listener.name), std::string_view(listener.host), listener.port};
+    result[count++] = {std::string_view(listener.name), std::string_view(listener.host), listener.port};
   }
-  return told.first(count);
+  return result.first(count);
 }
 
-void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& told) const {
+void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& result) const {
   using State = wire::DescribeQuorumResponse::ReplicaState;
   const Quorum& quorum = *options_.quorum;
-  told.error_message = wire::null;
-  told.leader_id = options_.self.value();
-  told.leader_epoch = quorum.epoch().value();
-  told.high_watermark = quorum.committed_end().value();
+  result.error_message = wire::null;
+  result.leader_id = options_.self.value();
+  result.leader_epoch = quorum.epoch().value();
+  result.high_watermark = quorum.committed_end().value();
   const std::vector<QuorumNode> nodes = quorum.nodes();
   const auto list = [&](bool votes) {
     const auto states = arena.array<State>(nodes.size());
@@ -46,35 +46,36 @@ void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumRes
     }
     return states.first(count);
   };
-  told.current_voters = list(true);
-  told.observers = list(false);
+  result.current_voters = list(true);
+  result.observers = list(false);
 }
 
-wire::DescribeQuorumResponse QuorumRequests::describe(const wire::DescribeQuorumRequest& asked,
+wire::DescribeQuorumResponse QuorumRequests::describe(const wire::DescribeQuorumRequest& body,
                                                       wire::Arena& arena) const {
   using Response = wire::DescribeQuorumResponse;
-  const auto topics = arena.array<Response::Topic>(asked.topics.size());
-  bool is_told = false;
+  const auto topics = arena.array<Response::Topic>(body.topics.size());
+  bool is_described = false;
   for (size_t i = 0; i < topics.size(); ++i) {
-    const auto& indexes = asked.topics[i].partitions;
+    const auto& indexes = body.topics[i].partitions;
     const auto partitions = arena.array<Response::Partition>(indexes.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
       partitions[p].partition_index = indexes[p].partition_index;
-      if (!is_told && asked.topics[i].topic_name == wire::String(kMetadataTopic) && indexes[p].partition_index == 0) {
+      if (!is_described && body.topics[i].topic_name == wire::String(kMetadataTopic) &&
+          indexes[p].partition_index == 0) {
         describe_quorum(arena, partitions[p]);
-        is_told = true;
+        is_described = true;
       } else {
         partitions[p].error_code = static_cast<int16_t>(ErrorCode::unknown_topic_or_partition);
         partitions[p].error_message = "Only __cluster_metadata-0 has a quorum, and it may be named once.";
       }
     }
-    topics[i].topic_name = asked.topics[i].topic_name;
+    topics[i].topic_name = body.topics[i].topic_name;
     topics[i].partitions = partitions;
   }
   Response response;
   response.error_message = wire::null;
   response.topics = topics;
-  const std::vector<QuorumNode> known = is_told ? options_.quorum->nodes() : std::vector<QuorumNode>();
+  const std::vector<QuorumNode> known = is_described ? options_.quorum->nodes() : std::vector<QuorumNode>();
   const auto nodes = arena.array<Response::Node>(known.size());
   for (size_t i = 0; i < nodes.size(); ++i) {
     nodes[i].node_id = known[i].node.id.value();

@@ -21,7 +21,7 @@ void LostNodes::apply(const MetadataDelta& delta, Instant now) {
 bool LostNodes::is_up(const BrokerImage& broker, Instant now) const {
   if (broker.fenced) return false;
   const auto lost = lost_.find(broker.id);
-  return lost == lost_.end() || (lost->second.ended != broker.incarnation && !lost->second.is_unsure(now));
+  return lost == lost_.end() || (lost->second.ended != broker.incarnation && !lost->second.is_suspected(now));
 }
 
 bool LostNodes::is_listed(const BrokerImage& broker, Instant now) const {
@@ -30,10 +30,10 @@ bool LostNodes::is_listed(const BrokerImage& broker, Instant now) const {
   return fenced != fenced_.end() && now < fenced->second + kListedMax;
 }
 
-bool LostNodes::await_news(const MetadataImage& image, Instant now) const {
+bool LostNodes::awaits_new_leaders(const MetadataImage& image, Instant now) const {
   return std::any_of(lost_.begin(), lost_.end(), [&](const auto& lost) {
     const BrokerImage* broker = image.find_broker(lost.first);
-    return lost.second.is_unsure(now) && broker != nullptr && !broker->fenced;
+    return lost.second.is_suspected(now) && broker != nullptr && !broker->fenced;
   });
 }
 

@@ -15,31 +15,31 @@ namespace ottla {
 class LostNodes {
  public:
   // After a link has ended it takes this long at most to learn whether the node lives.
-  static constexpr Duration kUnsureMax = Duration::from_ms(200);
+  static constexpr Duration kDetectionMax = Duration::from_ms(200);
   // A fenced node stays in the list of brokers for this long. librdkafka (2.14 at least) forgets a node that is not
   // listed, together with the partitions that the node led, although the same answer names their new leaders. They then
   // wait for the next periodic refresh.
   static constexpr Duration kListedMax = Duration::from_s(10);
 
-  void link_ended(BrokerId node, Instant now) {
+  void link_closed(BrokerId node, Instant now) {
     Lost& lost = lost_[node];
-    if (!lost.unsure_until) lost.unsure_until = now + kUnsureMax;  // the end may be told again
+    if (!lost.suspected_until) lost.suspected_until = now + kDetectionMax;  // the end may be told again
   }
-  void process_ended(BrokerId node, const Incarnation& process) { lost_[node].ended = process; }
-  void is_back(BrokerId node) { lost_.erase(node); }
+  void process_exited(BrokerId node, const Incarnation& process) { lost_[node].ended = process; }
+  void reconnected(BrokerId node) { lost_.erase(node); }
   void apply(const MetadataDelta& delta, Instant now);
 
   // Neither fenced nor dead, as far as one can tell. A node whose link has just ended counts as dead for a moment.
   [[nodiscard]] bool is_up(const BrokerImage& broker, Instant now) const;
   [[nodiscard]] bool is_listed(const BrokerImage& broker, Instant now) const;
   // Whether a node has just been lost, so that its partitions will soon have new leaders.
-  [[nodiscard]] bool await_news(const MetadataImage& image, Instant now) const;
+  [[nodiscard]] bool awaits_new_leaders(const MetadataImage& image, Instant now) const;
 
  private:
   struct Lost {
-    Incarnation ended;                    // the process that has ended; zero: it may live
-    std::optional<Instant> unsure_until;  // by then it is known what has happened; nothing: there is a link
-    [[nodiscard]] bool is_unsure(Instant now) const { return unsure_until && now < *unsure_until; }
+    Incarnation ended;                       // the process that has ended; zero: it may live
+    std::optional<Instant> suspected_until;  // by then it is known what has happened; nothing: there is a link
+    [[nodiscard]] bool is_suspected(Instant now) const { return suspected_until && now < *suspected_until; }
   };
   std::map<BrokerId, Lost> lost_;
   std::map<BrokerId, Instant> fenced_;

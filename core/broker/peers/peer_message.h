@@ -2,9 +2,9 @@
 // it is, and cluster/rpc will translate it.
 //
 // A question has a number, which its sender chooses, and the time for which its sender waits. The answer has the same
-// number. What the metadata quorum and the replicas of partitions say (core/raft/messages.h, core/replica/replication_messages.h)
-// has neither, because whoever hears nothing asks again. Questions about a transaction are asked in parts if it has
-// many partitions, so that votes need not wait behind them.
+// number. What the metadata quorum and the replicas of partitions say (core/raft/messages.h,
+// core/replica/replication_messages.h) has neither, because whoever hears nothing asks again. Questions about a
+// transaction are asked in parts if it has many partitions, so that votes need not wait behind them.
 //
 // The host carries messages over a link between two processes: in order, or not at all. When a link ends, everything on
 // its way is lost, and nothing of it may arrive after the next link has opened.
@@ -30,8 +30,8 @@ struct WriteMarkersRequest {
 };
 
 struct PeerMessage {
-  uint64_t question = 0;  // 0: neither a question nor an answer
-  Duration timeout{};     // of a question; 0: its sender waits as long as the link is open
+  uint64_t correlation_id = 0;  // 0: neither a question nor an answer
+  Duration timeout{};           // of a question; 0: its sender waits as long as the link is open
   // Of a question for the controller: the leadership of the quorum that it is meant for; the answer repeats it.
   // kNoLeaderEpoch: any.
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;

@@ -13,7 +13,7 @@ namespace {
 
 // The controller numbers its requests from 1 on.
 constexpr uint64_t kFirstRequest = uint64_t{1} << 63;
-constexpr Duration kPatience = Duration::from_s(5);
+constexpr Duration kRetryMax = Duration::from_s(5);
 
 ControllerResponse error_response(ErrorCode error, std::string why) {
   ControllerResponse response;
@@ -22,9 +22,9 @@ ControllerResponse error_response(ErrorCode error, std::string why) {
   return response;
 }
 
-ControllerResponse encoded(const auto& answer, wire::Version version) {
+ControllerResponse encoded(const auto& message, wire::Version version) {
   BytesBuffer out;
-  const auto written = wire::encode(answer, version, out);
+  const auto written = wire::encode(message, version, out);
   if (!written.ok()) return error_response(ErrorCode::invalid_request, written.error().text());
   ControllerResponse response;
   response.body = out.freeze();
@@ -32,19 +32,19 @@ ControllerResponse encoded(const auto& answer, wire::Version version) {
 }
 
 template <class Response>
-ControllerResponse told(ErrorCode error, std::string_view why, wire::Version version) {
-  Response answer;
-  answer.error_code = static_cast<int16_t>(error);
-  answer.error_message = wire::null;
-  if (!why.empty()) answer.error_message = why;
-  return encoded(answer, version);
+ControllerResponse voter_response(ErrorCode error, std::string_view why, wire::Version version) {
+  Response response;
+  response.error_code = static_cast<int16_t>(error);
+  response.error_message = wire::null;
+  if (!why.empty()) response.error_message = why;
+  return encoded(response, version);
 }
 
 std::string name_of(const Voter& voter) {
   return "node " + std::to_string(voter.id.value()) + " with the directory " + voter.directory.text();
 }
 
-std::string capital(std::string sentence) {
+std::string capitalize(std::string sentence) {
   if (!sentence.empty() && sentence[0] >= 'a' && sentence[0] <= 'z') sentence[0] += 'A' - 'a';
   return sentence;
 }
@@ -68,11 +68,11 @@ ErrorCode code_of(VoterChange change) {
 // A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for
 // good.
 bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
-  wire::UnregisterBrokerRequest asked;
-  if (request.api_key != asked.kApi.key || request.api_version != 0 || image.feature(kSecure) == 0) return false;
+  wire::UnregisterBrokerRequest body;
+  if (request.api_key != body.kApi.key || request.api_version != 0 || image.feature(kSecure) == 0) return false;
   wire::Arena arena;
-  if (!wire::decode(request.body, request.api_version, arena, asked).ok()) return false;
-  return std::ranges::any_of(quorum.voters(), [&](const Voter& voter) { return voter.id.value() == asked.broker_id; });
+  if (!wire::decode(request.body, request.api_version, arena, body).ok()) return false;
+  return std::ranges::any_of(quorum.voters(), [&](const Voter& voter) { return voter.id.value() == body.broker_id; });
 }
 
 }  // namespace
@@ -80,7 +80,7 @@ bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image
 Instant QuorumRequests::next_deadline() const {
   Instant next = Instant::never();
   for (const Change& change : changes_) {
-    next = std::min(next, change.epoch.has_value() ? change.deadline : change.patient_until);
+    next = std::min(next, change.epoch.has_value() ? change.deadline : change.retry_until);
   }
   return next;
 }
@@ -91,17 +91,17 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
   }
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr && locks_out_voter(*forwarded, *options_.controller->image(), *options_.quorum)) {
-    answers_.push_back(
+    replies_.push_back(
         {ControllerRequestId(kFirstRequest + last_request_++),
          error_response(ErrorCode::invalid_request,
                         "This node votes, and a secure cluster would not hear it any more. Take its vote "
                         "first: ottla quorum remove.")});
-    return answers_.back().id;
+    return replies_.back().id;
   }
-  const auto is_ours = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
-  if (forwarded == nullptr || !is_ours(forwarded->api_key)) return options_.controller->send(std::move(request));
+  const auto is_quorum_api = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
+  if (forwarded == nullptr || !is_quorum_api(forwarded->api_key)) return options_.controller->send(std::move(request));
   const ControllerRequestId id(kFirstRequest + last_request_++);
-  if (auto response = answer(id, *forwarded)) answers_.push_back({id, std::move(*response)});
+  if (auto response = handle(id, *forwarded)) replies_.push_back({id, std::move(*response)});
   return id;
 }
 
@@ -121,14 +121,14 @@ BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
 
 std::span<const ControllerReply> QuorumRequests::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
-  if (answers_.empty()) return decided;
-  given_.assign(decided.begin(), decided.end());
-  std::move(answers_.begin(), answers_.end(), std::back_inserter(given_));
-  answers_.clear();
-  return given_;
+  if (replies_.empty()) return decided;
+  returned_.assign(decided.begin(), decided.end());
+  std::move(replies_.begin(), replies_.end(), std::back_inserter(returned_));
+  replies_.clear();
+  return returned_;
 }
 
-std::optional<ControllerResponse> QuorumRequests::answer(ControllerRequestId id, const ForwardedRequest& request) {
+std::optional<ControllerResponse> QuorumRequests::handle(ControllerRequestId id, const ForwardedRequest& request) {
   if (!options_.quorum->leading().has_value()) {
     return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum.");
   }
@@ -145,22 +145,22 @@ std::optional<ControllerResponse> QuorumRequests::answer(ControllerRequestId id,
   change.id = id;
   change.version = request.api_version;
   if (request.api_key == wire::DescribeQuorumRequest::kApi.key) {
-    wire::DescribeQuorumRequest asked;
-    const auto flaw = read(asked);
-    return flaw ? flaw : encoded(describe(asked, arena), request.api_version);
+    wire::DescribeQuorumRequest body;
+    const auto flaw = read(body);
+    return flaw ? flaw : encoded(describe(body, arena), request.api_version);
   }
   if (request.api_key == wire::AddRaftVoterRequest::kApi.key) {
-    wire::AddRaftVoterRequest asked;
-    if (auto flaw = read(asked)) return flaw;
+    wire::AddRaftVoterRequest body;
+    if (auto flaw = read(body)) return flaw;
     change.adds = true;
-    change.voter = {.id = BrokerId(asked.voter_id), .directory = asked.voter_directory_id};
-    change.until_committed = asked.ack_when_committed;
-    return begin(std::move(change), asked.cluster_id, request.timeout_ms);
+    change.voter = {.id = BrokerId(body.voter_id), .directory = body.voter_directory_id};
+    change.until_committed = body.ack_when_committed;
+    return begin(std::move(change), body.cluster_id, request.timeout_ms);
   }
-  wire::RemoveRaftVoterRequest asked;
-  if (auto flaw = read(asked)) return flaw;
-  change.voter = {.id = BrokerId(asked.voter_id), .directory = asked.voter_directory_id};
-  return begin(std::move(change), asked.cluster_id, request.timeout_ms);
+  wire::RemoveRaftVoterRequest body;
+  if (auto flaw = read(body)) return flaw;
+  change.voter = {.id = BrokerId(body.voter_id), .directory = body.voter_directory_id};
+  return begin(std::move(change), body.cluster_id, request.timeout_ms);
 }
 
 // --- Changes of voters
@@ -168,8 +168,8 @@ std::optional<ControllerResponse> QuorumRequests::answer(ControllerRequestId id,
 std::optional<ControllerResponse> QuorumRequests::begin(Change change, const wire::Nullable<wire::String>& cluster_id,
                                                         int64_t timeout_ms) {
   const auto refuse = [&](ErrorCode error, std::string_view why) {
-    return change.adds ? told<wire::AddRaftVoterResponse>(error, why, change.version)
-                       : told<wire::RemoveRaftVoterResponse>(error, why, change.version);
+    return change.adds ? voter_response<wire::AddRaftVoterResponse>(error, why, change.version)
+                       : voter_response<wire::RemoveRaftVoterResponse>(error, why, change.version);
   };
   if (cluster_id && cluster_id->view() != *options_.cluster_id) {
     return refuse(ErrorCode::inconsistent_cluster_id, "The request is for the cluster " +
@@ -186,7 +186,7 @@ std::optional<ControllerResponse> QuorumRequests::begin(Change change, const wir
   }
   // The answer has to arrive before the node that passed the request on gives up.
   const Duration wait = Duration::from_ms(timeout_ms) * 3 / 4;
-  change.patient_until = now_ + std::min(wait, kPatience);
+  change.retry_until = now_ + std::min(wait, kRetryMax);
   change.deadline = now_ + wait;
   changes_.push_back(std::move(change));
   return std::nullopt;
@@ -197,15 +197,15 @@ bool QuorumRequests::turn() {
   bool wrote = false;
   std::erase_if(changes_, [&](Change& change) {
     const bool was_written = change.epoch.has_value();
-    auto response = go_on(change);
+    auto response = advance(change);
     wrote |= !was_written && change.epoch.has_value();
-    if (response.has_value()) answers_.push_back({change.id, std::move(*response)});
+    if (response.has_value()) replies_.push_back({change.id, std::move(*response)});
     return response.has_value();
   });
   return wrote;
 }
 
-std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
+std::optional<ControllerResponse> QuorumRequests::advance(Change& change) {
   Quorum& quorum = *options_.quorum;
   if (!change.epoch.has_value()) {
     const VoterChange done = change.adds ? quorum.add_voter(change.voter) : quorum.remove_voter(change.voter);
@@ -213,12 +213,12 @@ std::optional<ControllerResponse> QuorumRequests::go_on(Change& change) {
       return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum any more.");
     }
     const bool may_succeed = done == VoterChange::retry_later || done == VoterChange::unreachable;
-    if (may_succeed && now_ < change.patient_until) return std::nullopt;
+    if (may_succeed && now_ < change.retry_until) return std::nullopt;
     ErrorCode error = code_of(done);
     if (done == VoterChange::no_change) error = change.adds ? ErrorCode::duplicate_voter : ErrorCode::voter_not_found;
     const std::string why = reason(change, done);
-    change.response = change.adds ? told<wire::AddRaftVoterResponse>(error, why, change.version)
-                                  : told<wire::RemoveRaftVoterResponse>(error, why, change.version);
+    change.response = change.adds ? voter_response<wire::AddRaftVoterResponse>(error, why, change.version)
+                                  : voter_response<wire::RemoveRaftVoterResponse>(error, why, change.version);
     const bool is_written = done == VoterChange::written || done == VoterChange::awaits_third_voter;
     if (!is_written || !change.until_committed) return std::move(change.response);
     change.epoch = quorum.leading();
@@ -246,8 +246,8 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
     case VoterChange::written:
     case VoterChange::not_leader: return {};
     case VoterChange::no_change:
-      return change.adds ? capital(name) + " votes already."
-                         : capital(name) + " does not vote. Voters are " + voters() + ".";
+      return change.adds ? capitalize(name) + " votes already."
+                         : capitalize(name) + " does not vote. Voters are " + voters() + ".";
     case VoterChange::awaits_third_voter:
       return id +
              " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "

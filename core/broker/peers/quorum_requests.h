@@ -51,7 +51,7 @@ class QuorumRequests final : public LocalController {
     wire::Version version = 0;
     Voter voter;
     bool until_committed = true;
-    Instant patient_until;             // it is refused then, if nothing could be written
+    Instant retry_until;               // it is refused then, if nothing could be written
     Instant deadline;                  // it is answered then in any case
     std::optional<LeaderEpoch> epoch;  // in which the change was written
     ControllerResponse response{};     // for when it is committed
@@ -59,10 +59,10 @@ class QuorumRequests final : public LocalController {
 
   [[nodiscard]] BrokerId free_id(const Incarnation& incarnation) const;
   // Each returns an answer, unless it has to wait.
-  std::optional<ControllerResponse> answer(ControllerRequestId id, const ForwardedRequest& request);
-  std::optional<ControllerResponse> go_on(Change& change);
+  std::optional<ControllerResponse> handle(ControllerRequestId id, const ForwardedRequest& request);
+  std::optional<ControllerResponse> advance(Change& change);
   // describe_quorum.cc. What is told points into the arena and the controller's image.
-  wire::DescribeQuorumResponse describe(const wire::DescribeQuorumRequest& asked, wire::Arena& arena) const;
+  wire::DescribeQuorumResponse describe(const wire::DescribeQuorumRequest& body, wire::Arena& arena) const;
   std::span<const wire::DescribeQuorumResponse::Listener> listeners_of(const BrokerImage& broker,
                                                                        wire::Arena& arena) const;
   void describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& told) const;
@@ -75,8 +75,8 @@ class QuorumRequests final : public LocalController {
   Instant now_;
   uint64_t last_request_ = 0;
   std::vector<Change> changes_;
-  std::vector<ControllerReply> answers_;
-  std::vector<ControllerReply> given_;
+  std::vector<ControllerReply> replies_;
+  std::vector<ControllerReply> returned_;
 };
 
 }  // namespace ottla

@@ -8,13 +8,13 @@ void Registration::tick(Instant now) { now_ = now; }
 
 void Registration::watch_controller(bool leads) {
   if (leads) {
-    if (complains_) sink_.info("there is a controller again");
-    complain_at_ = Instant::never();
-    complains_ = false;
-  } else if (epoch_ >= 0 && !leaving_) {
-    complain_at_ = std::min(complain_at_, now_ + kAloneMax);
-    if (complains_ || now_ < complain_at_) return;
-    complains_ = true;
+    if (has_warned_) sink_.info("there is a controller again");
+    warn_at_ = Instant::never();
+    has_warned_ = false;
+  } else if (epoch_ >= 0 && !shutting_down_) {
+    warn_at_ = std::min(warn_at_, now_ + kNoControllerMax);
+    if (has_warned_ || now_ < warn_at_) return;
+    has_warned_ = true;
     sink_.warn(
         "there is no controller, so topics and leaders stay as they are; more than half of the voters must run and "
         "reach "
@@ -28,60 +28,59 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   const bool is_new = std::exchange(last_controller_, controller) != controller;
   watch_controller(controller_leads);
   if (!controller_leads || is_new || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
-  if (waits_for_.has_value() || may_go_ || !trouble_.empty() || !controller_leads || now_ < next_) return;
+  if (in_flight_.has_value() || may_stop_ || !error_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0) {
-    waits_for_ = controller_.send({.what = broker_});
-    said_so_ = false;
+    in_flight_ = controller_.send({.what = broker_});
+    sent_shutdown_ = false;
   } else if (image.end() >= registered_end_) {
-    waits_for_ =
+    in_flight_ =
         controller_.send({.what = BrokerHeartbeat{.id = broker_.id,
                                                   .epoch = epoch_,
                                                   .metadata_end = image.end(),
                                                   .wants_fence = false,
-                                                  .wants_shutdown = leaving_,
+                                                  .wants_shutdown = shutting_down_,
                                                   .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>()
                                                                                    : replicas->log_infos()}});
-    said_so_ = leaving_;
+    sent_shutdown_ = shutting_down_;
     reported_end_ = image.end();
   }
 }
 
-void Registration::leave() {
-  leaving_ = true;
-  may_go_ = (epoch_ < 0 || !trouble_.empty()) && !waits_for_.has_value();
+void Registration::begin_controlled_shutdown() {
+  shutting_down_ = true;
+  may_stop_ = (epoch_ < 0 || !error_.empty()) && !in_flight_.has_value();
   next_ = Instant();
 }
 
-void Registration::take_leave(const ControllerResponse& response) {
+void Registration::on_shutdown_response(const ControllerResponse& response) {
   // The controller may have stopped before it answered. Then its successor is asked as soon as there is one.
   if (response.error == ErrorCode::request_timed_out) next_ = Instant();
-  if (!trouble_.empty() || response.error == ErrorCode::broker_id_not_registered) {
-    may_go_ = true;  // the cluster does not count on this broker
-  } else if (said_so_) {
+  if (!error_.empty() || response.error == ErrorCode::broker_id_not_registered) {
+    may_stop_ = true;  // the cluster does not count on this broker
+  } else if (sent_shutdown_) {
     const auto* taken = std::get_if<HeartbeatResult>(&response.what);
     // If the controller has no room for this record, it has none for new leaders either, and waiting is of no use.
-    may_go_ = (taken != nullptr && taken->may_shut_down) || response.error == ErrorCode::kafka_storage_error;
+    may_stop_ = (taken != nullptr && taken->may_shut_down) || response.error == ErrorCode::kafka_storage_error;
   } else if (response.error == ErrorCode::none) {
     next_ = Instant();  // now the controller can be told
   }
 }
 
-void Registration::take_refusal(const ControllerResponse& response) {
-  if (leaving_ && response.error == ErrorCode::request_timed_out) return;  // the controller stops, too
+void Registration::on_error(const ControllerResponse& response) {
+  if (shutting_down_ && response.error == ErrorCode::request_timed_out) return;  // the controller stops, too
   sink_.warn(epoch_ < 0 ? "the controller refused the registration" : "the controller refused a heartbeat",
              {{"error", error_name(response.error)}, {"why", response.message}});
   switch (response.error) {
     case ErrorCode::stale_broker_epoch:
       unfenced_ = false;
-      trouble_ =
-          "another node has taken the place of this one, because both have the same node.id: " + response.message;
+      error_ = "another node has taken the place of this one, because both have the same node.id: " + response.message;
       break;
     case ErrorCode::duplicate_broker_registration:
       // The other one may be an earlier process of this node, which is silent now.
-      if (gives_up_ == Instant::never()) gives_up_ = now_ + times_.patience;
-      if (now_ >= gives_up_) trouble_ = "node.id must be another one: " + response.message;
+      if (give_up_at_ == Instant::never()) give_up_at_ = now_ + times_.registration_timeout;
+      if (now_ >= give_up_at_) error_ = "node.id must be another one: " + response.message;
       break;
-    case ErrorCode::unsupported_version: trouble_ = response.message; break;
+    case ErrorCode::unsupported_version: error_ = response.message; break;
     case ErrorCode::broker_id_not_registered:  // somebody has removed it from the cluster, but it is still there
       epoch_ = -1;
       unfenced_ = false;
@@ -90,24 +89,24 @@ void Registration::take_refusal(const ControllerResponse& response) {
   }
 }
 
-bool Registration::answered(const ControllerReply& answer) {
-  if (waits_for_ != answer.id) return false;
-  waits_for_.reset();
-  next_ = now_ + (leaving_ ? kPollDelay : kRetryDelay);
-  const ControllerResponse& response = answer.response;
+bool Registration::on_response(const ControllerReply& reply) {
+  if (in_flight_ != reply.id) return false;
+  in_flight_.reset();
+  next_ = now_ + (shutting_down_ ? kPollDelay : kRetryDelay);
+  const ControllerResponse& response = reply.response;
   if (response.error != ErrorCode::none) {
-    take_refusal(response);
+    on_error(response);
   } else if (const auto* registered = std::get_if<BrokerRegistered>(&response.what)) {
     epoch_ = registered->epoch;
-    gives_up_ = Instant::never();
+    give_up_at_ = Instant::never();
     registered_end_ = response.applied_end;
     next_ = now_;
   } else if (const auto* heartbeat = std::get_if<HeartbeatResult>(&response.what)) {
     if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
-    next_ = now_ + (is_in() && !leaving_ ? times_.heartbeat_interval : kPollDelay);
+    next_ = now_ + (has_joined() && !shutting_down_ ? times_.heartbeat_interval : kPollDelay);
   }
-  if (leaving_) take_leave(response);
+  if (shutting_down_) on_shutdown_response(response);
   return true;
 }
 

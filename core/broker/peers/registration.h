@@ -24,7 +24,7 @@ class Registration {
  public:
   struct Times {
     Duration heartbeat_interval;
-    Duration patience;  // how long it tries to register while its id is taken
+    Duration registration_timeout;  // how long it tries to register while its id is taken
   };
 
   Registration(RegisterBroker broker, const Times& times, ControllerChannel& controller, LogSink& sink)
@@ -33,8 +33,8 @@ class Registration {
   void tick(Instant now);
   // A message that is due already waits for the controller or the image, and these cause turns of their own.
   [[nodiscard]] Instant next_deadline() const {
-    const bool waits = waits_for_.has_value() || may_go_ || !trouble_.empty() || next_ <= now_;
-    return std::min(waits ? Instant::never() : next_, complains_ ? Instant::never() : complain_at_);
+    const bool waits = in_flight_.has_value() || may_stop_ || !error_.empty() || next_ <= now_;
+    return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
   }
   // Sends what is due. `image` is the newest. `controller` can answer; kNoBroker: none can. `replicas` tell what is
   // left of partitions that nobody may lead; null: there are none.
@@ -42,33 +42,35 @@ class Registration {
   // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
   void report(Offset end) { awaited_end_ = end; }
   // False: the answer is for another sender.
-  bool answered(const ControllerReply& answer);
+  bool on_response(const ControllerReply& reply);
 
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
   // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it
   // leads nothing.
-  [[nodiscard]] bool may_serve(const MetadataImage& image) const { return is_in() && image.end() >= unfenced_end_; }
+  [[nodiscard]] bool may_serve(const MetadataImage& image) const {
+    return has_joined() && image.end() >= unfenced_end_;
+  }
 
   // Why this broker cannot be part of the cluster any more; empty if it can.
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
   // The broker wants to stop. One that has not registered yet may do so at once.
-  void leave();
+  void begin_controlled_shutdown();
   // The broker goes without a word.
-  void go() { may_go_ = true; }
+  void skip_controlled_shutdown() { may_stop_ = true; }
   // The controller has agreed, or cannot write that it does. Nothing more is sent.
-  [[nodiscard]] bool may_go() const { return may_go_; }
+  [[nodiscard]] bool may_stop() const { return may_stop_; }
 
  private:
   static constexpr Duration kRetryDelay = Duration::from_ms(500);
-  static constexpr Duration kAloneMax = Duration::from_s(3);     // an election takes less
-  static constexpr Duration kPollDelay = Duration::from_ms(50);  // between heartbeats that ask to serve, or to stop
+  static constexpr Duration kNoControllerMax = Duration::from_s(3);  // an election takes less
+  static constexpr Duration kPollDelay = Duration::from_ms(50);      // between heartbeats that ask to serve, or to stop
 
   // A node without directories is never unfenced.
-  [[nodiscard]] bool is_in() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
+  [[nodiscard]] bool has_joined() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
   void watch_controller(bool leads);
-  void take_refusal(const ControllerResponse& response);
-  void take_leave(const ControllerResponse& response);
+  void on_error(const ControllerResponse& response);
+  void on_shutdown_response(const ControllerResponse& response);
 
   RegisterBroker broker_;
   Times times_;
@@ -77,20 +79,20 @@ class Registration {
   BrokerId last_controller_ = kNoBroker;
   Instant now_;
   Instant next_;  // when the next message is due
-  std::optional<ControllerRequestId> waits_for_;
-  Instant complain_at_ = Instant::never();  // that there is no controller
-  bool complains_ = false;
-  Instant gives_up_ = Instant::never();
-  std::string trouble_;
+  std::optional<ControllerRequestId> in_flight_;
+  Instant warn_at_ = Instant::never();  // that there is no controller
+  bool has_warned_ = false;
+  Instant give_up_at_ = Instant::never();
+  std::string error_;
   int64_t epoch_ = -1;
   Offset registered_end_;   // the image must have this before the first heartbeat
   Offset unfenced_end_{0};  // of the records that have unfenced it
   Offset awaited_end_{0};
   Offset reported_end_{0};  // by the last heartbeat
   bool unfenced_ = false;
-  bool leaving_ = false;
-  bool said_so_ = false;  // the message that waits for an answer says that the broker wants to stop
-  bool may_go_ = false;
+  bool shutting_down_ = false;
+  bool sent_shutdown_ = false;  // the message that waits for an answer says that the broker wants to stop
+  bool may_stop_ = false;
 };
 
 }  // namespace ottla

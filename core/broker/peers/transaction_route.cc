@@ -13,7 +13,7 @@ namespace {
 // The producer repeats what its partition's leader could not have checked.
 constexpr Duration kCheckTimeout = Duration::from_s(2);
 
-TransactionCheckResult verdict_of(size_t partition_count, ErrorCode error) {
+TransactionCheckResult result_of(size_t partition_count, ErrorCode error) {
   return {.errors = std::vector<ErrorCode>(partition_count, error)};
 }
 
@@ -21,50 +21,54 @@ TransactionCheckResult verdict_of(size_t partition_count, ErrorCode error) {
 
 // Goes out when the last of its partitions was told, unless the link is gone by then: the process that asked may be
 // gone too, and the next one uses the same numbers again.
-class TransactionRoute::Answer {
+class TransactionRoute::PendingResponse {
  public:
-  Answer(TransactionRoute& route, BrokerId to, uint64_t question, std::shared_ptr<const bool> link)
-      : route_(route), to_(to), question_(question), link_(std::move(link)) {}
+  PendingResponse(TransactionRoute& route, BrokerId to, uint64_t correlation_id, std::shared_ptr<const bool> link)
+      : route_(route), to_(to), correlation_id_(correlation_id), link_(std::move(link)) {}
 
   [[nodiscard]] const std::shared_ptr<const bool>& link() const { return link_; }
-  void wait_for(size_t partition_count) { verdict_.errors.resize(left_ = partition_count); }
-  void told(size_t partition, ErrorCode error) {
-    verdict_.errors[partition] = error;
-    if (--left_ == 0) send(std::move(verdict_));
+  void wait_for(size_t partition_count) { result_.errors.resize(left_ = partition_count); }
+  void on_result(size_t partition, ErrorCode error) {
+    result_.errors[partition] = error;
+    if (--left_ == 0) send(std::move(result_));
   }
-  void send(TransactionCheckResult verdict) {
-    if (*link_) route_.outgoing_.push_back({.to = to_, .message = {.question = question_, .what = std::move(verdict)}});
+  void send(TransactionCheckResult result) {
+    if (*link_)
+      route_.outgoing_.push_back(
+          {.to = to_, .message = {.correlation_id = correlation_id_, .what = std::move(result)}});
   }
 
  private:
   TransactionRoute& route_;
   const BrokerId to_;
-  const uint64_t question_;
+  const uint64_t correlation_id_;
   const std::shared_ptr<const bool> link_;
-  TransactionCheckResult verdict_;
+  TransactionCheckResult result_;
   size_t left_ = 0;
 };
 
-class TransactionRoute::Whole {
+class TransactionRoute::SplitCheck {
  public:
-  Whole(size_t partition_count, TransactionChecked checked) : checked_(std::move(checked)), left_(partition_count) {
-    whole_.errors.resize(partition_count);
+  SplitCheck(size_t partition_count, TransactionChecked checked)
+      : checked_(std::move(checked)), left_(partition_count) {
+    combined_.errors.resize(partition_count);
   }
-  void told(size_t begin, const TransactionCheckResult& part) {
-    std::copy(part.errors.begin(), part.errors.end(), whole_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
+  void on_result(size_t begin, const TransactionCheckResult& part) {
+    std::copy(part.errors.begin(), part.errors.end(), combined_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
     // The coordinator may have been replaced in between. The older word is worth less. A part without an epoch is an
     // error for all its partitions, and says nothing about the others.
-    const bool is_first = whole_.coordinator_epoch == kNoLeaderEpoch;
-    if (part.coordinator_epoch != kNoLeaderEpoch && (is_first || part.coordinator_epoch < whole_.coordinator_epoch)) {
-      whole_.coordinator_epoch = part.coordinator_epoch;
+    const bool is_first = combined_.coordinator_epoch == kNoLeaderEpoch;
+    if (part.coordinator_epoch != kNoLeaderEpoch &&
+        (is_first || part.coordinator_epoch < combined_.coordinator_epoch)) {
+      combined_.coordinator_epoch = part.coordinator_epoch;
     }
     left_ -= part.errors.size();
-    if (left_ == 0) checked_(whole_);
+    if (left_ == 0) checked_(combined_);
   }
 
  private:
   const TransactionChecked checked_;
-  TransactionCheckResult whole_;
+  TransactionCheckResult combined_;
   size_t left_;
 };
 
@@ -75,51 +79,53 @@ const PartitionImage* TransactionRoute::find(const TopicPartition& partition) co
 
 // --- This node asks
 
-void TransactionRoute::ask(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, Question question) {
-  const uint64_t number = ++last_question_;
-  question.asked = node;
-  questions_.emplace(number, std::move(question));
-  if (timeout > Duration()) due_.emplace_back(services_.now + timeout, number);
-  outgoing_.push_back({.to = node, .message = {.question = number, .timeout = timeout, .what = std::move(what)}});
+void TransactionRoute::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending) {
+  const uint64_t correlation_id = ++last_correlation_id_;
+  pending.sent_to = node;
+  pending_.emplace(correlation_id, std::move(pending));
+  if (timeout > Duration()) due_.emplace_back(services_.now + timeout, correlation_id);
+  outgoing_.push_back(
+      {.to = node, .message = {.correlation_id = correlation_id, .timeout = timeout, .what = std::move(what)}});
 }
 
 void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
-  const std::shared_ptr<MarkerReply> asker = std::move(reply);
+  const std::shared_ptr<MarkerReply> shared_reply = std::move(reply);
   const Markers::Marker marker = Markers::Marker::of(markers);
   std::map<BrokerId, WriteMarkersRequest> elsewhere;
   for (const TopicPartition& partition : markers.partitions) {
     const PartitionImage* image = find(partition);
     if (image == nullptr || image->leader == kNoBroker || image->leader == services_.self) {
-      services_.markers->write(marker, partition,
-                               [asker, partition](ErrorCode error) { asker->on_result(partition, error); });
+      services_.markers->write(
+          marker, partition, [shared_reply, partition](ErrorCode error) { shared_reply->on_result(partition, error); });
       continue;
     }
-    WriteMarkersRequest& wanted = elsewhere[image->leader];
-    if (wanted.leader_epochs.size() == limits::kPeerPartitionsMax) {
-      ask_for_markers(image->leader, std::exchange(wanted, {}), asker);
+    WriteMarkersRequest& request = elsewhere[image->leader];
+    if (request.leader_epochs.size() == limits::kPeerPartitionsMax) {
+      send_markers(image->leader, std::exchange(request, {}), shared_reply);
     }
-    if (wanted.leader_epochs.empty()) {
-      wanted.markers = {.producer = markers.producer,
-                        .commit = markers.commit,
-                        .coordinator_epoch = markers.coordinator_epoch,
-                        .transaction_version = markers.transaction_version,
-                        .partitions = {}};
+    if (request.leader_epochs.empty()) {
+      request.markers = {.producer = markers.producer,
+                         .commit = markers.commit,
+                         .coordinator_epoch = markers.coordinator_epoch,
+                         .transaction_version = markers.transaction_version,
+                         .partitions = {}};
     }
-    wanted.markers.partitions.push_back(partition);
-    wanted.leader_epochs.push_back(image->leader_epoch);
+    request.markers.partitions.push_back(partition);
+    request.leader_epochs.push_back(image->leader_epoch);
   }
-  for (auto& [leader, wanted] : elsewhere) ask_for_markers(leader, std::move(wanted), asker);
+  for (auto& [leader, request] : elsewhere) send_markers(leader, std::move(request), shared_reply);
 }
 
-void TransactionRoute::ask_for_markers(BrokerId leader, WriteMarkersRequest wanted,
-                                       const std::shared_ptr<MarkerReply>& asker) {
-  Question question{.partition_count = wanted.markers.partitions.size(),
-                    .told = [asker, partitions = wanted.markers.partitions](const TransactionCheckResult& verdict) {
-                      for (size_t i = 0; i < partitions.size(); ++i) {
-                        asker->on_result(partitions[i], verdict.errors[i]);
-                      }
-                    }};
-  ask(leader, Duration(), std::move(wanted), std::move(question));
+void TransactionRoute::send_markers(BrokerId leader, WriteMarkersRequest request,
+                                    const std::shared_ptr<MarkerReply>& shared_reply) {
+  PendingRequest pending{
+      .partition_count = request.markers.partitions.size(),
+      .on_result = [shared_reply, partitions = request.markers.partitions](const TransactionCheckResult& result) {
+        for (size_t i = 0; i < partitions.size(); ++i) {
+          shared_reply->on_result(partitions[i], result.errors[i]);
+        }
+      }};
+  send(leader, Duration(), std::move(request), std::move(pending));
 }
 
 bool TransactionRoute::check(const TransactionCheck& check, const TransactionChecked& checked) {
@@ -128,25 +134,25 @@ bool TransactionRoute::check(const TransactionCheck& check, const TransactionChe
   const BrokerId coordinator = topic->find(coordinating_partition(check.id, topic->partitions.size()))->leader;
   if (coordinator == kNoBroker || coordinator == services_.self) return false;
   const size_t count = check.partitions.size();
-  const auto whole = std::make_shared<Whole>(count, checked);
+  const auto split = std::make_shared<SplitCheck>(count, checked);
   for (size_t begin = 0; begin < count; begin += limits::kPeerPartitionsMax) {
     const std::span part =
         std::span(check.partitions).subspan(begin).first(std::min(count - begin, limits::kPeerPartitionsMax));
-    ask(coordinator, kCheckTimeout,
-        TransactionCheck{
-            .id = check.id, .producer = check.producer, .adds = check.adds, .partitions = {part.begin(), part.end()}},
-        {.partition_count = part.size(),
-         .told = [whole, begin](const TransactionCheckResult& verdict) { whole->told(begin, verdict); }});
+    send(coordinator, kCheckTimeout,
+         TransactionCheck{
+             .id = check.id, .producer = check.producer, .adds = check.adds, .partitions = {part.begin(), part.end()}},
+         {.partition_count = part.size(),
+          .on_result = [split, begin](const TransactionCheckResult& result) { split->on_result(begin, result); }});
   }
   return true;
 }
 
-void TransactionRoute::take(uint64_t number, TransactionCheckResult verdict) {
-  const auto taken = questions_.extract(number);
-  while (!due_.empty() && !questions_.contains(due_.front().second)) due_.pop_front();
-  const Question& question = taken.mapped();
-  verdict.errors.resize(question.partition_count, ErrorCode::network_exception);
-  question.told(verdict);
+void TransactionRoute::take(uint64_t correlation_id, TransactionCheckResult result) {
+  const auto taken = pending_.extract(correlation_id);
+  while (!due_.empty() && !pending_.contains(due_.front().second)) due_.pop_front();
+  const PendingRequest& pending = taken.mapped();
+  result.errors.resize(pending.partition_count, ErrorCode::network_exception);
+  pending.on_result(result);
 }
 
 void TransactionRoute::tick() {
@@ -156,42 +162,42 @@ void TransactionRoute::tick() {
 // --- Another node asks
 
 void TransactionRoute::receive(BrokerId from, PeerMessage message) {
-  if (auto* verdict = std::get_if<TransactionCheckResult>(&message.what)) {
-    const auto found = questions_.find(message.question);
-    if (found != questions_.end() && found->second.asked == from) take(message.question, std::move(*verdict));
+  if (auto* result = std::get_if<TransactionCheckResult>(&message.what)) {
+    const auto found = pending_.find(message.correlation_id);
+    if (found != pending_.end() && found->second.sent_to == from) take(message.correlation_id, std::move(*result));
     return;
   }
   std::shared_ptr<bool>& link = links_[from];
   if (link == nullptr) link = std::make_shared<bool>(true);
-  const auto answer = std::make_shared<Answer>(*this, from, message.question, link);
-  if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) {
-    write(*wanted, answer);
+  const auto response = std::make_shared<PendingResponse>(*this, from, message.correlation_id, link);
+  if (const auto* request = std::get_if<WriteMarkersRequest>(&message.what)) {
+    write(*request, response);
   } else if (auto* check = std::get_if<TransactionCheck>(&message.what)) {
-    look_up(std::move(*check), answer);
+    look_up(std::move(*check), response);
   }
 }
 
-void TransactionRoute::write(const WriteMarkersRequest& wanted, const std::shared_ptr<Answer>& answer) {
-  const std::vector<TopicPartition>& partitions = wanted.markers.partitions;
-  OTTLA_ASSERT(partitions.size() == wanted.leader_epochs.size(), partitions.size(), wanted.leader_epochs.size());
-  answer->wait_for(partitions.size());
-  Markers::Marker marker = Markers::Marker::of(wanted.markers);
-  marker.link = answer->link();
+void TransactionRoute::write(const WriteMarkersRequest& request, const std::shared_ptr<PendingResponse>& response) {
+  const std::vector<TopicPartition>& partitions = request.markers.partitions;
+  OTTLA_ASSERT(partitions.size() == request.leader_epochs.size(), partitions.size(), request.leader_epochs.size());
+  response->wait_for(partitions.size());
+  Markers::Marker marker = Markers::Marker::of(request.markers);
+  marker.link = response->link();
   for (size_t i = 0; i < partitions.size(); ++i) {
-    marker.leader_epoch = wanted.leader_epochs[i];
-    services_.markers->write(marker, partitions[i], [answer, i](ErrorCode error) { answer->told(i, error); });
+    marker.leader_epoch = request.leader_epochs[i];
+    services_.markers->write(marker, partitions[i], [response, i](ErrorCode error) { response->on_result(i, error); });
   }
 }
 
 // This node may not know a new partition yet. If it were added, the coordinator would take it for a deleted one, and
 // end the transaction without a marker there.
-void TransactionRoute::look_up(TransactionCheck check, const std::shared_ptr<Answer>& answer) {
+void TransactionRoute::look_up(TransactionCheck check, const std::shared_ptr<PendingResponse>& response) {
   const auto is_unknown = [&](const TopicPartition& partition) { return find(partition) == nullptr; };
   if (check.adds && std::ranges::any_of(check.partitions, is_unknown)) {
-    return answer->send(verdict_of(check.partitions.size(), ErrorCode::coordinator_not_available));
+    return response->send(result_of(check.partitions.size(), ErrorCode::coordinator_not_available));
   }
   check_transaction_here(services_, std::move(check),
-                         [answer](const TransactionCheckResult& verdict) { answer->send(verdict); });
+                         [response](const TransactionCheckResult& result) { response->send(result); });
 }
 
 // --- Links
@@ -201,10 +207,10 @@ void TransactionRoute::peer_closed(BrokerId peer) {
   if (const auto link = links_.extract(peer)) *link.mapped() = false;
   std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
   std::vector<uint64_t> lost;
-  for (const auto& [number, question] : questions_) {
-    if (question.asked == peer) lost.push_back(number);
+  for (const auto& [correlation_id, pending] : pending_) {
+    if (pending.sent_to == peer) lost.push_back(correlation_id);
   }
-  for (const uint64_t number : lost) take(number, {});
+  for (const uint64_t correlation_id : lost) take(correlation_id, {});
 }
 
 void TransactionRoute::collect(std::vector<PeerEnvelope>& messages) {

@@ -1,6 +1,7 @@
 // The way between the coordinators of transactions and the leaders of partitions on other nodes. A coordinator has
 // leaders write the markers that end a transaction. A leader asks a coordinator before a transaction's first record
-// (core/broker/coordinators/transaction_check.h). What concerns only this node goes by calls, as on a node that is alone.
+// (core/broker/coordinators/transaction_check.h). What concerns only this node goes by calls, as on a node that is
+// alone.
 //
 // Below transactions v2 a producer keeps its epoch from one transaction to the next. If a question for a marker were
 // read when its transaction is complete, it would end half of the next one. So none may be left by then:
@@ -13,7 +14,7 @@
 //     noticed yet that an old link is gone.
 //
 // A question for a coordinator may end by a time-out. If it is read late, the coordinator compares the producer's
-// epoch. If the answer is late, the partition compares it with what it knows (worth_of(), VerificationGuard).
+// epoch. If the answer is late, the partition compares it with what it knows (effective_error(), VerificationGuard).
 #pragma once
 
 #include <deque>
@@ -44,29 +45,29 @@ class TransactionRoute final : public MarkerChannel {
   void receive(BrokerId from, PeerMessage message);
   void peer_closed(BrokerId peer);
   // The broker goes. Nobody is told.
-  void forget_questions() { questions_.clear(); }
+  void drop_pending() { pending_.clear(); }
   // Appends what has to be sent to other nodes.
   void collect(std::vector<PeerEnvelope>& messages);
 
  private:
-  struct Question {
-    BrokerId asked = kNoBroker;
+  struct PendingRequest {
+    BrokerId sent_to = kNoBroker;
     size_t partition_count = 0;
-    TransactionChecked told;
+    TransactionChecked on_result;
   };
-  class Answer;  // to another node's question
-  class Whole;   // of a check that is too large for one question
+  class PendingResponse;  // to another node's question
+  class SplitCheck;       // of a check that is too large for one question
 
-  void ask(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, Question question);
-  void ask_for_markers(BrokerId leader, WriteMarkersRequest wanted, const std::shared_ptr<MarkerReply>& asker);
-  void take(uint64_t number, TransactionCheckResult verdict);
-  void write(const WriteMarkersRequest& wanted, const std::shared_ptr<Answer>& answer);
-  void look_up(TransactionCheck check, const std::shared_ptr<Answer>& answer);
+  void send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending);
+  void send_markers(BrokerId leader, WriteMarkersRequest request, const std::shared_ptr<MarkerReply>& shared_reply);
+  void take(uint64_t correlation_id, TransactionCheckResult result);
+  void write(const WriteMarkersRequest& request, const std::shared_ptr<PendingResponse>& response);
+  void look_up(TransactionCheck check, const std::shared_ptr<PendingResponse>& response);
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 
   Services& services_;
-  uint64_t last_question_ = 0;
-  std::map<uint64_t, Question> questions_;           // of this node, by number
+  uint64_t last_correlation_id_ = 0;
+  std::map<uint64_t, PendingRequest> pending_;       // of this node, by number
   std::deque<std::pair<Instant, uint64_t>> due_;     // of those that end by a time-out
   std::map<BrokerId, std::shared_ptr<bool>> links_;  // by which others have asked; false once the link is gone
   std::vector<PeerEnvelope> outgoing_;

@@ -3,26 +3,27 @@
 #include <algorithm>
 
 #include "core/model/limits.h"
-#include "core/record/record_iterator.h"
 #include "core/record/record_errors.h"
+#include "core/record/record_iterator.h"
 
 namespace ottla {
 namespace {
 
-BatchProblem to_problem(BatchRefusal refusal) {
-  BatchProblem problem{.code = error_code(refusal.flaw), .sentence = flaw_sentence(refusal.flaw), .records = {}};
+BatchValidationError to_error(BatchRefusal refusal) {
+  BatchValidationError problem{
+      .code = error_code(refusal.flaw), .sentence = flaw_sentence(refusal.flaw), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
   return problem;
 }
 
-BatchProblem needs_job() { return {.sentence = {}, .records = {}, .too_large_for_the_loop = true}; }
+BatchValidationError needs_job() { return {.sentence = {}, .records = {}, .too_large_for_the_loop = true}; }
 
 }  // namespace
 
 // The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the producer
 // wants to hear of them all.
-BatchProblem BatchIntake::find_problem(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
-                                       Where where) {
+BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
+                                                Where where) {
   std::vector<BatchRefusal> breaches;
   if (is_record_error(refusal.flaw)) {
     auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
@@ -33,7 +34,7 @@ BatchProblem BatchIntake::find_problem(const BatchView& batch, const AppendRules
     }
   }
   if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::on_the_loop) return needs_job();
-  if (breaches.empty()) return to_problem(refusal);
+  if (breaches.empty()) return to_error(refusal);
   // One code answers for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto decisive = std::find_if(breaches.begin(), breaches.end(), [](const BatchRefusal& breach) {
     return breach.flaw == BatchFlaw::timestamp_out_of_range;
@@ -42,30 +43,30 @@ BatchProblem BatchIntake::find_problem(const BatchView& batch, const AppendRules
   return {.code = error_code(flaw), .sentence = flaw_sentence(flaw), .records = std::move(breaches)};
 }
 
-Result<LeaderAppend, BatchProblem> BatchIntake::take(const BatchToTake& asked, Where where) {
+Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {
   const bool on_the_loop = where == Where::on_the_loop;
-  const auto batch = BatchView::only(asked.batch);
-  if (!batch.ok()) return Failure(to_problem(batch.error()));
-  const TopicRules& topic = asked.rules;
+  const auto batch = BatchView::only(input.batch);
+  if (!batch.ok()) return Failure(to_error(batch.error()));
+  const TopicRules& topic = input.rules;
 
   AppendRules rules;
   rules.batch_size_max = std::min(topic.batch_size_max, limits::kBatchSizeMax);
   rules.uncompressed_size_max = on_the_loop ? limits::kInlineUncompressedMax : limits::kBatchUncompressedSizeMax;
   rules.keys_required = topic.compacted;
-  rules.zstd_allowed = asked.zstd_allowed;
+  rules.zstd_allowed = input.zstd_allowed;
   if (topic.timestamp_type == TimestampType::create_time) {
-    rules.bound_timestamps(asked.now, topic.timestamp_before_max_ms, topic.timestamp_after_max_ms);
+    rules.bound_timestamps(input.now, topic.timestamp_before_max_ms, topic.timestamp_after_max_ms);
   }
   const auto facts = check_append(*batch, rules, scratch_);
-  if (!facts.ok()) return Failure(find_problem(*batch, rules, facts.error(), where));
+  if (!facts.ok()) return Failure(find_error(*batch, rules, facts.error(), where));
 
   LeaderAppend append;
-  append.batch = asked.batch;
+  append.batch = input.batch;
   append.origin = BatchOrigin::client;
   append.verification_required = batch->attributes().transactional();
   append.timestamp_type = topic.timestamp_type;
-  append.max_timestamp = topic.timestamp_type == TimestampType::log_append_time ? asked.now : facts->max_timestamp;
-  append.now = asked.now;
+  append.max_timestamp = topic.timestamp_type == TimestampType::log_append_time ? input.now : facts->max_timestamp;
+  append.now = input.now;
   if (topic.compression.has_value() && *topic.compression != batch->attributes().compression()) {
     const bool cheap =
         *topic.compression == CompressionType::none || facts->records_size <= limits::kInlineConvertedMax;
@@ -75,7 +76,7 @@ Result<LeaderAppend, BatchProblem> BatchIntake::take(const BatchToTake& asked, W
   return append;
 }
 
-Result<Bytes, BatchProblem> BatchIntake::convert(const BatchView& batch, const TopicRules& rules) {
+Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, const TopicRules& rules) {
   builder_.start({.base_offset = batch.base_offset(),
                   .compression = *rules.compression,
                   .compression_level = rules.compression_level,
@@ -90,7 +91,7 @@ Result<Bytes, BatchProblem> BatchIntake::convert(const BatchView& batch, const T
     const auto more = records.next(record);
     if (!more.ok()) {  // the check should have refused it, but a batch is input
       builder_.abandon();
-      return Failure(to_problem(more.error()));
+      return Failure(to_error(more.error()));
     }
     if (!*more) break;
     builder_.append_copy(record);
@@ -98,13 +99,13 @@ Result<Bytes, BatchProblem> BatchIntake::convert(const BatchView& batch, const T
   builder_.finish();
   if (converted_.size() > std::min(rules.batch_size_max, limits::kBatchSizeMax)) {
     converted_.clear();
-    return Failure(to_problem(BatchFlaw::size_too_large));
+    return Failure(to_error(BatchFlaw::size_too_large));
   }
   return converted_.freeze();
 }
 
-Job::Step BatchIntakeJob::step() {
-  results_.push_back(intake_.take(batches_[results_.size()], BatchIntake::Where::in_a_job));
+Job::Step BatchValidationJob::step() {
+  results_.push_back(validator_.validate(batches_[results_.size()], BatchValidator::Where::in_a_job));
   return results_.size() == batches_.size() ? Step::done : Step::more;
 }
 

@@ -20,7 +20,7 @@
 
 namespace ottla {
 
-struct BatchToTake {
+struct BatchToValidate {
   Bytes batch;
   TopicRules rules;
   Timestamp now;
@@ -28,23 +28,23 @@ struct BatchToTake {
 };
 
 // Why a batch is refused, as the answer says it.
-struct BatchProblem {
+struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view sentence;
   std::vector<BatchRefusal> records;    // the records at fault; empty where the batch as a whole is
   bool too_large_for_the_loop = false;  // not refused: a job has to take the batch
 };
 
-class BatchIntake {
+class BatchValidator {
  public:
   enum class Where : uint8_t { on_the_loop, in_a_job };
 
   // The batch as it may be appended. The caller adds the guard of its transaction.
-  Result<LeaderAppend, BatchProblem> take(const BatchToTake& asked, Where where);
+  Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
 
  private:
-  BatchProblem find_problem(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal, Where where);
-  Result<Bytes, BatchProblem> convert(const BatchView& batch, const TopicRules& rules);
+  BatchValidationError find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal, Where where);
+  Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicRules& rules);
 
   DecompressionScratch scratch_;
   BatchBuilder builder_;
@@ -52,21 +52,21 @@ class BatchIntake {
 };
 
 // Takes one batch in each step.
-class BatchIntakeJob final : public Job {
+class BatchValidationJob final : public Job {
  public:
   static constexpr std::string_view kName = "batch intake";
 
-  explicit BatchIntakeJob(std::vector<BatchToTake> batches) : batches_(std::move(batches)) {}
+  explicit BatchValidationJob(std::vector<BatchToValidate> batches) : batches_(std::move(batches)) {}
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
   // In the order of the batches.
-  [[nodiscard]] const std::vector<Result<LeaderAppend, BatchProblem>>& results() const { return results_; }
+  [[nodiscard]] const std::vector<Result<LeaderAppend, BatchValidationError>>& results() const { return results_; }
 
  private:
-  std::vector<BatchToTake> batches_;
-  BatchIntake intake_;
-  std::vector<Result<LeaderAppend, BatchProblem>> results_;
+  std::vector<BatchToValidate> batches_;
+  BatchValidator validator_;
+  std::vector<Result<LeaderAppend, BatchValidationError>> results_;
 };
 
 }  // namespace ottla

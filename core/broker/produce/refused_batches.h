@@ -37,7 +37,7 @@ class RefusedBatches {
     if (!is_new && !is_next(log, batch, *known)) *known = now;
   }
   // Why the batch has to wait for one that was refused. Nothing: it is judged for itself.
-  [[nodiscard]] std::optional<ErrorCode> why_not_yet(const Log& log, const BatchView& batch) const {
+  [[nodiscard]] std::optional<ErrorCode> pending_error(const Log& log, const BatchView& batch) const {
     if (batches_.empty() || batch.producer_id() == kNoProducer) return std::nullopt;
     const Refused* known = batches_.find(key_of(log, batch));
     if (known == nullptr || !is_next(log, batch, *known)) return std::nullopt;

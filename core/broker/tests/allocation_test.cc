@@ -81,7 +81,7 @@ TEST_F(Allocations, a_fetch_in_a_session_makes_none) {
   FetchOne begin("t", 2, 0);
   begin.request.session_epoch = 0;
   begin.request.max_wait_ms = 0;
-  const int32_t session = host.ask<wire::FetchResponse>(host.connect(), begin.request, 11).session_id;
+  const int32_t session = host.call<wire::FetchResponse>(host.connect(), begin.request, 11).session_id;
   ASSERT_NE(session, 0);
   uint64_t allocated = 0;
   for (int i = 0; i < 1500; ++i) {

@@ -62,8 +62,8 @@ class Fuzzed {
     }
     host_.leap(Duration::from_s(10));
     const ConnectionId client = host_.connect();
-    const auto& answer = host_.ask<wire::DescribeClusterResponse>(client, wire::DescribeClusterRequest(), 0);
-    OTTLA_ASSERT(answer.error_code == 0, answer.error_code);
+    const auto& response = host_.call<wire::DescribeClusterResponse>(client, wire::DescribeClusterRequest(), 0);
+    OTTLA_ASSERT(response.error_code == 0, response.error_code);
     host_.stop();
   }
 

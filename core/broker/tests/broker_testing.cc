@@ -161,10 +161,10 @@ bool BrokerHost::closed(ConnectionId id) const { return clients_.at(id).closed; 
 
 void BrokerHost::send_bytes(ConnectionId id, BytesView bytes) {
   while (!bytes.empty()) {
-    const std::span<uint8_t> room = broker_->receive_buffer(id);
-    if (room.empty()) give_up("the broker takes no bytes");
-    const size_t size = std::min(room.size(), bytes.size());
-    std::memcpy(room.data(), bytes.data(), size);
+    const std::span<uint8_t> buffer = broker_->receive_buffer(id);
+    if (buffer.empty()) give_up("the broker takes no bytes");
+    const size_t size = std::min(buffer.size(), bytes.size());
+    std::memcpy(buffer.data(), bytes.data(), size);
     broker_->client_received(id, size);
     bytes = bytes.from(size);
   }
@@ -173,10 +173,10 @@ void BrokerHost::send_bytes(ConnectionId id, BytesView bytes) {
 void BrokerHost::offer(ConnectionId id, BytesView bytes) {
   do {
     if (closed(id)) return;
-    const std::span<uint8_t> room = broker_->receive_buffer(id);
-    const size_t size = std::min(room.size(), bytes.size());
+    const std::span<uint8_t> buffer = broker_->receive_buffer(id);
+    const size_t size = std::min(buffer.size(), bytes.size());
     if (size > 0) {
-      std::memcpy(room.data(), bytes.data(), size);
+      std::memcpy(buffer.data(), bytes.data(), size);
       broker_->client_received(id, size);
       bytes = bytes.from(size);
     }
@@ -184,14 +184,14 @@ void BrokerHost::offer(ConnectionId id, BytesView bytes) {
   } while (!bytes.empty());
 }
 
-bool BrokerHost::exchange(ConnectionId id, BytesView frame, Duration patience) {
+bool BrokerHost::exchange(ConnectionId id, BytesView frame, Duration timeout) {
   clients_.at(id).received.clear();
   offer(id, frame);
-  const Duration step = std::max(patience / 100, Duration::from_ms(1));
-  for (Duration waited; !has_answer(id) && !closed(id) && waited < patience; waited = waited + step) leap(step);
-  const bool answered = has_answer(id);
+  const Duration step = std::max(timeout / 100, Duration::from_ms(1));
+  for (Duration waited; !has_response(id) && !closed(id) && waited < timeout; waited = waited + step) leap(step);
+  const bool responded = has_response(id);
   clients_.at(id).received.clear();
-  return answered;
+  return responded;
 }
 
 void BrokerHost::send_request(ConnectionId id, const wire::Message& message, const void* request,
@@ -201,11 +201,11 @@ void BrokerHost::send_request(ConnectionId id, const wire::Message& message, con
       .api_key = message.key, .api_version = version, .correlation_id = ++client.last_correlation, .client_id = "test"};
   BytesBuffer out;
   if (!wire::encode_request(message, request, header, out).ok()) give_up("a request that cannot be encoded");
-  client.asked.emplace_back(header, client.last_correlation);
+  client.requests.emplace_back(header, client.last_correlation);
   send_bytes(id, out.view());
 }
 
-bool BrokerHost::has_answer(ConnectionId id) const {
+bool BrokerHost::has_response(ConnectionId id) const {
   const std::string& received = clients_.at(id).received;
   if (received.size() < 4) return false;
   return received.size() - 4 >= static_cast<size_t>(load_be<int32_t>(BytesView::of(received).data()));
@@ -213,7 +213,7 @@ bool BrokerHost::has_answer(ConnectionId id) const {
 
 const void* BrokerHost::receive_response(ConnectionId id, const wire::Message& message) {
   Client& client = clients_.at(id);
-  if (!has_answer(id)) give_up("no answer");
+  if (!has_response(id)) give_up("no answer");
   const auto size = static_cast<size_t>(load_be<int32_t>(BytesView::of(client.received).data()));
   Kept& kept = kept_.emplace_back();
   kept.frame = client.received.substr(4, size);
@@ -221,9 +221,9 @@ const void* BrokerHost::receive_response(ConnectionId id, const wire::Message& m
   // Skips requests that get no answer.
   int32_t correlation = 0;
   while (true) {
-    if (client.asked.empty()) give_up("an answer that was not asked for");
-    const auto [header, expected] = client.asked.front();
-    client.asked.pop_front();
+    if (client.requests.empty()) give_up("an answer that was not asked for");
+    const auto [header, expected] = client.requests.front();
+    client.requests.pop_front();
     const auto body =
         wire::decode_response_header(header.api_key, header.api_version, BytesView::of(kept.frame), correlation);
     if (!body.ok()) give_up("a response header that cannot be read");
@@ -252,8 +252,8 @@ void BrokerHost::create_topic(std::string_view name, int32_t partitions, const S
   request.topics = topics;
   request.timeout_ms = 1000;
   const ConnectionId client = connect();
-  const auto& answer = ask<wire::CreateTopicsResponse>(client, request, 7);
-  if (answer.topics.size() != 1 || answer.topics[0].error_code != 0) give_up("topic not created");
+  const auto& response = call<wire::CreateTopicsResponse>(client, request, 7);
+  if (response.topics.size() != 1 || response.topics[0].error_code != 0) give_up("topic not created");
   disconnect(client);
 }
 
@@ -264,8 +264,8 @@ void BrokerHost::delete_topic(std::string_view name) {
   request.topics = std::span(&topic, 1);
   request.timeout_ms = 1000;
   const ConnectionId client = connect();
-  const auto& answer = ask<wire::DeleteTopicsResponse>(client, request, 6);
-  if (answer.responses.size() != 1 || answer.responses[0].error_code != 0) give_up("topic not deleted");
+  const auto& response = call<wire::DeleteTopicsResponse>(client, request, 6);
+  if (response.responses.size() != 1 || response.responses[0].error_code != 0) give_up("topic not deleted");
   disconnect(client);
 }
 
@@ -304,8 +304,8 @@ ProduceOne::ProduceOne(std::string topic, int32_t partition, std::string batch, 
   request.topic_data = topics;
 }
 
-const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& answer) {
-  return answer.responses[0].partition_responses[0];
+const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& response) {
+  return response.responses[0].partition_responses[0];
 }
 
 FetchOne::FetchOne(std::string topic, int32_t partition, int64_t offset, TopicId id) : name(std::move(topic)) {
@@ -322,8 +322,8 @@ FetchOne::FetchOne(std::string topic, int32_t partition, int64_t offset, TopicId
   request.topics = topics;
 }
 
-const wire::FetchResponse::Partition& only(const wire::FetchResponse& answer) {
-  return answer.responses[0].partitions[0];
+const wire::FetchResponse::Partition& only(const wire::FetchResponse& response) {
+  return response.responses[0].partitions[0];
 }
 
 std::vector<std::pair<int64_t, std::string>> records_of(const wire::FetchResponse::Partition& partition) {

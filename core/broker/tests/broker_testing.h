@@ -4,7 +4,7 @@
 //   BrokerHost host;                                     // started, ready
 //   host.create_topic("t", 1);
 //   const ConnectionId client = host.connect();
-//   const auto& answer = host.ask<wire::ProduceResponse>(client, request, 9);
+//   const auto& answer = host.call<wire::ProduceResponse>(client, request, 9);
 #pragma once
 
 #include <deque>
@@ -70,23 +70,23 @@ class BrokerHost {
   void offer(ConnectionId id, BytesView bytes);
   // The bytes that came and were not read by receive().
   [[nodiscard]] const std::string& received(ConnectionId id) const { return clients_.at(id).received; }
-  // Offers a frame and waits for an answer or the end of the connection, for at most `patience` of the broker's time.
+  // Offers a frame and waits for an answer or the end of the connection, for at most `timeout` of the broker's time.
   // Returns whether there was an answer, and drops it.
-  bool exchange(ConnectionId id, BytesView frame, Duration patience);
+  bool exchange(ConnectionId id, BytesView frame, Duration timeout);
   // Each connection counts its correlation ids from 1.
   template <wire::WireMessage M>
   void send(ConnectionId id, const M& request, wire::Version version) {
     send_request(id, wire::message_of<M>(), &request, version);
   }
   // Whether the whole frame of the next answer has come.
-  [[nodiscard]] bool has_answer(ConnectionId id) const;
+  [[nodiscard]] bool has_response(ConnectionId id) const;
   // The next answer, decoded. Valid as long as this object.
   template <wire::WireMessage M>
   const M& receive(ConnectionId id) {
     return *static_cast<const M*>(receive_response(id, wire::message_of<M>()));
   }
   template <wire::WireMessage R, wire::WireMessage M>
-  const R& ask(ConnectionId id, const M& request, wire::Version version) {
+  const R& call(ConnectionId id, const M& request, wire::Version version) {
     send(id, request, version);
     settle();
     return receive<R>(id);
@@ -105,7 +105,7 @@ class BrokerHost {
  private:
   struct Client {
     std::string received;
-    std::deque<std::pair<wire::RequestHeader, int32_t>> asked;  // requests without an answer
+    std::deque<std::pair<wire::RequestHeader, int32_t>> requests;  // requests without an answer
     int32_t last_correlation = 0;
     bool closed = false;
   };
@@ -161,7 +161,7 @@ struct ProduceOne {
   std::vector<wire::ProduceRequest::Partition> partitions;
   std::vector<wire::ProduceRequest::Topic> topics;
 };
-const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& answer);
+const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& response);
 
 // A Fetch request for one partition.
 struct FetchOne {
@@ -172,7 +172,7 @@ struct FetchOne {
   std::vector<wire::FetchRequest::Partition> partitions;
   std::vector<wire::FetchRequest::Topic> topics;
 };
-const wire::FetchResponse::Partition& only(const wire::FetchResponse& answer);
+const wire::FetchResponse::Partition& only(const wire::FetchResponse& response);
 // The offsets and values of the records that were fetched.
 std::vector<std::pair<int64_t, std::string>> records_of(const wire::FetchResponse::Partition& partition);
 

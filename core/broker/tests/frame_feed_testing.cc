@@ -16,10 +16,10 @@ void FrameFeed::begin() {
 
 void FrameFeed::give(ConnectionId client, BytesView frame) {
   while (!frame.empty()) {
-    const std::span<uint8_t> room = host_.broker().receive_buffer(client);
-    OTTLA_ASSERT(!room.empty(), client);
-    const size_t size = std::min(room.size(), frame.size());
-    std::memcpy(room.data(), frame.data(), size);
+    const std::span<uint8_t> buffer = host_.broker().receive_buffer(client);
+    OTTLA_ASSERT(!buffer.empty(), client);
+    const size_t size = std::min(buffer.size(), frame.size());
+    std::memcpy(buffer.data(), frame.data(), size);
     host_.broker().client_received(client, size);
     frame = frame.from(size);
   }

@@ -52,12 +52,12 @@ class HostileHost : public BrokerHost {
   ~HostileHost() { stop(); }
 };
 
-// Sends the frame on a connection of its own, and expects an answer or the end of the connection within `patience` of
+// Sends the frame on a connection of its own, and expects an answer or the end of the connection within `timeout` of
 // the broker's time.
-void expect_an_end(BrokerHost& host, const std::string& frame, Duration patience, const std::string& what) {
+void expect_an_end(BrokerHost& host, const std::string& frame, Duration timeout, const std::string& what) {
   const ConnectionId connection = host.connect();
-  const bool answered = host.exchange(connection, BytesView::of(frame), patience);
-  EXPECT_TRUE(answered || host.closed(connection)) << what;
+  const bool responded = host.exchange(connection, BytesView::of(frame), timeout);
+  EXPECT_TRUE(responded || host.closed(connection)) << what;
   host.disconnect(connection);
 }
 
@@ -108,7 +108,7 @@ TEST(Hostile, an_unfinished_request_does_not_disturb_other_clients) {
     for (const size_t size : {size_t{1}, size_t{4}, size_t{11}, whole.size() - 1}) {
       waiting.push_back(host.connect());
       host.offer(waiting.back(), BytesView::of(whole).first(std::min(size, whole.size() - 1)));
-      EXPECT_FALSE(host.has_answer(waiting.back()));
+      EXPECT_FALSE(host.has_response(waiting.back()));
     }
   }
   expect_alive(host, bystander);
@@ -189,16 +189,16 @@ TEST(Hostile, large_claimed_sizes_take_no_memory) {
   std::vector<ConnectionId> connections;
   for (size_t i = 0; i < 200; ++i) {
     connections.push_back(host.connect());
-    std::string promise(4, '\0');
-    store_be(reinterpret_cast<uint8_t*>(promise.data()), int32_t{100 * 1024 * 1024 - 1});
-    host.offer(connections.back(), BytesView::of(promise + std::string("\x00\x00\x00\x0c", 4)));
+    std::string prefix(4, '\0');
+    store_be(reinterpret_cast<uint8_t*>(prefix.data()), int32_t{100 * 1024 * 1024 - 1});
+    host.offer(connections.back(), BytesView::of(prefix + std::string("\x00\x00\x00\x0c", 4)));
   }
   EXPECT_LT(memory_in_use(), before + connections.size() * 64 * 1024);
   for (const int32_t size : {-1, INT32_MIN, INT32_MAX, 100 * 1024 * 1024 + 1}) {
     const ConnectionId connection = host.connect();
-    std::string promise(4, '\0');
-    store_be(reinterpret_cast<uint8_t*>(promise.data()), size);
-    host.offer(connection, BytesView::of(promise));
+    std::string prefix(4, '\0');
+    store_be(reinterpret_cast<uint8_t*>(prefix.data()), size);
+    host.offer(connection, BytesView::of(prefix));
     EXPECT_TRUE(host.closed(connection)) << size;
   }
 }

@@ -39,7 +39,7 @@ TEST(Histogram, counts_a_duration_in_the_bucket_of_its_bound) {
 TEST(Metrics, time_a_request_until_the_end_of_the_turn) {
   Metrics metrics;
   metrics.request(0, 1000);
-  metrics.answered(0, at_us(0), 60);
+  metrics.responded(0, at_us(0), 60);
   EXPECT_EQ(metrics.api(0).time.count(), 0U);
   metrics.turn_ended(at_us(70));
   EXPECT_EQ(metrics.api(0).time.count(), 1U);
@@ -52,7 +52,7 @@ TEST(Metrics, ignore_unknown_api_keys) {
   Metrics metrics;
   for (const int16_t key : {int16_t{-1}, int16_t{128}, int16_t{32767}}) {
     metrics.request(key, 10);
-    metrics.answered(key, at_us(0), 10);
+    metrics.responded(key, at_us(0), 10);
   }
   metrics.turn_ended(at_us(1));
   EXPECT_EQ(page_of(metrics).find("api="), std::string::npos);
@@ -65,7 +65,7 @@ TEST(Metrics, count_sync_rounds) {
   const ConnectionId producer = host.connect();
   for (int i = 0; i < 3; ++i) {
     const ProduceOne one("t", 0, make_batch());
-    ASSERT_EQ(only(host.ask<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
   }
   EXPECT_EQ(host.broker().metrics().sync_rounds().count(), before + 3);
 }
@@ -74,7 +74,7 @@ TEST(MetricsPage, shows_the_counters) {
   Metrics metrics;
   metrics.request(0, 1000);
   metrics.request(0, 500);
-  metrics.answered(0, at_us(0), 60);
+  metrics.responded(0, at_us(0), 60);
   metrics.turn_ended(at_us(1500));
   metrics.connection_opened();
   metrics.connection_opened();

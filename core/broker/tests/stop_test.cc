@@ -72,7 +72,7 @@ TEST(Stop, needs_no_clock_when_the_last_answer_is_sent) {
   host.broker().stop(Duration::from_s(10));
   const Instant before = host.now();
   host.settle();
-  EXPECT_TRUE(host.has_answer(client));
+  EXPECT_TRUE(host.has_response(client));
   EXPECT_TRUE(host.broker().stopped());
   EXPECT_LT(host.now() - before, Duration::from_ms(10));
 }
@@ -93,7 +93,7 @@ TEST(Stop, begins_no_request_when_no_other_broker_is_left) {
     host.turn();
   }
   EXPECT_TRUE(host.broker().stopped());
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
 }
 
 // The client does not read its answer. The broker waits for it as long as it was told to, and no longer.

@@ -17,24 +17,24 @@ TEST(DescribeCluster, lists_brokers_that_have_the_clients_listener) {
   Handlers broker;
   broker.add_broker({.id = 2, .fenced = true, .rack = "r"});
   broker.add_broker({.id = 3, .listeners = {{"OTHER", "there", 1}}});
-  wire::DescribeClusterRequest asked;
-  broker.ask(asked, 2);
-  auto told = broker.answer<wire::DescribeClusterResponse>();
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_EQ(told.cluster_id.view(), "a-cluster");
-  EXPECT_EQ(told.controller_id, 1);
-  EXPECT_EQ(told.cluster_authorized_operations, INT32_MIN);
-  ASSERT_EQ(told.brokers.size(), 1U);
-  EXPECT_EQ(told.brokers[0].broker_id, 1);
+  wire::DescribeClusterRequest request;
+  broker.send(request, 2);
+  auto response = broker.response<wire::DescribeClusterResponse>();
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(response.cluster_id.view(), "a-cluster");
+  EXPECT_EQ(response.controller_id, 1);
+  EXPECT_EQ(response.cluster_authorized_operations, INT32_MIN);
+  ASSERT_EQ(response.brokers.size(), 1U);
+  EXPECT_EQ(response.brokers[0].broker_id, 1);
 
-  asked.include_fenced_brokers = true;
-  asked.include_cluster_authorized_operations = true;
-  broker.ask(asked, 2);
-  told = broker.answer<wire::DescribeClusterResponse>();
-  ASSERT_EQ(told.brokers.size(), 2U);
-  EXPECT_TRUE(told.brokers[1].is_fenced);
-  EXPECT_EQ(told.brokers[1].rack->view(), "r");
-  EXPECT_EQ(told.cluster_authorized_operations, kClusterOperations);
+  request.include_fenced_brokers = true;
+  request.include_cluster_authorized_operations = true;
+  broker.send(request, 2);
+  response = broker.response<wire::DescribeClusterResponse>();
+  ASSERT_EQ(response.brokers.size(), 2U);
+  EXPECT_TRUE(response.brokers[1].is_fenced);
+  EXPECT_EQ(response.brokers[1].rack->view(), "r");
+  EXPECT_EQ(response.cluster_authorized_operations, kClusterOperations);
 }
 
 TEST(DescribeCluster, lists_controllers_at_a_controllers_listener) {
@@ -44,59 +44,62 @@ TEST(DescribeCluster, lists_controllers_at_a_controllers_listener) {
   broker.add_broker({.id = 2, .fenced = true, .listeners = {{"PLAINTEXT", "there", 1}, {"CONTROLLER", "there", 2}}});
   broker.add_broker({.id = 3, .listeners = {{"PLAINTEXT", "there", 1}}});
   broker.listener = ListenerId(1);
-  wire::DescribeClusterRequest asked;
-  asked.endpoint_type = 2;
-  broker.ask(asked, 1);
-  auto told = broker.answer<wire::DescribeClusterResponse>();
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_EQ(told.endpoint_type, 2);
-  EXPECT_EQ(told.controller_id, 2);
-  ASSERT_EQ(told.brokers.size(), 1U);
-  EXPECT_EQ(told.brokers[0].broker_id, 2);
-  EXPECT_EQ(told.brokers[0].port, 2);
+  wire::DescribeClusterRequest request;
+  request.endpoint_type = 2;
+  broker.send(request, 1);
+  auto response = broker.response<wire::DescribeClusterResponse>();
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(response.endpoint_type, 2);
+  EXPECT_EQ(response.controller_id, 2);
+  ASSERT_EQ(response.brokers.size(), 1U);
+  EXPECT_EQ(response.brokers[0].broker_id, 2);
+  EXPECT_EQ(response.brokers[0].port, 2);
 
-  asked.endpoint_type = 1;
-  broker.ask(asked, 1);
-  told = broker.answer<wire::DescribeClusterResponse>();
-  EXPECT_EQ(told.error_code, static_cast<int16_t>(ErrorCode::mismatched_endpoint_type));
-  EXPECT_EQ(told.error_message->view(), "This port is the controller's, not one for clients. Ask at here:9092.");
+  request.endpoint_type = 1;
+  broker.send(request, 1);
+  response = broker.response<wire::DescribeClusterResponse>();
+  EXPECT_EQ(response.error_code, static_cast<int16_t>(ErrorCode::mismatched_endpoint_type));
+  EXPECT_EQ(response.error_message->view(), "This port is the controller's, not one for clients. Ask at here:9092.");
 }
 
 TEST(DescribeCluster, refuses_to_list_controllers_at_a_clients_listener) {
   Handlers broker;
-  wire::DescribeClusterRequest asked;
-  asked.endpoint_type = 2;
-  broker.ask(asked, 1);
-  EXPECT_EQ(broker.answer<wire::DescribeClusterResponse>().error_code,
+  wire::DescribeClusterRequest request;
+  request.endpoint_type = 2;
+  broker.send(request, 1);
+  EXPECT_EQ(broker.response<wire::DescribeClusterResponse>().error_code,
             static_cast<int16_t>(ErrorCode::mismatched_endpoint_type));
-  asked.endpoint_type = 7;
-  broker.ask(asked, 1);
-  EXPECT_EQ(broker.answer<wire::DescribeClusterResponse>().error_code,
+  request.endpoint_type = 7;
+  broker.send(request, 1);
+  EXPECT_EQ(broker.response<wire::DescribeClusterResponse>().error_code,
             static_cast<int16_t>(ErrorCode::unsupported_endpoint_type));
 }
 
 // --- DescribeTopicPartitions
 
-using AskedPartitions = wire::DescribeTopicPartitionsRequest;
-using ToldPartitions = wire::DescribeTopicPartitionsResponse;
+using PartitionsRequest = wire::DescribeTopicPartitionsRequest;
+using PartitionsResponse = wire::DescribeTopicPartitionsResponse;
 
 // The partitions on the page, and the cursor of the next one: "a:0,1 b:0 -> b:1".
-std::string text_of(const ToldPartitions& told) {
+std::string text_of(const PartitionsResponse& response) {
   std::string text;
-  for (const auto& topic : told.topics) {
+  for (const auto& topic : response.topics) {
     text += std::string(topic.name.or_empty()) + ":";
     if (topic.error_code != 0) text += error_name(error_from_wire(topic.error_code));
     for (const auto& partition : topic.partitions) text += std::to_string(partition.partition_index);
     text += " ";
   }
-  if (told.next_cursor) {
-    text += "-> " + std::string(told.next_cursor->topic_name) + ":" + std::to_string(told.next_cursor->partition_index);
+  if (response.next_cursor) {
+    text += "-> " + std::string(response.next_cursor->topic_name) + ":" +
+            std::to_string(response.next_cursor->partition_index);
   }
   return text;
 }
 
 struct Page {
-  explicit Page(std::vector<AskedPartitions::Topic> names = {}) : topics(std::move(names)) { request.topics = topics; }
+  explicit Page(std::vector<PartitionsRequest::Topic> names = {}) : topics(std::move(names)) {
+    request.topics = topics;
+  }
   Page& limit(int32_t partitions) {
     request.response_partition_limit = partitions;
     return *this;
@@ -107,12 +110,12 @@ struct Page {
     return *this;
   }
   std::string of(Handlers& broker) {
-    broker.ask(request, 0);
-    return text_of(broker.answer<ToldPartitions>());
+    broker.send(request, 0);
+    return text_of(broker.response<PartitionsResponse>());
   }
-  std::vector<AskedPartitions::Topic> topics;
-  AskedPartitions::Cursor cursor;
-  AskedPartitions request;
+  std::vector<PartitionsRequest::Topic> topics;
+  PartitionsRequest::Cursor cursor;
+  PartitionsRequest request;
 };
 
 TEST(DescribeTopicPartitions, lists_all_topics_in_pages) {
@@ -161,11 +164,11 @@ TEST(DescribeTopicPartitions, lists_eligible_leaders) {
   change.last_known_elr = one;
   records.add(change);
   broker.apply(records);
-  broker.ask(AskedPartitions(), 0);
-  const auto told = broker.answer<ToldPartitions>();
-  const auto& partition = told.topics[0].partitions[0];
-  EXPECT_EQ(told.topics[0].topic_id, id);
-  EXPECT_EQ(told.topics[0].topic_authorized_operations, kTopicOperations);
+  broker.send(PartitionsRequest(), 0);
+  const auto response = broker.response<PartitionsResponse>();
+  const auto& partition = response.topics[0].partitions[0];
+  EXPECT_EQ(response.topics[0].topic_id, id);
+  EXPECT_EQ(response.topics[0].topic_authorized_operations, kTopicOperations);
   EXPECT_THAT(list_of(partition.isr_nodes), ElementsAre(1));
   EXPECT_THAT(list_of(*partition.eligible_leader_replicas), ElementsAre(2));
   EXPECT_THAT(list_of(*partition.last_known_elr), ElementsAre(1));
@@ -193,26 +196,26 @@ TEST(ListPartitionReassignments, lists_only_partitions_that_are_being_moved) {
   records.add(change);
   broker.apply(records);
 
-  using Asked = wire::ListPartitionReassignmentsRequest;
-  using Told = wire::ListPartitionReassignmentsResponse;
-  broker.ask(Asked(), 0);
-  auto told = broker.answer<Told>();
-  ASSERT_EQ(told.topics.size(), 1U);
-  EXPECT_EQ(told.topics[0].name.view(), "moving");
-  ASSERT_EQ(told.topics[0].partitions.size(), 1U);
-  EXPECT_EQ(told.topics[0].partitions[0].partition_index, 1);
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].replicas), ElementsAre(1, 2));
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].adding_replicas), ElementsAre(2));
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].removing_replicas), ElementsAre(1));
+  using Request = wire::ListPartitionReassignmentsRequest;
+  using Response = wire::ListPartitionReassignmentsResponse;
+  broker.send(Request(), 0);
+  auto response = broker.response<Response>();
+  ASSERT_EQ(response.topics.size(), 1U);
+  EXPECT_EQ(response.topics[0].name.view(), "moving");
+  ASSERT_EQ(response.topics[0].partitions.size(), 1U);
+  EXPECT_EQ(response.topics[0].partitions[0].partition_index, 1);
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].replicas), ElementsAre(1, 2));
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].adding_replicas), ElementsAre(2));
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].removing_replicas), ElementsAre(1));
 
   const int32_t indexes[] = {1, 0, 1, 7, -1};
-  const Asked::Topic topics[] = {{"moving", indexes}, {"still", indexes}, {"unknown", indexes}};
-  Asked asked;
-  asked.topics = topics;
-  broker.ask(asked, 0);
-  told = broker.answer<Told>();
-  ASSERT_EQ(told.topics.size(), 1U);
-  EXPECT_EQ(told.topics[0].partitions.size(), 1U);
+  const Request::Topic topics[] = {{"moving", indexes}, {"still", indexes}, {"unknown", indexes}};
+  Request request;
+  request.topics = topics;
+  broker.send(request, 0);
+  response = broker.response<Response>();
+  ASSERT_EQ(response.topics.size(), 1U);
+  EXPECT_EQ(response.topics[0].partitions.size(), 1U);
 }
 
 }  // namespace

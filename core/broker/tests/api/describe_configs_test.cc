@@ -9,8 +9,8 @@
 namespace ottla::describe_configs_test {
 namespace {
 
-using Asked = wire::DescribeConfigsRequest;
-using Told = wire::DescribeConfigsResponse;
+using Request = wire::DescribeConfigsRequest;
+using Response = wire::DescribeConfigsResponse;
 
 constexpr int8_t kTopic = 2;
 constexpr int8_t kBroker = 4;
@@ -21,37 +21,37 @@ class Describe {
  public:
   explicit Describe(Handlers& broker) : broker_(broker) {}
 
-  const Told::Resource& operator()(int8_t type, const char* name, std::vector<wire::String> keys = {},
-                                   wire::Version version = 4) {
-    Asked::Resource resource;
+  const Response::Resource& operator()(int8_t type, const char* name, std::vector<wire::String> keys = {},
+                                       wire::Version version = 4) {
+    Request::Resource resource;
     resource.resource_type = type;
     resource.resource_name = name;
     resource.configuration_keys = keys.empty() ? wire::Nullable<wire::Array<wire::String>>() : keys;
-    Asked asked;
-    asked.resources = std::span(&resource, 1);
-    asked.include_synonyms = synonyms;
-    asked.include_documentation = documentation;
-    broker_.ask(asked, version);
-    told_ = broker_.answer<Told>();
-    return told_.results[0];
+    Request request;
+    request.resources = std::span(&resource, 1);
+    request.include_synonyms = synonyms;
+    request.include_documentation = documentation;
+    broker_.send(request, version);
+    response_ = broker_.response<Response>();
+    return response_.results[0];
   }
   bool synonyms = false;
   bool documentation = false;
 
  private:
   Handlers& broker_;
-  Told told_;
+  Response response_;
 };
 
-const Told::Config* find(const Told::Resource& resource, std::string_view name) {
-  for (const Told::Config& config : resource.configs) {
+const Response::Config* find(const Response::Resource& resource, std::string_view name) {
+  for (const Response::Config& config : resource.configs) {
     if (config.name.view() == name) return &config;
   }
   return nullptr;
 }
 
 // A setting with its source: "retention.ms=5 (1)".
-std::string text_of(const Told::Config* config) {
+std::string text_of(const Response::Config* config) {
   if (config == nullptr) return "none";
   const std::string value = config->value ? std::string(*config->value) : "null";
   return std::string(config->name) + "=" + value + " (" + std::to_string(config->config_source) + ")";
@@ -63,15 +63,15 @@ TEST(DescribeConfigs, takes_a_topics_values_from_the_topic_then_the_node_then_de
   broker.set_config(ConfigResource::Type::topic, "t", "retention.ms", "5000");
   EXPECT_TRUE(broker.settings.set("message.max.bytes", "2000", SettingOrigin::start).ok());
   Describe describe(broker);
-  const auto& told = describe(kTopic, "t");
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_TRUE(told.error_message.is_null());
-  EXPECT_EQ(text_of(find(told, "retention.ms")), "retention.ms=5000 (1)");
-  EXPECT_EQ(text_of(find(told, "max.message.bytes")), "max.message.bytes=2000 (4)");
-  EXPECT_EQ(text_of(find(told, "cleanup.policy")), "cleanup.policy=delete (5)");
-  EXPECT_EQ(text_of(find(told, "ottla.durability")), "ottla.durability=persisted (5)");
-  EXPECT_GT(told.configs.size(), 30U);
-  const Told::Config& retention = *find(told, "retention.ms");
+  const auto& response = describe(kTopic, "t");
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_TRUE(response.error_message.is_null());
+  EXPECT_EQ(text_of(find(response, "retention.ms")), "retention.ms=5000 (1)");
+  EXPECT_EQ(text_of(find(response, "max.message.bytes")), "max.message.bytes=2000 (4)");
+  EXPECT_EQ(text_of(find(response, "cleanup.policy")), "cleanup.policy=delete (5)");
+  EXPECT_EQ(text_of(find(response, "ottla.durability")), "ottla.durability=persisted (5)");
+  EXPECT_GT(response.configs.size(), 30U);
+  const Response::Config& retention = *find(response, "retention.ms");
   EXPECT_FALSE(retention.read_only);
   EXPECT_FALSE(retention.is_sensitive);
   EXPECT_TRUE(retention.synonyms.empty());
@@ -86,7 +86,7 @@ TEST(DescribeConfigs, lists_every_place_where_a_value_was_set) {
   EXPECT_TRUE(broker.settings.set("log.retention.hours", "2", SettingOrigin::start).ok());
   Describe describe(broker);
   describe.synonyms = true;
-  const Told::Config& retention = *find(describe(kTopic, "t"), "retention.ms");
+  const Response::Config& retention = *find(describe(kTopic, "t"), "retention.ms");
   ASSERT_GE(retention.synonyms.size(), 2U);
   EXPECT_EQ(retention.synonyms[0].name.view(), "retention.ms");
   EXPECT_EQ(retention.synonyms[0].source, 1);
@@ -100,10 +100,10 @@ TEST(DescribeConfigs, lists_only_the_settings_asked_for) {
   broker.add_topic("t", 1);
   Describe describe(broker);
   describe.documentation = true;
-  const auto& told = describe(kTopic, "t", {"segment.bytes", "no.such.setting", "retention.ms"});
-  ASSERT_EQ(told.configs.size(), 2U);
-  EXPECT_NE(find(told, "segment.bytes"), nullptr);
-  EXPECT_THAT(std::string(*find(told, "retention.ms")->documentation), testing::HasSubstr("Age"));
+  const auto& response = describe(kTopic, "t", {"segment.bytes", "no.such.setting", "retention.ms"});
+  ASSERT_EQ(response.configs.size(), 2U);
+  EXPECT_NE(find(response, "segment.bytes"), nullptr);
+  EXPECT_THAT(std::string(*find(response, "retention.ms")->documentation), testing::HasSubstr("Age"));
   EXPECT_EQ(describe(kTopic, "t", {"no.such.setting"}).configs.size(), 0U);
 }
 
@@ -112,9 +112,9 @@ TEST(DescribeConfigs, marks_defaults_in_the_oldest_version) {
   broker.add_topic("t", 1);
   broker.set_config(ConfigResource::Type::topic, "t", "retention.ms", "5000");
   Describe describe(broker);
-  const auto& told = describe(kTopic, "t", {}, 0);
-  EXPECT_FALSE(find(told, "retention.ms")->is_default);
-  EXPECT_TRUE(find(told, "cleanup.policy")->is_default);
+  const auto& response = describe(kTopic, "t", {}, 0);
+  EXPECT_FALSE(find(response, "retention.ms")->is_default);
+  EXPECT_TRUE(find(response, "cleanup.policy")->is_default);
 }
 
 TEST(DescribeConfigs, reports_missing_and_invalid_topics) {
@@ -129,12 +129,12 @@ TEST(DescribeConfigs, describes_only_this_broker) {
   EXPECT_TRUE(broker.settings.set("num.partitions", "7", SettingOrigin::start).ok());
   EXPECT_TRUE(broker.settings.set("message.max.bytes", "3000", SettingOrigin::this_broker).ok());
   Describe describe(broker);
-  const auto& told = describe(kBroker, "1");
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_EQ(text_of(find(told, "num.partitions")), "num.partitions=7 (4)");
-  EXPECT_EQ(text_of(find(told, "message.max.bytes")), "message.max.bytes=3000 (2)");
-  EXPECT_TRUE(find(told, "node.id")->read_only);
-  EXPECT_FALSE(find(told, "message.max.bytes")->read_only);
+  const auto& response = describe(kBroker, "1");
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(text_of(find(response, "num.partitions")), "num.partitions=7 (4)");
+  EXPECT_EQ(text_of(find(response, "message.max.bytes")), "message.max.bytes=3000 (2)");
+  EXPECT_TRUE(find(response, "node.id")->read_only);
+  EXPECT_FALSE(find(response, "message.max.bytes")->read_only);
   for (const char* other : {"2", "x", "1 ", "99999999999"}) {
     EXPECT_EQ(describe(kBroker, other).error_code, static_cast<int16_t>(ErrorCode::invalid_request)) << other;
   }
@@ -144,9 +144,9 @@ TEST(DescribeConfigs, hides_sensitive_values) {
   Handlers broker;
   Describe describe(broker);
   describe.synonyms = true;
-  const auto& told = describe(kBroker, "1");
+  const auto& response = describe(kBroker, "1");
   size_t sensitive = 0;
-  for (const Told::Config& config : told.configs) {
+  for (const Response::Config& config : response.configs) {
     if (!config.is_sensitive) continue;
     ++sensitive;
     EXPECT_TRUE(config.value.is_null()) << config.name.view();
@@ -162,11 +162,11 @@ TEST(DescribeConfigs, lists_settings_of_all_brokers_under_the_empty_name) {
   EXPECT_TRUE(describe(kBroker, "").configs.empty());
   broker.set_config(ConfigResource::Type::broker, "", "message.max.bytes", "4000");
   describe.synonyms = true;
-  const auto& told = describe(kBroker, "");
-  ASSERT_EQ(told.configs.size(), 1U);
-  EXPECT_EQ(text_of(&told.configs[0]), "message.max.bytes=4000 (3)");
-  ASSERT_EQ(told.configs[0].synonyms.size(), 1U);
-  EXPECT_EQ(told.configs[0].synonyms[0].value->view(), "4000");
+  const auto& response = describe(kBroker, "");
+  ASSERT_EQ(response.configs.size(), 1U);
+  EXPECT_EQ(text_of(&response.configs[0]), "message.max.bytes=4000 (3)");
+  ASSERT_EQ(response.configs[0].synonyms.size(), 1U);
+  EXPECT_EQ(response.configs[0].synonyms[0].value->view(), "4000");
 }
 
 TEST(DescribeConfigs, describes_groups_and_client_metrics) {
@@ -196,34 +196,34 @@ TEST(DescribeConfigs, describes_each_resource_once_and_not_too_many) {
   Handlers broker;
   broker.add_topic("t", 1);
   std::vector<std::string> names(20'100);
-  std::vector<Asked::Resource> resources;
+  std::vector<Request::Resource> resources;
   for (size_t i = 0; i < names.size(); ++i) {
     names[i] = i < 50 ? "t" : "g" + std::to_string(i);
-    Asked::Resource resource;
+    Request::Resource resource;
     resource.resource_type = i < 50 ? kTopic : kClientMetrics;
     resource.resource_name = std::string_view(names[i]);
     resources.push_back(resource);
   }
-  Asked asked;
-  asked.resources = resources;
-  broker.ask(asked, 4);
-  const auto told = broker.answer<Told>();
-  ASSERT_EQ(told.results.size(), 20'051U);
-  EXPECT_EQ(told.results[0].error_code, 0);
-  EXPECT_EQ(told.results[19'999].error_code, 0);
-  EXPECT_EQ(told.results[20'000].error_code, static_cast<int16_t>(ErrorCode::invalid_request));
+  Request request;
+  request.resources = resources;
+  broker.send(request, 4);
+  const auto response = broker.response<Response>();
+  ASSERT_EQ(response.results.size(), 20'051U);
+  EXPECT_EQ(response.results[0].error_code, 0);
+  EXPECT_EQ(response.results[19'999].error_code, 0);
+  EXPECT_EQ(response.results[20'000].error_code, static_cast<int16_t>(ErrorCode::invalid_request));
 }
 
 // --- ListConfigResources
 
 std::vector<std::string> listed(Handlers& broker, std::vector<int8_t> types, wire::Version version) {
-  wire::ListConfigResourcesRequest asked;
-  asked.resource_types = types;
-  broker.ask(asked, version);
-  const auto told = broker.answer<wire::ListConfigResourcesResponse>();
+  wire::ListConfigResourcesRequest request;
+  request.resource_types = types;
+  broker.send(request, version);
+  const auto response = broker.response<wire::ListConfigResourcesResponse>();
   std::vector<std::string> names;
-  if (told.error_code != 0) names.emplace_back(error_name(error_from_wire(told.error_code)));
-  for (const auto& resource : told.config_resources) {
+  if (response.error_code != 0) names.emplace_back(error_name(error_from_wire(response.error_code)));
+  for (const auto& resource : response.config_resources) {
     names.push_back(std::to_string(resource.resource_type) + ":" + std::string(resource.resource_name));
   }
   return names;

@@ -19,7 +19,7 @@ void prepare(Handlers& broker) {
   broker.set_config(ConfigResource::Type::broker, "", "message.max.bytes", "4000");
 }
 
-void ask_at_random(Handlers& broker, const wire::ApiRow& api, wire::Version version, Prng& prng) {
+void send_random_request(Handlers& broker, const wire::ApiRow& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
   void* request = arena.take(message.schema->size);
@@ -27,7 +27,7 @@ void ask_at_random(Handlers& broker, const wire::ApiRow& api, wire::Version vers
   wire::random_message(message, version, prng, arena, request);
   BytesBuffer body;
   ASSERT_TRUE(wire::encode(message, request, version, body).ok());
-  broker.ask(api.key, version, body.view());
+  broker.send(api.key, version, body.view());
 }
 
 TEST(EveryVersion, of_every_api_answers_random_requests) {
@@ -39,21 +39,21 @@ TEST(EveryVersion, of_every_api_answers_random_requests) {
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (int round = 0; round < 100; ++round) {
         const std::string where = std::string(api.name) + " v" + std::to_string(version) + " #" + std::to_string(round);
-        ask_at_random(broker, api, version, prng);
-        if (!broker.answered() && !broker.closed()) {
-          ASSERT_EQ(broker.controller.asked.size(), 1U) << where;
+        send_random_request(broker, api, version, prng);
+        if (!broker.has_response() && !broker.closed()) {
+          ASSERT_EQ(broker.controller.requests.size(), 1U) << where;
           if (round % 2 == 0) {
             ControllerResponse refusal;
             refusal.error = ErrorCode::not_controller;
             refusal.message = "not here";
-            broker.controller_answers(refusal);
+            broker.controller_responds(refusal);
           } else {
             broker.pass(Duration::from_s(3'000'000));  // more than any timeout
-            broker.controller.asked.pop_front();
+            broker.controller.requests.pop_front();
           }
         }
-        ASSERT_TRUE(broker.answered()) << where;
-        ASSERT_TRUE(broker.answer_is_readable()) << where;
+        ASSERT_TRUE(broker.has_response()) << where;
+        ASSERT_TRUE(broker.response_is_readable()) << where;
         ASSERT_EQ(broker.parking.count(), 0U) << where;
       }
     }
@@ -75,7 +75,7 @@ TEST(EveryVersion, closes_the_connection_on_a_request_cut_at_any_byte) {
       BytesBuffer body;
       ASSERT_TRUE(wire::encode(message, request, version, body).ok());
       for (size_t size = 0; size < body.size(); ++size) {
-        broker.ask(key, version, body.view().first(size));
+        broker.send(key, version, body.view().first(size));
         ASSERT_TRUE(broker.closed()) << api.name << " v" << version << " cut to " << size << " of " << body.size();
       }
     }

@@ -10,7 +10,7 @@
 namespace ottla::find_coordinator_test {
 namespace {
 
-using Asked = wire::FindCoordinatorRequest;
+using Request = wire::FindCoordinatorRequest;
 using Found = wire::FindCoordinatorResponse;
 
 // The expected values come from Java: Math.abs("...".hashCode() & 0x7fffffff) % 50.
@@ -26,28 +26,28 @@ TEST(FindCoordinator, hashes_groups_to_partitions_as_kafka_does) {
 TEST(FindCoordinator, names_the_leader_of_the_groups_partition) {
   Handlers broker;
   broker.add_topic("__consumer_offsets", 50);
-  Asked old;
+  Request old;
   old.key = "g";
-  broker.ask(old, 2);
-  const auto told = broker.answer<Found>();
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_EQ(told.node_id, 1);
-  EXPECT_EQ(told.host.view(), "here");
-  EXPECT_EQ(told.port, 9092);
+  broker.send(old, 2);
+  const auto response = broker.response<Found>();
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(response.node_id, 1);
+  EXPECT_EQ(response.host.view(), "here");
+  EXPECT_EQ(response.port, 9092);
   const wire::String keys[] = {"g", "h"};
-  Asked asked;
-  asked.coordinator_keys = keys;
-  broker.ask(asked, 6);
-  ASSERT_EQ(broker.answer<Found>().coordinators.size(), 2U);
-  EXPECT_EQ(broker.answer<Found>().coordinators[1].node_id, 1);
+  Request request;
+  request.coordinator_keys = keys;
+  broker.send(request, 6);
+  ASSERT_EQ(broker.response<Found>().coordinators.size(), 2U);
+  EXPECT_EQ(broker.response<Found>().coordinators[1].node_id, 1);
 }
 
 TEST(FindCoordinator, creates_the_topic_and_answers_when_it_is_there) {
   Handlers broker;
-  Asked old;
+  Request old;
   old.key = "g";
-  broker.ask(old, 2);
-  EXPECT_FALSE(broker.answered());
+  broker.send(old, 2);
+  EXPECT_FALSE(broker.has_response());
   wire::CreateTopicsRequest made;
   wire::Arena arena;
   ASSERT_TRUE(wire::decode(broker.forwarded().body.view(), broker.forwarded().api_version, arena, made).ok());
@@ -57,18 +57,18 @@ TEST(FindCoordinator, creates_the_topic_and_answers_when_it_is_there) {
   EXPECT_EQ(made.topics[0].configs[0].name.view(), "cleanup.policy");
   EXPECT_EQ(made.topics[0].configs[0].value->view(), "compact");
   broker.add_topic("__consumer_offsets", 50);
-  broker.controller_answers(wire::CreateTopicsResponse(), 7);
-  EXPECT_EQ(broker.answer<Found>().error_code, 0);
-  EXPECT_EQ(broker.answer<Found>().node_id, 1);
+  broker.controller_responds(wire::CreateTopicsResponse(), 7);
+  EXPECT_EQ(broker.response<Found>().error_code, 0);
+  EXPECT_EQ(broker.response<Found>().node_id, 1);
 }
 
 TEST(FindCoordinator, names_the_leader_of_a_transactional_ids_partition) {
   Handlers broker;
-  Asked old;
+  Request old;
   old.key = "t";
   old.key_type = 1;
-  broker.ask(old, 2);
-  EXPECT_FALSE(broker.answered());
+  broker.send(old, 2);
+  EXPECT_FALSE(broker.has_response());
   wire::CreateTopicsRequest made;
   wire::Arena arena;
   ASSERT_TRUE(wire::decode(broker.forwarded().body.view(), broker.forwarded().api_version, arena, made).ok());
@@ -84,9 +84,9 @@ TEST(FindCoordinator, names_the_leader_of_a_transactional_ids_partition) {
                                                        {"unclean.leader.election.enable", "false"}};
   EXPECT_EQ(configs, expected);
   broker.add_topic("__transaction_state", 50);
-  broker.controller_answers(wire::CreateTopicsResponse(), 7);
-  EXPECT_EQ(broker.answer<Found>().error_code, 0);
-  EXPECT_EQ(broker.answer<Found>().node_id, 1);
+  broker.controller_responds(wire::CreateTopicsResponse(), 7);
+  EXPECT_EQ(broker.response<Found>().error_code, 0);
+  EXPECT_EQ(broker.response<Found>().node_id, 1);
 }
 
 // A topic that the first client gets while the other brokers still start would have one replica for ever.
@@ -94,12 +94,12 @@ TEST(FindCoordinator, creates_the_topic_only_when_as_many_brokers_are_there_as_i
   Handlers broker;
   broker.services.internal_replicas_max = 3;
   broker.add_broker({.id = 2});
-  Asked old;
+  Request old;
   old.key = "g";
-  broker.ask(old, 2);
-  EXPECT_EQ(broker.answer<Found>().error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
+  broker.send(old, 2);
+  EXPECT_EQ(broker.response<Found>().error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
   broker.add_broker({.id = 3, .fenced = true});
-  broker.ask(old, 2);
+  broker.send(old, 2);
   wire::CreateTopicsRequest made;
   wire::Arena arena;
   ASSERT_TRUE(wire::decode(broker.forwarded().body.view(), broker.forwarded().api_version, arena, made).ok());
@@ -108,22 +108,22 @@ TEST(FindCoordinator, creates_the_topic_only_when_as_many_brokers_are_there_as_i
 
 TEST(FindCoordinator, reports_no_coordinator_without_a_controller) {
   Handlers broker;
-  Asked old;
+  Request old;
   old.key = "g";
-  broker.ask(old, 2);
+  broker.send(old, 2);
   broker.pass(Duration::from_s(6));
-  EXPECT_EQ(broker.answer<Found>().error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
+  EXPECT_EQ(broker.response<Found>().error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
 }
 
 TEST(FindCoordinator, reports_no_coordinator_for_group_requests_before_that) {
   Handlers broker;
-  broker.ask(wire::ListGroupsRequest(), 5);
-  EXPECT_EQ(broker.answer<wire::ListGroupsResponse>().error_code, 0);
-  EXPECT_TRUE(broker.answer<wire::ListGroupsResponse>().groups.empty());
+  broker.send(wire::ListGroupsRequest(), 5);
+  EXPECT_EQ(broker.response<wire::ListGroupsResponse>().error_code, 0);
+  EXPECT_TRUE(broker.response<wire::ListGroupsResponse>().groups.empty());
   wire::JoinGroupRequest join;
   join.group_id = "g";
-  broker.ask(join, 9);
-  EXPECT_EQ(broker.answer<wire::JoinGroupResponse>().error_code,
+  broker.send(join, 9);
+  EXPECT_EQ(broker.response<wire::JoinGroupResponse>().error_code,
             static_cast<int16_t>(ErrorCode::coordinator_not_available));
 }
 

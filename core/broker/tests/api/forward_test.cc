@@ -27,9 +27,9 @@ struct Creation {
 TEST(Forward, passes_the_request_on_unchanged) {
   Handlers broker;
   const Creation creation;
-  broker.ask(creation.request, 6);
-  ASSERT_FALSE(broker.answered());
-  ASSERT_EQ(broker.controller.asked.size(), 1U);
+  broker.send(creation.request, 6);
+  ASSERT_FALSE(broker.has_response());
+  ASSERT_EQ(broker.controller.requests.size(), 1U);
   const ForwardedRequest& forwarded = broker.forwarded();
   EXPECT_EQ(forwarded.api_key, 19);
   EXPECT_EQ(forwarded.api_version, 6);
@@ -43,13 +43,13 @@ TEST(Forward, passes_the_request_on_unchanged) {
   BytesBuffer longer;
   longer.append(body.view());
   longer.append(BytesView::of("and what is no part of it"));
-  broker.ask(19, 6, longer.view());
-  EXPECT_EQ(BytesView(std::get<ForwardedRequest>(broker.controller.asked.back().what).body), body.view());
+  broker.send(19, 6, longer.view());
+  EXPECT_EQ(BytesView(std::get<ForwardedRequest>(broker.controller.requests.back().what).body), body.view());
 }
 
 TEST(Forward, returns_the_answer_unchanged_when_the_image_has_caught_up) {
   Handlers broker;
-  broker.ask(Creation().request, 7);
+  broker.send(Creation().request, 7);
   wire::CreateTopicsResponse::Topic made;
   made.name = "a";
   made.num_partitions = 17;
@@ -57,27 +57,27 @@ TEST(Forward, returns_the_answer_unchanged_when_the_image_has_caught_up) {
   response.topics = std::span(&made, 1);
   BytesBuffer body;
   ASSERT_TRUE(wire::encode(response, 7, body).ok());
-  ControllerResponse answer;
-  answer.body = body.freeze();
-  answer.applied_end = broker.services.image->end() + 1;
-  broker.controller_answers(std::move(answer));
-  EXPECT_FALSE(broker.answered());
+  ControllerResponse reply;
+  reply.body = body.freeze();
+  reply.applied_end = broker.services.image->end() + 1;
+  broker.controller_responds(std::move(reply));
+  EXPECT_FALSE(broker.has_response());
   broker.add_topic("a", 17);
   broker.parking.image_reached(broker.services.image->end());
-  ASSERT_TRUE(broker.answered());
-  EXPECT_EQ(broker.answer<wire::CreateTopicsResponse>().topics[0].num_partitions, 17);
+  ASSERT_TRUE(broker.has_response());
+  EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].num_partitions, 17);
 }
 
 TEST(Forward, waits_for_a_silent_controller_as_long_as_the_client_says) {
   Handlers broker;
-  broker.ask(Creation().request, 7);
+  broker.send(Creation().request, 7);
   broker.pass(Duration::from_ms(19'999));
-  EXPECT_FALSE(broker.answered());
+  EXPECT_FALSE(broker.has_response());
   broker.pass(Duration::from_ms(1));
-  const auto told = broker.answer<wire::CreateTopicsResponse>();
-  ASSERT_EQ(told.topics.size(), 2U);
-  EXPECT_EQ(told.topics[1].name.view(), "b");
-  EXPECT_EQ(told.topics[1].error_code, static_cast<int16_t>(ErrorCode::request_timed_out));
+  const auto response = broker.response<wire::CreateTopicsResponse>();
+  ASSERT_EQ(response.topics.size(), 2U);
+  EXPECT_EQ(response.topics[1].name.view(), "b");
+  EXPECT_EQ(response.topics[1].error_code, static_cast<int16_t>(ErrorCode::request_timed_out));
 }
 
 TEST(Forward, waits_a_second_for_a_client_that_wants_no_wait) {
@@ -85,11 +85,11 @@ TEST(Forward, waits_a_second_for_a_client_that_wants_no_wait) {
   for (const int32_t timeout : {0, -1, INT32_MIN}) {
     Creation creation;
     creation.request.timeout_ms = timeout;
-    broker.ask(creation.request, 7);
+    broker.send(creation.request, 7);
     broker.pass(Duration::from_ms(999));
-    EXPECT_FALSE(broker.answered());
+    EXPECT_FALSE(broker.has_response());
     broker.pass(Duration::from_ms(1));
-    EXPECT_TRUE(broker.answered());
+    EXPECT_TRUE(broker.has_response());
   }
 }
 
@@ -100,21 +100,21 @@ TEST(Forward, refuses_everything_that_was_asked_for_by_name) {
     ControllerResponse refusal;
     refusal.error = ErrorCode::not_controller;
     refusal.message = "elsewhere";
-    broker.controller_answers(refusal);
+    broker.controller_responds(refusal);
   };
   constexpr auto kNotController = static_cast<int16_t>(ErrorCode::not_controller);
 
-  broker.ask(Creation().request, 1);
+  broker.send(Creation().request, 1);
   refuse();
-  EXPECT_EQ(broker.answer<wire::CreateTopicsResponse>().topics[0].error_message->view(), "elsewhere");
+  EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].error_message->view(), "elsewhere");
 
   const Uuid id = Uuid::random(broker.entropy);
-  const wire::DeleteTopicsRequest::Topic doomed[] = {{wire::String("a"), Uuid::zero()}, {wire::null, id}};
+  const wire::DeleteTopicsRequest::Topic to_delete[] = {{wire::String("a"), Uuid::zero()}, {wire::null, id}};
   wire::DeleteTopicsRequest deletion;
-  deletion.topics = doomed;
-  broker.ask(deletion, 6);
+  deletion.topics = to_delete;
+  broker.send(deletion, 6);
   refuse();
-  const auto deleted = broker.answer<wire::DeleteTopicsResponse>();
+  const auto deleted = broker.response<wire::DeleteTopicsResponse>();
   ASSERT_EQ(deleted.responses.size(), 2U);
   EXPECT_EQ(deleted.responses[0].name->view(), "a");
   EXPECT_EQ(deleted.responses[1].topic_id, id);
@@ -122,18 +122,18 @@ TEST(Forward, refuses_everything_that_was_asked_for_by_name) {
   const wire::String names[] = {"x", "y"};
   wire::DeleteTopicsRequest old_deletion;
   old_deletion.topic_names = names;
-  broker.ask(old_deletion, 3);
+  broker.send(old_deletion, 3);
   refuse();
-  EXPECT_EQ(broker.answer<wire::DeleteTopicsResponse>().responses[1].name->view(), "y");
+  EXPECT_EQ(broker.response<wire::DeleteTopicsResponse>().responses[1].name->view(), "y");
 
   wire::IncrementalAlterConfigsRequest::Resource resource;
   resource.resource_type = 2;
   resource.resource_name = "t";
   wire::IncrementalAlterConfigsRequest change;
   change.resources = std::span(&resource, 1);
-  broker.ask(change, 1);
+  broker.send(change, 1);
   refuse();
-  const auto changed = broker.answer<wire::IncrementalAlterConfigsResponse>();
+  const auto changed = broker.response<wire::IncrementalAlterConfigsResponse>();
   EXPECT_EQ(changed.responses[0].resource_name.view(), "t");
   EXPECT_EQ(changed.responses[0].error_code, kNotController);
 
@@ -141,33 +141,33 @@ TEST(Forward, refuses_everything_that_was_asked_for_by_name) {
   const wire::ElectLeadersRequest::TopicPartitions topic{"t", partitions};
   wire::ElectLeadersRequest election;
   election.topic_partitions = std::span(&topic, 1);
-  broker.ask(election, 0);
+  broker.send(election, 0);
   refuse();
-  const auto elected = broker.answer<wire::ElectLeadersResponse>();
+  const auto elected = broker.response<wire::ElectLeadersResponse>();
   EXPECT_EQ(elected.replica_election_results[0].partition_result[1].error_code, kNotController);
 
-  broker.ask(wire::AlterPartitionReassignmentsRequest(), 1);
+  broker.send(wire::AlterPartitionReassignmentsRequest(), 1);
   refuse();
-  EXPECT_EQ(broker.answer<wire::AlterPartitionReassignmentsResponse>().error_code, kNotController);
-  broker.ask(wire::UpdateFeaturesRequest(), 2);
+  EXPECT_EQ(broker.response<wire::AlterPartitionReassignmentsResponse>().error_code, kNotController);
+  broker.send(wire::UpdateFeaturesRequest(), 2);
   refuse();
-  EXPECT_EQ(broker.answer<wire::UpdateFeaturesResponse>().error_code, kNotController);
+  EXPECT_EQ(broker.response<wire::UpdateFeaturesResponse>().error_code, kNotController);
 }
 
 TEST(Forward, answers_waiting_clients_when_the_broker_stops) {
   Handlers broker;
-  broker.ask(Creation().request, 7);
+  broker.send(Creation().request, 7);
   broker.parking.stop();
-  EXPECT_EQ(broker.answer<wire::CreateTopicsResponse>().topics[0].error_code,
+  EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].error_code,
             static_cast<int16_t>(ErrorCode::request_timed_out))
       << "the controller may still create it";
 }
 
 TEST(Forward, keeps_malformed_requests_from_the_controller) {
   Handlers broker;
-  broker.ask(19, 7, BytesView::of("\xff\xff\xff"));
+  broker.send(19, 7, BytesView::of("\xff\xff\xff"));
   EXPECT_TRUE(broker.closed());
-  EXPECT_TRUE(broker.controller.asked.empty());
+  EXPECT_TRUE(broker.controller.requests.empty());
 }
 
 }  // namespace

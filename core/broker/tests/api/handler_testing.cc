@@ -16,14 +16,14 @@ class Handlers::Owner final : public RequestOwner {
   [[nodiscard]] const Principal& principal() const override { return principal_; }
   [[nodiscard]] bool open() const override { return open_; }
 
-  void respond(RequestContext& context, const Answer& response) override {
+  void respond(RequestContext& context, const OutgoingResponse& response) override {
     BytesBuffer frame;
-    std::vector<AnswerGap> gaps;
-    AnswerEncoder encoder;
+    std::vector<ResponseGap> gaps;
+    ResponseEncoder encoder;
     OTTLA_ASSERT(encoder.encode(context, response, frame, gaps), context.header().api_key, context.version());
     BytesBuffer whole;
     size_t position = 0;
-    for (const AnswerGap& gap : gaps) {
+    for (const ResponseGap& gap : gaps) {
       whole.append(frame.view().slice(position, gap.position - position));
       whole.append(gap.bytes);
       position = gap.position;
@@ -32,18 +32,18 @@ class Handlers::Owner final : public RequestOwner {
     const auto size = wire::frame_size(whole.view(), SIZE_MAX);
     OTTLA_ASSERT(size.ok() && *size && **size + wire::kFramePrefixSize == whole.size());
     int32_t correlation_id = 0;
-    const auto body = wire::decode_response_header(context.header().api_key, context.answer_version(),
+    const auto body = wire::decode_response_header(context.header().api_key, context.response_version(),
                                                    whole.view().from(wire::kFramePrefixSize), correlation_id);
     OTTLA_ASSERT(body.ok() && correlation_id == context.header().correlation_id);
-    handlers_.answer_ = Bytes::copy_of(*body);
-    handlers_.answer_version_ = context.answer_version();
+    handlers_.response_ = Bytes::copy_of(*body);
+    handlers_.response_version_ = context.response_version();
   }
   void close(std::string_view reason) override {
     handlers_.closed_because_ = reason;
     open_ = false;
   }
-  void hold(RequestContext&) override {}
-  void let_go(RequestContext&) override {}
+  void mute(RequestContext&) override {}
+  void unmute(RequestContext&) override {}
 
  private:
   Handlers& handlers_;
@@ -74,10 +74,10 @@ Handlers::Handlers(BrokerId self) {
 
 Handlers::~Handlers() { parking.stop(); }
 
-void Handlers::add_broker(const BrokerSketch& broker) {
+void Handlers::add_broker(const BrokerSpec& broker) {
   std::vector<wire::RegisterBrokerRecord::Endpoint> endpoints;
-  for (const ListenerImage& sketched : broker.listeners) {
-    endpoints.push_back({std::string_view(sketched.name), std::string_view(sketched.host), sketched.port, 0});
+  for (const ListenerImage& listed : broker.listeners) {
+    endpoints.push_back({std::string_view(listed.name), std::string_view(listed.host), listed.port, 0});
   }
   wire::RegisterBrokerRecord record;
   record.broker_id = broker.id;
@@ -125,11 +125,11 @@ void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
   lost_nodes.apply(*MetadataDelta::between(before, services.image), services.now);
   topics_.forget_all();
-  parking.noticed(kClusterNews);
+  parking.noticed(kClusterChanges);
 }
 
-void Handlers::ask(int16_t key, wire::Version version, BytesView body) {
-  answer_.reset();
+void Handlers::send(int16_t key, wire::Version version, BytesView body) {
+  response_.reset();
   closed_because_.clear();
   arena_.reset();
   api_ = wire::find_api(key);
@@ -143,19 +143,19 @@ void Handlers::ask(int16_t key, wire::Version version, BytesView body) {
   find_served(key)->handle(services, std::move(context));
 }
 
-bool Handlers::answer_is_readable() {
-  if (!answered()) return false;
+bool Handlers::response_is_readable() {
+  if (!has_response()) return false;
   const wire::Message& message = api_->response();
   void* response = arena_.take(message.schema->size);
   message.schema->set_defaults(response);
-  return wire::decode(message, answer_->view(), answer_version_, arena_, response).ok();
+  return wire::decode(message, response_->view(), response_version_, arena_, response).ok();
 }
 
-void Handlers::controller_answers(ControllerResponse response) {
-  OTTLA_ASSERT(!controller.asked.empty());
-  const ControllerRequestId id(controller.last_id - controller.asked.size() + 1);
-  controller.asked.pop_front();
-  parking.answered({id, std::move(response)}, services.image->end());
+void Handlers::controller_responds(ControllerResponse response) {
+  OTTLA_ASSERT(!controller.requests.empty());
+  const ControllerRequestId id(controller.last_id - controller.requests.size() + 1);
+  controller.requests.pop_front();
+  parking.on_response({id, std::move(response)}, services.image->end());
 }
 
 void Handlers::pass(Duration time) {

@@ -3,8 +3,8 @@
 //
 //   Handlers broker;                              // broker 1, listener PLAINTEXT at here:9092
 //   broker.add_topic("t", 3);
-//   broker.ask(wire::MetadataRequest(), 12);
-//   EXPECT_EQ(broker.answer<wire::MetadataResponse>().topics.size(), 1);
+//   broker.send(wire::MetadataRequest(), 12);
+//   EXPECT_EQ(broker.response<wire::MetadataResponse>().topics.size(), 1);
 //
 // Requests and answers are encoded and decoded, so a test sees exactly what the version can express.
 #pragma once
@@ -16,15 +16,15 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/peers/lost_nodes.h"
-#include "core/broker/parking_lot.h"
-#include "core/broker/coordinators/producer_ids.h"
-#include "core/broker/connection/request_context.h"
 #include "core/broker/api/served.h"
+#include "core/broker/connection/request_context.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/parking_lot.h"
+#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_rules.h"
-#include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/metadata/records.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_log.h"
@@ -39,10 +39,10 @@ inline constexpr int32_t kClusterOperations = 1 << 5 | 1 << 7 | 1 << 8 | 1 << 9 
 class ScriptedController final : public ControllerChannel {
  public:
   ControllerRequestId send(ControllerRequest request) override {
-    asked.push_back(std::move(request));
+    requests.push_back(std::move(request));
     return ControllerRequestId(++last_id);
   }
-  std::deque<ControllerRequest> asked;
+  std::deque<ControllerRequest> requests;
   uint64_t last_id = 0;
 };
 
@@ -52,56 +52,56 @@ class Handlers {
   ~Handlers();
 
   // --- The cluster. By default a broker is up and has a directory of its own.
-  struct BrokerSketch {
+  struct BrokerSpec {
     int32_t id = 0;
     bool fenced = false;
     std::optional<std::string> rack = {};
     std::vector<ListenerImage> listeners = {{"PLAINTEXT", "here", 9092}};
     std::vector<Uuid> directories = {Uuid{{1}}};
   };
-  void add_broker(const BrokerSketch& broker);
+  void add_broker(const BrokerSpec& broker);
   // Every partition has these replicas, and the first one leads.
   TopicId add_topic(std::string_view name, int32_t partitions, const std::vector<int32_t>& replicas = {1});
   void set_config(ConfigResource::Type type, std::string_view resource, std::string_view name, std::string_view value);
   void apply(const RecordList& records);
 
   // --- Requests
-  void ask(int16_t key, wire::Version version, BytesView body);
+  void send(int16_t key, wire::Version version, BytesView body);
   template <wire::WireMessage M>
-  void ask(const M& request, wire::Version version) {
+  void send(const M& request, wire::Version version) {
     BytesBuffer body;
     OTTLA_ASSERT(wire::encode(request, version, body).ok());
-    ask(M::kApi.key, version, body.view());
+    send(M::kApi.key, version, body.view());
   }
-  [[nodiscard]] bool answered() const { return answer_.has_value(); }
+  [[nodiscard]] bool has_response() const { return response_.has_value(); }
   [[nodiscard]] bool closed() const { return !closed_because_.empty(); }
   [[nodiscard]] const std::string& closed_because() const { return closed_because_; }
   // The last answer, decoded in its version; valid until the next request.
   template <wire::WireMessage M>
-  M answer() {
-    OTTLA_ASSERT(answered(), "no answer");
-    M response;
-    const auto read = wire::decode(answer_->view(), answer_version_, arena_, response);
+  M response() {
+    OTTLA_ASSERT(has_response(), "no answer");
+    M decoded;
+    const auto read = wire::decode(response_->view(), response_version_, arena_, decoded);
     OTTLA_ASSERT(read.ok(), read.error().text());
-    return response;
+    return decoded;
   }
   // The same for any message.
-  [[nodiscard]] bool answer_is_readable();
+  [[nodiscard]] bool response_is_readable();
 
   // --- The controller
   [[nodiscard]] const ForwardedRequest& forwarded() const {
-    return std::get<ForwardedRequest>(controller.asked.front().what);
+    return std::get<ForwardedRequest>(controller.requests.front().what);
   }
   // Answers the oldest request that it was asked.
-  void controller_answers(ControllerResponse response);
+  void controller_responds(ControllerResponse response);
   template <wire::WireMessage M>
-  void controller_answers(const M& response, wire::Version version) {
+  void controller_responds(const M& response, wire::Version version) {
     BytesBuffer body;
     OTTLA_ASSERT(wire::encode(response, version, body).ok());
-    ControllerResponse answer;
-    answer.body = body.freeze();
-    answer.applied_end = services.image->end();
-    controller_answers(std::move(answer));
+    ControllerResponse reply;
+    reply.body = body.freeze();
+    reply.applied_end = services.image->end();
+    controller_responds(std::move(reply));
   }
   void pass(Duration time);
 
@@ -131,8 +131,8 @@ class Handlers {
   RequestPool pool_;
   std::shared_ptr<Owner> owner_;
   const wire::ApiRow* api_ = nullptr;
-  std::optional<Bytes> answer_;  // the body
-  wire::Version answer_version_ = 0;
+  std::optional<Bytes> response_;  // the body
+  wire::Version response_version_ = 0;
   std::string closed_because_;
   wire::Arena arena_;
 };

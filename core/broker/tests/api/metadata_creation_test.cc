@@ -10,8 +10,8 @@ namespace ottla::metadata_creation_test {
 namespace {
 
 using testing::ElementsAre;
-using Asked = wire::MetadataRequest;
-using Told = wire::MetadataResponse;
+using Request = wire::MetadataRequest;
+using Response = wire::MetadataResponse;
 
 constexpr auto code = [](ErrorCode error) { return static_cast<int16_t>(error); };
 
@@ -21,17 +21,17 @@ struct Names {
     for (const char* name : names) topics.push_back({Uuid::zero(), wire::String(name)});
     request.topics = topics;
   }
-  std::vector<Asked::Topic> topics;
-  Asked request;
+  std::vector<Request::Topic> topics;
+  Request request;
 };
 
 TEST(MetadataCreation, creates_a_missing_topic_and_then_answers) {
   Handlers broker;
   EXPECT_TRUE(broker.settings.set("num.partitions", "3", SettingOrigin::start).ok());
   Names names({"new"});
-  broker.ask(names.request, 12);
-  EXPECT_FALSE(broker.answered());
-  ASSERT_EQ(broker.controller.asked.size(), 1U);
+  broker.send(names.request, 12);
+  EXPECT_FALSE(broker.has_response());
+  ASSERT_EQ(broker.controller.requests.size(), 1U);
   EXPECT_EQ(broker.forwarded().api_key, 19);
   wire::Arena arena;
   wire::CreateTopicsRequest creation;
@@ -45,89 +45,89 @@ TEST(MetadataCreation, creates_a_missing_topic_and_then_answers) {
   broker.add_topic("new", 3);
   wire::CreateTopicsResponse::Topic made;
   made.name = "new";
-  wire::CreateTopicsResponse response;
-  response.topics = std::span(&made, 1);
-  broker.controller_answers(response, 7);
-  ASSERT_TRUE(broker.answered());
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.topics[0].error_code, 0);
-  EXPECT_EQ(told.topics[0].partitions.size(), 3U);
-  EXPECT_EQ(told.topics[0].partitions[0].leader_id, 1);
+  wire::CreateTopicsResponse created;
+  created.topics = std::span(&made, 1);
+  broker.controller_responds(created, 7);
+  ASSERT_TRUE(broker.has_response());
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.topics[0].error_code, 0);
+  EXPECT_EQ(response.topics[0].partitions.size(), 3U);
+  EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
 }
 
 TEST(MetadataCreation, passes_on_the_controllers_error_for_a_topic) {
   Handlers broker;
-  broker.ask(Names({"a.b", "made"}).request, 12);
+  broker.send(Names({"a.b", "made"}).request, 12);
   wire::CreateTopicsResponse::Topic topics[2];
   topics[0].name = "a.b";
   topics[0].error_code = code(ErrorCode::invalid_topic_exception);
   topics[1].name = "made";
   topics[1].error_code = code(ErrorCode::topic_already_exists);  // another client created it a moment ago
-  wire::CreateTopicsResponse response;
-  response.topics = topics;
-  broker.controller_answers(response, 7);
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.topics[0].error_code, code(ErrorCode::invalid_topic_exception));
-  EXPECT_EQ(told.topics[1].error_code, code(ErrorCode::leader_not_available));
+  wire::CreateTopicsResponse created;
+  created.topics = topics;
+  broker.controller_responds(created, 7);
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.topics[0].error_code, code(ErrorCode::invalid_topic_exception));
+  EXPECT_EQ(response.topics[1].error_code, code(ErrorCode::leader_not_available));
 }
 
 TEST(MetadataCreation, answers_without_the_topic_when_the_controller_fails) {
   Handlers broker;
-  broker.ask(Names({"new"}).request, 12);
+  broker.send(Names({"new"}).request, 12);
   broker.pass(Duration::from_s(4));
-  EXPECT_FALSE(broker.answered());
+  EXPECT_FALSE(broker.has_response());
   broker.pass(Duration::from_s(1));
-  EXPECT_EQ(broker.answer<Told>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
 
-  broker.ask(Names({"new"}).request, 12);
-  broker.controller.asked.pop_front();  // its client has been answered already
+  broker.send(Names({"new"}).request, 12);
+  broker.controller.requests.pop_front();  // its client has been answered already
   ControllerResponse refusal;
   refusal.error = ErrorCode::not_controller;
-  broker.controller_answers(refusal);
-  EXPECT_EQ(broker.answer<Told>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+  broker.controller_responds(refusal);
+  EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
 }
 
 TEST(MetadataCreation, creates_a_topic_only_if_client_and_broker_allow_it) {
   Handlers broker;
   Names names({"new"});
   names.request.allow_auto_topic_creation = false;
-  broker.ask(names.request, 12);
-  EXPECT_EQ(broker.answer<Told>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+  broker.send(names.request, 12);
+  EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
   names.request.allow_auto_topic_creation = true;
   EXPECT_TRUE(broker.settings.set("auto.create.topics.enable", "false", SettingOrigin::start).ok());
-  broker.ask(names.request, 12);
-  EXPECT_EQ(broker.answer<Told>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_TRUE(broker.controller.asked.empty());
+  broker.send(names.request, 12);
+  EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_TRUE(broker.controller.requests.empty());
 }
 
 TEST(MetadataCreation, creates_neither_invalid_nor_internal_topics) {
   Handlers broker;
-  broker.ask(Names({"a/b", "", "__consumer_offsets", "__transaction_state"}).request, 12);
-  EXPECT_TRUE(broker.controller.asked.empty());
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.topics[0].error_code, code(ErrorCode::invalid_topic_exception));
-  EXPECT_EQ(told.topics[1].error_code, code(ErrorCode::invalid_topic_exception));
-  EXPECT_EQ(told.topics[2].error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_TRUE(told.topics[2].is_internal);
+  broker.send(Names({"a/b", "", "__consumer_offsets", "__transaction_state"}).request, 12);
+  EXPECT_TRUE(broker.controller.requests.empty());
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.topics[0].error_code, code(ErrorCode::invalid_topic_exception));
+  EXPECT_EQ(response.topics[1].error_code, code(ErrorCode::invalid_topic_exception));
+  EXPECT_EQ(response.topics[2].error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_TRUE(response.topics[2].is_internal);
 }
 
 TEST(MetadataCreation, creates_a_bounded_number_of_topics_for_one_request) {
   Handlers broker;
   std::vector<std::string> names(1500);
-  std::vector<Asked::Topic> topics;
+  std::vector<Request::Topic> topics;
   for (size_t i = 0; i < names.size(); ++i) {
     names[i] = "t" + std::to_string(i);
     topics.push_back({Uuid::zero(), wire::String(std::string_view(names[i]))});
   }
-  Asked asked;
-  asked.topics = topics;
-  broker.ask(asked, 12);
+  Request request;
+  request.topics = topics;
+  broker.send(request, 12);
   wire::Arena arena;
   wire::CreateTopicsRequest creation;
   ASSERT_TRUE(wire::decode(broker.forwarded().body, broker.forwarded().api_version, arena, creation).ok());
   EXPECT_EQ(creation.topics.size(), 1000U);
   broker.pass(Duration::from_s(5));
-  EXPECT_EQ(broker.answer<Told>().topics.size(), 1500U);
+  EXPECT_EQ(broker.response<Response>().topics.size(), 1500U);
 }
 
 }  // namespace

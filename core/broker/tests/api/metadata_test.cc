@@ -10,8 +10,8 @@ namespace ottla::metadata_test {
 namespace {
 
 using testing::ElementsAre;
-using Asked = wire::MetadataRequest;
-using Told = wire::MetadataResponse;
+using Request = wire::MetadataRequest;
+using Response = wire::MetadataResponse;
 
 constexpr auto code = [](ErrorCode error) { return static_cast<int16_t>(error); };
 
@@ -21,13 +21,13 @@ struct Names {
     for (const char* name : names) topics.push_back({Uuid::zero(), wire::String(name)});
     request.topics = topics;
   }
-  std::vector<Asked::Topic> topics;
-  Asked request;
+  std::vector<Request::Topic> topics;
+  Request request;
 };
 
-std::vector<std::string> names_of(const Told& told) {
+std::vector<std::string> names_of(const Response& response) {
   std::vector<std::string> names;
-  for (const Told::Topic& topic : told.topics) names.emplace_back(topic.name.or_empty().view());
+  for (const Response::Topic& topic : response.topics) names.emplace_back(topic.name.or_empty().view());
   return names;
 }
 
@@ -35,15 +35,15 @@ TEST(Metadata, lists_all_topics_for_null_and_in_version_0_for_an_empty_list) {
   Handlers broker;
   broker.add_topic("b", 1);
   broker.add_topic("a", 2);
-  Asked all;
+  Request all;
   all.topics = wire::null;
-  broker.ask(all, 12);
-  EXPECT_THAT(names_of(broker.answer<Told>()), ElementsAre("a", "b"));
-  broker.ask(Asked(), 0);
-  EXPECT_THAT(names_of(broker.answer<Told>()), ElementsAre("a", "b"));
-  broker.ask(Asked(), 1);  // no topics, only the brokers
-  EXPECT_THAT(names_of(broker.answer<Told>()), ElementsAre());
-  EXPECT_EQ(broker.answer<Told>().brokers.size(), 1U);
+  broker.send(all, 12);
+  EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre("a", "b"));
+  broker.send(Request(), 0);
+  EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre("a", "b"));
+  broker.send(Request(), 1);  // no topics, only the brokers
+  EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre());
+  EXPECT_EQ(broker.response<Response>().brokers.size(), 1U);
 }
 
 // Its null array is four bytes long instead of one, in every version with compact arrays. The rest is read as Kafka
@@ -52,9 +52,9 @@ TEST(Metadata, understands_librdkafkas_request_for_all_topics) {
   Handlers broker;
   broker.add_topic("t", 1);
   for (const wire::Version version : {wire::Version{11}, wire::Version{13}}) {
-    broker.ask(3, version, BytesView::of(std::string_view("\0\0\0\0\1\0\0", 7)));
-    ASSERT_TRUE(broker.answered());
-    EXPECT_THAT(names_of(broker.answer<Told>()), ElementsAre("t"));
+    broker.send(3, version, BytesView::of(std::string_view("\0\0\0\0\1\0\0", 7)));
+    ASSERT_TRUE(broker.has_response());
+    EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre("t"));
   }
 }
 
@@ -62,22 +62,22 @@ TEST(Metadata, describes_partitions) {
   Handlers broker;
   broker.add_broker({.id = 2, .rack = "r2"});
   const TopicId id = broker.add_topic("t", 2, {2, 1});
-  broker.ask(Names({"t"}).request, 13);
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.error_code, 0);
-  EXPECT_EQ(told.cluster_id->view(), "a-cluster");
-  EXPECT_EQ(told.controller_id, 1);
-  ASSERT_EQ(told.brokers.size(), 2U);
-  EXPECT_TRUE(told.brokers[0].rack.is_null());
-  EXPECT_EQ(told.brokers[1].rack->view(), "r2");
-  EXPECT_EQ(told.brokers[1].host.view(), "here");
-  EXPECT_EQ(told.brokers[1].port, 9092);
-  ASSERT_EQ(told.topics.size(), 1U);
-  EXPECT_EQ(told.topics[0].topic_id, id);
-  EXPECT_FALSE(told.topics[0].is_internal);
-  EXPECT_EQ(told.topics[0].topic_authorized_operations, INT32_MIN);
-  ASSERT_EQ(told.topics[0].partitions.size(), 2U);
-  const auto& partition = told.topics[0].partitions[1];
+  broker.send(Names({"t"}).request, 13);
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(response.cluster_id->view(), "a-cluster");
+  EXPECT_EQ(response.controller_id, 1);
+  ASSERT_EQ(response.brokers.size(), 2U);
+  EXPECT_TRUE(response.brokers[0].rack.is_null());
+  EXPECT_EQ(response.brokers[1].rack->view(), "r2");
+  EXPECT_EQ(response.brokers[1].host.view(), "here");
+  EXPECT_EQ(response.brokers[1].port, 9092);
+  ASSERT_EQ(response.topics.size(), 1U);
+  EXPECT_EQ(response.topics[0].topic_id, id);
+  EXPECT_FALSE(response.topics[0].is_internal);
+  EXPECT_EQ(response.topics[0].topic_authorized_operations, INT32_MIN);
+  ASSERT_EQ(response.topics[0].partitions.size(), 2U);
+  const auto& partition = response.topics[0].partitions[1];
   EXPECT_EQ(partition.partition_index, 1);
   EXPECT_EQ(partition.leader_id, 2);
   EXPECT_EQ(partition.leader_epoch, 0);
@@ -89,52 +89,53 @@ TEST(Metadata, describes_partitions) {
 TEST(Metadata, answers_once_for_a_topic_that_is_named_twice) {
   Handlers broker;
   broker.add_topic("t", 1);
-  broker.ask(Names({"t", "u!", "t", "u!", "a!"}).request, 12);
-  EXPECT_THAT(names_of(broker.answer<Told>()), ElementsAre("t", "u!", "a!"));
+  broker.send(Names({"t", "u!", "t", "u!", "a!"}).request, 12);
+  EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre("t", "u!", "a!"));
 }
 
 TEST(Metadata, finds_topics_by_id) {
   Handlers broker;
   const TopicId id = broker.add_topic("t", 1);
   const TopicId unknown = Uuid::random(broker.entropy);
-  const Asked::Topic topics[] = {{unknown, wire::null}, {id, wire::null}, {Uuid::zero(), wire::String("ignored")}};
-  Asked asked;
-  asked.topics = topics;
-  broker.ask(asked, 12);
-  const auto told = broker.answer<Told>();
-  ASSERT_EQ(told.topics.size(), 2U);
-  EXPECT_EQ(told.topics[0].error_code, code(ErrorCode::unknown_topic_id));
-  EXPECT_TRUE(told.topics[0].name.is_null());
-  EXPECT_EQ(told.topics[0].topic_id, unknown);
-  EXPECT_EQ(told.topics[1].name->view(), "t");
-  EXPECT_EQ(told.topics[1].error_code, 0);
+  const Request::Topic topics[] = {{unknown, wire::null}, {id, wire::null}, {Uuid::zero(), wire::String("ignored")}};
+  Request request;
+  request.topics = topics;
+  broker.send(request, 12);
+  const auto response = broker.response<Response>();
+  ASSERT_EQ(response.topics.size(), 2U);
+  EXPECT_EQ(response.topics[0].error_code, code(ErrorCode::unknown_topic_id));
+  EXPECT_TRUE(response.topics[0].name.is_null());
+  EXPECT_EQ(response.topics[0].topic_id, unknown);
+  EXPECT_EQ(response.topics[1].name->view(), "t");
+  EXPECT_EQ(response.topics[1].error_code, 0);
 }
 
 TEST(Metadata, refuses_ids_in_versions_that_may_not_use_them) {
   Handlers broker;
   const TopicId id = broker.add_topic("t", 1);
-  for (const Asked::Topic& topic : {Asked::Topic{id, wire::String("t")}, Asked::Topic{Uuid::zero(), wire::null}}) {
-    Asked asked;
-    asked.topics = std::span(&topic, 1);
-    broker.ask(asked, 11);
-    const auto told = broker.answer<Told>();
-    ASSERT_EQ(told.topics.size(), 1U);
-    EXPECT_EQ(told.topics[0].error_code, code(ErrorCode::invalid_request));
-    EXPECT_TRUE(told.brokers.empty());
+  for (const Request::Topic& topic :
+       {Request::Topic{id, wire::String("t")}, Request::Topic{Uuid::zero(), wire::null}}) {
+    Request request;
+    request.topics = std::span(&topic, 1);
+    broker.send(request, 11);
+    const auto response = broker.response<Response>();
+    ASSERT_EQ(response.topics.size(), 1U);
+    EXPECT_EQ(response.topics[0].error_code, code(ErrorCode::invalid_request));
+    EXPECT_TRUE(response.brokers.empty());
   }
 }
 
 TEST(Metadata, refuses_a_topic_without_name_and_id_alone) {
   Handlers broker;
   broker.add_topic("t", 1);
-  const Asked::Topic topics[] = {{Uuid::zero(), wire::null}, {Uuid::zero(), wire::String("t")}};
-  Asked asked;
-  asked.topics = topics;
-  broker.ask(asked, 12);
-  const auto told = broker.answer<Told>();
-  ASSERT_EQ(told.topics.size(), 2U);
-  EXPECT_EQ(told.topics[0].error_code, 0);
-  EXPECT_EQ(told.topics[1].error_code, code(ErrorCode::invalid_request));
+  const Request::Topic topics[] = {{Uuid::zero(), wire::null}, {Uuid::zero(), wire::String("t")}};
+  Request request;
+  request.topics = topics;
+  broker.send(request, 12);
+  const auto response = broker.response<Response>();
+  ASSERT_EQ(response.topics.size(), 2U);
+  EXPECT_EQ(response.topics[0].error_code, 0);
+  EXPECT_EQ(response.topics[1].error_code, code(ErrorCode::invalid_request));
 }
 
 TEST(Metadata, lists_authorized_operations_when_asked) {
@@ -143,13 +144,13 @@ TEST(Metadata, lists_authorized_operations_when_asked) {
   Names names({"t"});
   names.request.include_topic_authorized_operations = true;
   names.request.include_cluster_authorized_operations = true;
-  broker.ask(names.request, 10);
-  EXPECT_EQ(broker.answer<Told>().topics[0].topic_authorized_operations,
+  broker.send(names.request, 10);
+  EXPECT_EQ(broker.response<Response>().topics[0].topic_authorized_operations,
             0xdf8);  // the same as Kafka without an authorizer
-  EXPECT_EQ(broker.answer<Told>().cluster_authorized_operations, 0x1fa0);
+  EXPECT_EQ(broker.response<Response>().cluster_authorized_operations, 0x1fa0);
   names.request.include_cluster_authorized_operations = false;
-  broker.ask(names.request, 11);  // from this version on only DescribeCluster has them
-  EXPECT_EQ(broker.answer<Told>().topics[0].topic_authorized_operations, kTopicOperations);
+  broker.send(names.request, 11);  // from this version on only DescribeCluster has them
+  EXPECT_EQ(broker.response<Response>().topics[0].topic_authorized_operations, kTopicOperations);
 }
 
 TEST(Metadata, gives_addresses_of_the_listener_that_the_client_uses) {
@@ -159,41 +160,41 @@ TEST(Metadata, gives_addresses_of_the_listener_that_the_client_uses) {
   broker.add_broker({.id = 2});  // lacks the client's listener
   broker.add_topic("t", 1, {2});
   broker.listener = ListenerId(1);
-  broker.ask(Names({"t"}).request, 6);
-  auto told = broker.answer<Told>();
-  ASSERT_EQ(told.brokers.size(), 1U);
-  EXPECT_EQ(told.brokers[0].host.view(), "example.org");
-  EXPECT_EQ(told.brokers[0].port, 19092);
-  EXPECT_EQ(told.topics[0].partitions[0].leader_id, -1);
-  EXPECT_EQ(told.topics[0].partitions[0].error_code, code(ErrorCode::listener_not_found));
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].offline_replicas), ElementsAre(2));
-  broker.ask(Names({"t"}).request, 5);  // does not know that error
-  EXPECT_EQ(broker.answer<Told>().topics[0].partitions[0].error_code, code(ErrorCode::leader_not_available));
+  broker.send(Names({"t"}).request, 6);
+  auto response = broker.response<Response>();
+  ASSERT_EQ(response.brokers.size(), 1U);
+  EXPECT_EQ(response.brokers[0].host.view(), "example.org");
+  EXPECT_EQ(response.brokers[0].port, 19092);
+  EXPECT_EQ(response.topics[0].partitions[0].leader_id, -1);
+  EXPECT_EQ(response.topics[0].partitions[0].error_code, code(ErrorCode::listener_not_found));
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].offline_replicas), ElementsAre(2));
+  broker.send(Names({"t"}).request, 5);  // does not know that error
+  EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].error_code, code(ErrorCode::leader_not_available));
 }
 
 TEST(Metadata, names_no_leader_while_it_is_fenced) {
   Handlers broker;
   broker.add_broker({.id = 2, .fenced = true});
   broker.add_topic("t", 1, {2, 1});
-  broker.ask(Names({"t"}).request, 12);
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.brokers.size(), 1U);
-  EXPECT_EQ(told.topics[0].error_code, 0);
-  EXPECT_EQ(told.topics[0].partitions[0].leader_id, -1);
-  EXPECT_EQ(told.topics[0].partitions[0].error_code, code(ErrorCode::leader_not_available));
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].replica_nodes), ElementsAre(2, 1));
-  EXPECT_THAT(list_of(told.topics[0].partitions[0].offline_replicas), ElementsAre(2));
+  broker.send(Names({"t"}).request, 12);
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.brokers.size(), 1U);
+  EXPECT_EQ(response.topics[0].error_code, 0);
+  EXPECT_EQ(response.topics[0].partitions[0].leader_id, -1);
+  EXPECT_EQ(response.topics[0].partitions[0].error_code, code(ErrorCode::leader_not_available));
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].replica_nodes), ElementsAre(2, 1));
+  EXPECT_THAT(list_of(response.topics[0].partitions[0].offline_replicas), ElementsAre(2));
 }
 
 TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   Handlers broker;
   broker.add_broker({.id = 2});
   const TopicId id = broker.add_topic("t", 1, {2, 1});
-  broker.lost_nodes.link_ended(BrokerId(2), broker.services.now);
-  broker.ask(Names({"t"}).request, 13);
-  EXPECT_FALSE(broker.answered());
+  broker.lost_nodes.link_closed(BrokerId(2), broker.services.now);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_FALSE(broker.has_response());
   broker.add_topic("other", 1);
-  EXPECT_FALSE(broker.answered()) << "this is not what it waits for";
+  EXPECT_FALSE(broker.has_response()) << "this is not what it waits for";
 
   RecordList records;
   wire::BrokerRegistrationChangeRecord fenced;
@@ -207,12 +208,12 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   elected.leader = 1;
   records.add(elected);
   broker.apply(records);
-  const auto told = broker.answer<Told>();
-  EXPECT_EQ(told.topics[0].partitions[0].leader_id, 1);
-  EXPECT_EQ(told.brokers.size(), 2U) << "librdkafka would lose the partition with its old leader";
+  const auto response = broker.response<Response>();
+  EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
+  EXPECT_EQ(response.brokers.size(), 2U) << "librdkafka would lose the partition with its old leader";
   broker.pass(LostNodes::kListedMax);
-  broker.ask(Names({"t"}).request, 13);
-  EXPECT_EQ(broker.answer<Told>().brokers.size(), 1U);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_EQ(broker.response<Response>().brokers.size(), 1U);
 }
 
 TEST(Metadata, waits_each_time_that_a_node_goes) {
@@ -221,15 +222,15 @@ TEST(Metadata, waits_each_time_that_a_node_goes) {
   broker.add_topic("t", 1, {2});
   LostNodes& lost = broker.lost_nodes;
   for (int time = 0; time < 2; ++time) {
-    lost.link_ended(BrokerId(2), broker.services.now);
-    broker.ask(Names({"t"}).request, 13);
-    EXPECT_FALSE(broker.answered()) << time;
-    broker.pass(LostNodes::kUnsureMax);
-    EXPECT_TRUE(broker.answered());
-    lost.is_back(BrokerId(2));
-    lost.process_ended(BrokerId(2), Uuid::random(broker.entropy));  // another one has taken its place
-    broker.ask(Names({"t"}).request, 13);
-    EXPECT_EQ(broker.answer<Told>().topics[0].partitions[0].leader_id, 2);
+    lost.link_closed(BrokerId(2), broker.services.now);
+    broker.send(Names({"t"}).request, 13);
+    EXPECT_FALSE(broker.has_response()) << time;
+    broker.pass(LostNodes::kDetectionMax);
+    EXPECT_TRUE(broker.has_response());
+    lost.reconnected(BrokerId(2));
+    lost.process_exited(BrokerId(2), Uuid::random(broker.entropy));  // another one has taken its place
+    broker.send(Names({"t"}).request, 13);
+    EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, 2);
   }
 }
 
@@ -237,14 +238,14 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  broker.lost_nodes.link_ended(BrokerId(2), broker.services.now);
-  broker.lost_nodes.process_ended(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
-  broker.ask(Names({"t"}).request, 13);
-  EXPECT_FALSE(broker.answered());
-  broker.pass(LostNodes::kUnsureMax);
-  EXPECT_EQ(broker.answer<Told>().topics[0].partitions[0].leader_id, -1);
-  broker.ask(Names({"t"}).request, 13);
-  EXPECT_TRUE(broker.answered());
+  broker.lost_nodes.link_closed(BrokerId(2), broker.services.now);
+  broker.lost_nodes.process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_FALSE(broker.has_response());
+  broker.pass(LostNodes::kDetectionMax);
+  EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, -1);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_TRUE(broker.has_response());
 }
 
 TEST(Metadata, lists_a_replica_in_a_lost_directory_as_offline) {
@@ -262,10 +263,10 @@ TEST(Metadata, lists_a_replica_in_a_lost_directory_as_offline) {
     records.add(record);
     broker.apply(records);
   }
-  broker.ask(Names({"t"}).request, 12);
-  const auto told = broker.answer<Told>();
+  broker.send(Names({"t"}).request, 12);
+  const auto response = broker.response<Response>();
   for (size_t i = 0; i < 3; ++i) {
-    EXPECT_EQ(!told.topics[0].partitions[i].offline_replicas.empty(), cases[i].second) << i;
+    EXPECT_EQ(!response.topics[0].partitions[i].offline_replicas.empty(), cases[i].second) << i;
   }
 }
 
@@ -273,8 +274,8 @@ TEST(Metadata, leaves_out_unreachable_replicas_in_the_oldest_version) {
   Handlers broker;
   broker.add_broker({.id = 2, .fenced = true});
   broker.add_topic("t", 1, {1, 2});
-  broker.ask(Names({"t"}).request, 0);
-  const auto& partition = broker.answer<Told>().topics[0].partitions[0];
+  broker.send(Names({"t"}).request, 0);
+  const auto& partition = broker.response<Response>().topics[0].partitions[0];
   EXPECT_EQ(partition.error_code, code(ErrorCode::replica_not_available));
   EXPECT_EQ(partition.leader_id, 1);
   EXPECT_THAT(list_of(partition.replica_nodes), ElementsAre(1));
@@ -285,14 +286,14 @@ TEST(Metadata, names_a_reachable_broker_as_the_controller) {
   Handlers broker(BrokerId(3));
   broker.add_broker({.id = 2});
   broker.add_broker({.id = 1, .fenced = true});
-  broker.ask(Asked(), 12);
-  EXPECT_EQ(broker.answer<Told>().controller_id, 3);
+  broker.send(Request(), 12);
+  EXPECT_EQ(broker.response<Response>().controller_id, 3);
   broker.add_broker({.id = 3, .fenced = true});
-  broker.ask(Asked(), 12);
-  EXPECT_EQ(broker.answer<Told>().controller_id, 2);
+  broker.send(Request(), 12);
+  EXPECT_EQ(broker.response<Response>().controller_id, 2);
   broker.add_broker({.id = 2, .fenced = true});
-  broker.ask(Asked(), 12);
-  EXPECT_EQ(broker.answer<Told>().controller_id, -1);
+  broker.send(Request(), 12);
+  EXPECT_EQ(broker.response<Response>().controller_id, -1);
 }
 
 }  // namespace

@@ -21,9 +21,9 @@ class Offsets : public testing::Test {
   }
   void produce(int64_t timestamp_ms, int count = 1) {
     const ProduceOne one("t", 0, make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
-    ASSERT_EQ(only(host.ask<ProduceResponse>(client, one.request, 9)).error_code, 0);
+    ASSERT_EQ(only(host.call<ProduceResponse>(client, one.request, 9)).error_code, 0);
   }
-  void ask_for(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
+  void send_request(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
     std::vector<wire::ListOffsetsRequest::Partition> partitions(1);
     partitions[0].timestamp = timestamp;
     partitions[0].max_num_offsets = count;
@@ -36,12 +36,12 @@ class Offsets : public testing::Test {
     host.send(client, request, version);
     host.settle();
   }
-  wire::ListOffsetsResponse::Partition told() {
+  wire::ListOffsetsResponse::Partition receive() {
     return host.receive<wire::ListOffsetsResponse>(client).topics[0].partitions[0];
   }
   wire::ListOffsetsResponse::Partition list(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
-    ask_for(timestamp, version, count);
-    return told();
+    send_request(timestamp, version, count);
+    return receive();
   }
   wire::DeleteRecordsResponse::Partition remove(int64_t offset, const char* topic = "t") {
     std::vector<wire::DeleteRecordsRequest::Partition> partitions(1);
@@ -51,7 +51,7 @@ class Offsets : public testing::Test {
     topics[0].partitions = partitions;
     wire::DeleteRecordsRequest request;
     request.topics = topics;
-    return host.ask<wire::DeleteRecordsResponse>(client, request, 2).topics[0].partitions[0];
+    return host.call<wire::DeleteRecordsResponse>(client, request, 2).topics[0].partitions[0];
   }
 
   BrokerHost host;
@@ -83,9 +83,9 @@ TEST_F(Offsets, are_refused_for_unknown_places) {
          {-1LL, -2LL, -3LL, -4LL, -5LL, -6LL, -7LL, -1000LL, static_cast<long long>(INT64_MIN)}) {
       const auto known = since.find(timestamp);
       const bool served = known != since.end() && version >= known->second;
-      const auto answer = list(timestamp, version);
-      EXPECT_EQ(answer.error_code, served ? 0 : code(ErrorCode::unsupported_version)) << timestamp << " " << version;
-      EXPECT_TRUE(served || answer.offset == -1) << timestamp << " " << version;
+      const auto response = list(timestamp, version);
+      EXPECT_EQ(response.error_code, served ? 0 : code(ErrorCode::unsupported_version)) << timestamp << " " << version;
+      EXPECT_TRUE(served || response.offset == -1) << timestamp << " " << version;
     }
   }
 }
@@ -127,13 +127,13 @@ TEST_F(Offsets, of_the_latest_record_ignore_records_that_may_not_be_read_yet) {
   const ProduceOne waiting("t", 0, make_batch({.timestamp = Timestamp::from_ms(9000)}));
   host.send(other, waiting.request, 9);
   host.turn();
-  ask_for(-3);
+  send_request(-3);
   host.run_jobs("sync");
   host.settle();
-  const auto answer = told();
-  EXPECT_EQ(answer.offset, 1);
-  EXPECT_EQ(answer.timestamp, 2000);
-  EXPECT_FALSE(host.has_answer(other));
+  const auto response = receive();
+  EXPECT_EQ(response.offset, 1);
+  EXPECT_EQ(response.timestamp, 2000);
+  EXPECT_FALSE(host.has_response(other));
   host.jobs_run = true;
   host.run_jobs();
   EXPECT_EQ(list(-3).offset, 2);
@@ -145,7 +145,7 @@ TEST_F(Offsets, below_the_log_start_are_out_of_range) {
   EXPECT_EQ(remove(3).low_watermark, 3);
   EXPECT_EQ(remove(1).low_watermark, 3);
   EXPECT_EQ(list(-2).offset, 3);
-  EXPECT_EQ(only(host.ask<wire::FetchResponse>(client, FetchOne("t", 0, 2).request, 12)).error_code,
+  EXPECT_EQ(only(host.call<wire::FetchResponse>(client, FetchOne("t", 0, 2).request, 12)).error_code,
             code(ErrorCode::offset_out_of_range));
   EXPECT_EQ(remove(-1).low_watermark, 5);
   host.create_topic("compacted", 1, {{"cleanup.policy", "compact"}});
@@ -174,7 +174,7 @@ TEST_F(Offsets, tell_where_leader_epochs_end) {
     topics[0].partitions = partitions;
     wire::OffsetForLeaderEpochRequest request;
     request.topics = topics;
-    return host.ask<wire::OffsetForLeaderEpochResponse>(client, request, 4).topics[0].partitions[0];
+    return host.call<wire::OffsetForLeaderEpochResponse>(client, request, 4).topics[0].partitions[0];
   };
   EXPECT_EQ(end_of(first).end_offset, 1);
   EXPECT_EQ(end_of(second).end_offset, 2);
@@ -184,19 +184,19 @@ TEST_F(Offsets, tell_where_leader_epochs_end) {
 
 TEST_F(Offsets, of_producers_are_described) {
   const ProduceOne one("t", 0, make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
-  host.ask<ProduceResponse>(client, one.request, 9);
+  host.call<ProduceResponse>(client, one.request, 9);
   std::vector<int32_t> indexes = {0, 4};
   std::vector<wire::DescribeProducersRequest::Topic> topics(1);
   topics[0].name = "t";
   topics[0].partition_indexes = indexes;
   wire::DescribeProducersRequest request;
   request.topics = topics;
-  const auto& answer = host.ask<wire::DescribeProducersResponse>(client, request, 0).topics[0].partitions;
-  ASSERT_EQ(answer[0].active_producers.size(), 1U);
-  EXPECT_EQ(answer[0].active_producers[0].producer_id, 5);
-  EXPECT_EQ(answer[0].active_producers[0].producer_epoch, 2);
-  EXPECT_EQ(answer[0].active_producers[0].last_sequence, 2);
-  EXPECT_EQ(answer[1].error_code, code(ErrorCode::unknown_topic_or_partition));
+  const auto& response = host.call<wire::DescribeProducersResponse>(client, request, 0).topics[0].partitions;
+  ASSERT_EQ(response[0].active_producers.size(), 1U);
+  EXPECT_EQ(response[0].active_producers[0].producer_id, 5);
+  EXPECT_EQ(response[0].active_producers[0].producer_epoch, 2);
+  EXPECT_EQ(response[0].active_producers[0].last_sequence, 2);
+  EXPECT_EQ(response[1].error_code, code(ErrorCode::unknown_topic_or_partition));
 }
 
 // The second batch is smaller and would still fit on the disk. If it were stored first, the first one could never
@@ -205,12 +205,12 @@ TEST_F(Offsets, keep_a_producers_order_when_its_first_batch_met_a_full_disk) {
   host.jobs_run = true;
   const auto batch = [](int32_t sequence) { return make_batch({.producer = ProducerId(7), .sequence = sequence}); };
   host.disk().faults().add({.operation = IoOperation::write, .code = IoError::no_space, .path_contains = "t-0/"});
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code,
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code,
             code(ErrorCode::kafka_storage_error));
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code,
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code,
             code(ErrorCode::kafka_storage_error));
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code, 0);
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code, 0);
 }
 
 TEST_F(Offsets, survive_a_stop_that_answers_waiting_requests) {
@@ -219,10 +219,10 @@ TEST_F(Offsets, survive_a_stop_that_answers_waiting_requests) {
   waiting.request.max_wait_ms = 1'000'000;
   host.send(client, waiting.request, 12);
   host.settle();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   host.broker().stop(Duration::from_s(10));
-  while (!host.has_answer(client) && !host.broker().stopped()) host.turn();
-  EXPECT_TRUE(host.has_answer(client));
+  while (!host.has_response(client) && !host.broker().stopped()) host.turn();
+  EXPECT_TRUE(host.has_response(client));
   host.stop();
   host.start();
   client = host.connect();

@@ -18,55 +18,55 @@ namespace {
 
 constexpr int16_t number(ErrorCode error) { return static_cast<int16_t>(error); }
 
-TEST(Declined, sasl_is_refused_on_a_listener_without_it) {
+TEST(Unsupported, sasl_is_refused_on_a_listener_without_it) {
   Handlers broker;
   wire::SaslHandshakeRequest handshake;
   handshake.mechanism = "PLAIN";
-  broker.ask(handshake, 1);
-  EXPECT_EQ(broker.answer<wire::SaslHandshakeResponse>().error_code, number(ErrorCode::illegal_sasl_state));
-  broker.ask(wire::SaslAuthenticateRequest(), 2);
-  EXPECT_EQ(broker.answer<wire::SaslAuthenticateResponse>().error_code, number(ErrorCode::illegal_sasl_state));
+  broker.send(handshake, 1);
+  EXPECT_EQ(broker.response<wire::SaslHandshakeResponse>().error_code, number(ErrorCode::illegal_sasl_state));
+  broker.send(wire::SaslAuthenticateRequest(), 2);
+  EXPECT_EQ(broker.response<wire::SaslAuthenticateResponse>().error_code, number(ErrorCode::illegal_sasl_state));
 }
 
-TEST(Declined, acls_need_an_authorizer) {
+TEST(Unsupported, acls_need_an_authorizer) {
   Handlers broker;
-  broker.ask(wire::DescribeAclsRequest(), 3);
-  EXPECT_EQ(broker.answer<wire::DescribeAclsResponse>().error_code, number(ErrorCode::security_disabled));
+  broker.send(wire::DescribeAclsRequest(), 3);
+  EXPECT_EQ(broker.response<wire::DescribeAclsResponse>().error_code, number(ErrorCode::security_disabled));
   wire::CreateAclsRequest creation;
   const wire::CreateAclsRequest::Creation creations[2];
   creation.creations = creations;
-  broker.ask(creation, 3);
-  const auto created = broker.answer<wire::CreateAclsResponse>();
+  broker.send(creation, 3);
+  const auto created = broker.response<wire::CreateAclsResponse>();
   ASSERT_EQ(created.results.size(), 2U);
   EXPECT_EQ(created.results[1].error_code, number(ErrorCode::security_disabled));
   wire::DeleteAclsRequest deletion;
   const wire::DeleteAclsRequest::Filter filters[3];
   deletion.filters = filters;
-  broker.ask(deletion, 3);
-  EXPECT_EQ(broker.answer<wire::DeleteAclsResponse>().filter_results.size(), 3U);
+  broker.send(deletion, 3);
+  EXPECT_EQ(broker.response<wire::DeleteAclsResponse>().filter_results.size(), 3U);
 }
 
-TEST(Declined, telemetry_is_refused) {
+TEST(Unsupported, telemetry_is_refused) {
   Handlers broker;
-  broker.ask(wire::GetTelemetrySubscriptionsRequest(), 0);
-  EXPECT_EQ(broker.answer<wire::GetTelemetrySubscriptionsResponse>().error_code,
+  broker.send(wire::GetTelemetrySubscriptionsRequest(), 0);
+  EXPECT_EQ(broker.response<wire::GetTelemetrySubscriptionsResponse>().error_code,
             number(ErrorCode::unsupported_version));
-  broker.ask(wire::PushTelemetryRequest(), 0);
-  EXPECT_EQ(broker.answer<wire::PushTelemetryResponse>().error_code, number(ErrorCode::unsupported_version));
+  broker.send(wire::PushTelemetryRequest(), 0);
+  EXPECT_EQ(broker.response<wire::PushTelemetryResponse>().error_code, number(ErrorCode::unsupported_version));
 }
 
-TEST(Declined, share_groups_have_no_coordinator) {
+TEST(Unsupported, share_groups_have_no_coordinator) {
   Handlers broker;
   const wire::String keys[] = {"g", "h"};
-  wire::FindCoordinatorRequest asked;
-  asked.coordinator_keys = keys;
+  wire::FindCoordinatorRequest request;
+  request.coordinator_keys = keys;
   const auto error_of = [&](int8_t type, wire::Version version) {
-    asked.key_type = type;
-    broker.ask(asked, version);
-    const auto told = broker.answer<wire::FindCoordinatorResponse>();
-    EXPECT_EQ(told.coordinators.size(), 2U);
-    EXPECT_EQ(told.coordinators[1].key.view(), "h");
-    return static_cast<ErrorCode>(told.coordinators[1].error_code);
+    request.key_type = type;
+    broker.send(request, version);
+    const auto response = broker.response<wire::FindCoordinatorResponse>();
+    EXPECT_EQ(response.coordinators.size(), 2U);
+    EXPECT_EQ(response.coordinators[1].key.view(), "h");
+    return static_cast<ErrorCode>(response.coordinators[1].error_code);
   };
   EXPECT_EQ(error_of(2, 6), ErrorCode::coordinator_not_available);
   EXPECT_EQ(error_of(2, 5), ErrorCode::invalid_request);  // this version does not know share groups
@@ -74,16 +74,16 @@ TEST(Declined, share_groups_have_no_coordinator) {
   EXPECT_EQ(error_of(-1, 6), ErrorCode::invalid_request);
 }
 
-TEST(Declined, there_are_no_quotas_and_invalid_filters_are_refused) {
+TEST(Unsupported, there_are_no_quotas_and_invalid_filters_are_refused) {
   Handlers broker;
-  using Asked = wire::DescribeClientQuotasRequest;
-  const auto error_of = [&](std::vector<Asked::Component> components) {
-    Asked asked;
-    asked.components = components;
-    broker.ask(asked, 1);
-    const auto told = broker.answer<wire::DescribeClientQuotasResponse>();
-    EXPECT_EQ(told.entries.is_null(), told.error_code != 0);
-    return static_cast<ErrorCode>(told.error_code);
+  using Request = wire::DescribeClientQuotasRequest;
+  const auto error_of = [&](std::vector<Request::Component> components) {
+    Request request;
+    request.components = components;
+    broker.send(request, 1);
+    const auto response = broker.response<wire::DescribeClientQuotasResponse>();
+    EXPECT_EQ(response.entries.is_null(), response.error_code != 0);
+    return static_cast<ErrorCode>(response.error_code);
   };
   EXPECT_EQ(error_of({}), ErrorCode::none);
   EXPECT_EQ(error_of({{"user", 0, "u"}, {"client-id", 2, wire::null}}), ErrorCode::none);

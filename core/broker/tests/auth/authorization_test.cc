@@ -23,12 +23,12 @@ namespace {
 
 using enum AclOperation;
 
-const BrokerHost::Settings kGuarded = {
+const BrokerHost::Settings kWithAuthorizer = {
     {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}, {"super.users", "User:root"}};
 
-class RightsTest : public testing::Test {
+class AuthorizationTest : public testing::Test {
  protected:
-  RightsTest() { create_topic(root, "orders"); }
+  AuthorizationTest() { create_topic(root, "orders"); }
 
   ErrorCode create_topic(ConnectionId client, std::string_view name) {
     wire::CreateTopicsRequest::Topic topic;
@@ -38,36 +38,37 @@ class RightsTest : public testing::Test {
     wire::CreateTopicsRequest request;
     request.topics = std::span(&topic, 1);
     request.timeout_ms = 1000;
-    return code(host.ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
+    return code(host.call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
   }
   void allow(AclOperation operation, std::string_view name, ResourceType type = ResourceType::topic,
              AclPermission permission = AclPermission::allow) {
-    wire::CreateAclsRequest::Creation rule;
-    rule.resource_type = static_cast<int8_t>(type);
-    rule.resource_name = name;
-    rule.principal = "User:alice";
-    rule.host = "*";
-    rule.operation = static_cast<int8_t>(operation);
-    rule.permission_type = static_cast<int8_t>(permission);
+    wire::CreateAclsRequest::Creation acl;
+    acl.resource_type = static_cast<int8_t>(type);
+    acl.resource_name = name;
+    acl.principal = "User:alice";
+    acl.host = "*";
+    acl.operation = static_cast<int8_t>(operation);
+    acl.permission_type = static_cast<int8_t>(permission);
     wire::CreateAclsRequest request;
-    request.creations = std::span(&rule, 1);
-    EXPECT_EQ(host.ask<wire::CreateAclsResponse>(root, request, 3).results[0].error_code, 0);
+    request.creations = std::span(&acl, 1);
+    EXPECT_EQ(host.call<wire::CreateAclsResponse>(root, request, 3).results[0].error_code, 0);
   }
-  size_t forbid_again(AclOperation operation) {
+  size_t delete_acls(AclOperation operation) {
     wire::DeleteAclsRequest::Filter filter;
     filter.resource_type_filter = filter.pattern_type_filter = filter.permission_type = 1;  // any
     filter.resource_name_filter = filter.principal_filter = filter.host_filter = wire::null;
     filter.operation = static_cast<int8_t>(operation);
     wire::DeleteAclsRequest request;
     request.filters = std::span(&filter, 1);
-    return host.ask<wire::DeleteAclsResponse>(root, request, 3).filter_results[0].matching_acls.size();
+    return host.call<wire::DeleteAclsResponse>(root, request, 3).filter_results[0].matching_acls.size();
   }
 
   ErrorCode produce(const std::string& topic) {
-    return code(only(host.ask<wire::ProduceResponse>(alice, ProduceOne(topic, 0, make_batch()).request, 9)).error_code);
+    return code(
+        only(host.call<wire::ProduceResponse>(alice, ProduceOne(topic, 0, make_batch()).request, 9)).error_code);
   }
   ErrorCode fetch(const std::string& topic) {
-    return code(only(host.ask<wire::FetchResponse>(alice, FetchOne(topic, 0, 0).request, 11)).error_code);
+    return code(only(host.call<wire::FetchResponse>(alice, FetchOne(topic, 0, 0).request, 11)).error_code);
   }
   ErrorCode commit(std::string_view group, std::string_view topic) {
     wire::OffsetCommitRequest::Partition partition;
@@ -77,7 +78,7 @@ class RightsTest : public testing::Test {
     wire::OffsetCommitRequest request;
     request.group_id = group;
     request.topics = std::span(&one, 1);
-    return code(host.ask<wire::OffsetCommitResponse>(alice, request, 8).topics[0].partitions[0].error_code);
+    return code(host.call<wire::OffsetCommitResponse>(alice, request, 8).topics[0].partitions[0].error_code);
   }
   // The first such request makes the topic of the offsets.
   void find_coordinator(std::string_view group) {
@@ -91,7 +92,7 @@ class RightsTest : public testing::Test {
     std::vector<std::string> names;
     wire::MetadataRequest request;
     request.topics = wire::null;
-    for (const auto& topic : host.ask<wire::MetadataResponse>(client, request, 12).topics)
+    for (const auto& topic : host.call<wire::MetadataResponse>(client, request, 12).topics)
       names.emplace_back(topic.name.or_empty().view());
     return names;
   }
@@ -101,16 +102,16 @@ class RightsTest : public testing::Test {
     wire::MetadataRequest request;
     request.topics = wire::Array<wire::MetadataRequest::Topic>(std::span(&one, 1));
     request.allow_auto_topic_creation = true;
-    return code(host.ask<wire::MetadataResponse>(alice, request, 9).topics[0].error_code);
+    return code(host.call<wire::MetadataResponse>(alice, request, 9).topics[0].error_code);
   }
   static ErrorCode code(int16_t number) { return error_from_wire(number); }
 
-  BrokerHost host{kGuarded};
+  BrokerHost host{kWithAuthorizer};
   ConnectionId root = host.connect(ListenerId(0), {"User", "root"});
   ConnectionId alice = host.connect(ListenerId(0), {"User", "alice"});
 };
 
-TEST_F(RightsTest, records_are_written_and_read_by_those_who_may) {
+TEST_F(AuthorizationTest, records_are_written_and_read_by_those_who_may) {
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
   EXPECT_EQ(fetch("orders"), ErrorCode::topic_authorization_failed);
   allow(write, "orders");
@@ -120,30 +121,30 @@ TEST_F(RightsTest, records_are_written_and_read_by_those_who_may) {
   EXPECT_EQ(fetch("orders"), ErrorCode::none);
   allow(write, "orders", ResourceType::topic, AclPermission::deny);
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
-  EXPECT_EQ(forbid_again(write), 2U);
+  EXPECT_EQ(delete_acls(write), 2U);
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
 }
 
 // A fetch that waits is judged when there is something to answer.
-TEST_F(RightsTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_meanwhile) {
+TEST_F(AuthorizationTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_meanwhile) {
   allow(read, "orders");
   FetchOne waiting("orders", 0, 0);
   waiting.request.max_wait_ms = 60'000;
   waiting.request.min_bytes = 1;
   host.send(alice, waiting.request, 11);
   host.settle();
-  ASSERT_FALSE(host.has_answer(alice));
-  EXPECT_EQ(forbid_again(read), 1U);
-  host.ask<wire::ProduceResponse>(root, ProduceOne("orders", 0, make_batch()).request, 9);
+  ASSERT_FALSE(host.has_response(alice));
+  EXPECT_EQ(delete_acls(read), 1U);
+  host.call<wire::ProduceResponse>(root, ProduceOne("orders", 0, make_batch()).request, 9);
   host.pass(Duration::from_s(61));
-  ASSERT_TRUE(host.has_answer(alice));
-  const auto& told = only(host.receive<wire::FetchResponse>(alice));
-  EXPECT_EQ(code(told.error_code), ErrorCode::topic_authorization_failed);
-  EXPECT_TRUE(told.records.or_empty().view().empty());
+  ASSERT_TRUE(host.has_response(alice));
+  const auto& response = only(host.receive<wire::FetchResponse>(alice));
+  EXPECT_EQ(code(response.error_code), ErrorCode::topic_authorization_failed);
+  EXPECT_TRUE(response.records.or_empty().view().empty());
 }
 
 // A client that may not see a topic cannot find out whether it exists.
-TEST_F(RightsTest, topics_that_exist_and_those_that_do_not_look_alike_to_strangers) {
+TEST_F(AuthorizationTest, topics_that_exist_and_those_that_do_not_look_alike_to_strangers) {
   EXPECT_EQ(topics(alice), std::vector<std::string>());
   EXPECT_EQ(metadata("orders"), ErrorCode::topic_authorization_failed);
   EXPECT_EQ(metadata("nothing"), ErrorCode::topic_authorization_failed);
@@ -155,7 +156,7 @@ TEST_F(RightsTest, topics_that_exist_and_those_that_do_not_look_alike_to_strange
   EXPECT_EQ(metadata("orders"), ErrorCode::none);
 }
 
-TEST_F(RightsTest, topics_are_created_and_deleted_by_those_who_may) {
+TEST_F(AuthorizationTest, topics_are_created_and_deleted_by_those_who_may) {
   EXPECT_EQ(create_topic(alice, "mine"), ErrorCode::topic_authorization_failed);
   allow(describe, "mine");
   EXPECT_EQ(metadata("mine"), ErrorCode::topic_authorization_failed) << "it would be created";
@@ -167,14 +168,14 @@ TEST_F(RightsTest, topics_are_created_and_deleted_by_those_who_may) {
   request.topic_names = std::span(&name, 1);
   request.timeout_ms = 1000;
   const auto remove_mine = [&] {
-    return code(host.ask<wire::DeleteTopicsResponse>(alice, request, 5).responses[0].error_code);
+    return code(host.call<wire::DeleteTopicsResponse>(alice, request, 5).responses[0].error_code);
   };
   EXPECT_EQ(remove_mine(), ErrorCode::topic_authorization_failed);
   allow(remove, "mine");
   EXPECT_EQ(remove_mine(), ErrorCode::none);
 }
 
-TEST_F(RightsTest, a_group_needs_rights_for_itself_and_for_its_topics) {
+TEST_F(AuthorizationTest, a_group_needs_rights_for_itself_and_for_its_topics) {
   EXPECT_EQ(commit("billing", "orders"), ErrorCode::group_authorization_failed);
   allow(read, "billing", ResourceType::group);
   find_coordinator("billing");
@@ -183,10 +184,10 @@ TEST_F(RightsTest, a_group_needs_rights_for_itself_and_for_its_topics) {
   EXPECT_EQ(commit("billing", "orders"), ErrorCode::none);
 }
 
-TEST_F(RightsTest, producers_begin_where_there_may_be_a_topic_for_them) {
+TEST_F(AuthorizationTest, producers_begin_where_there_may_be_a_topic_for_them) {
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::null;
-  const auto begin = [&] { return code(host.ask<wire::InitProducerIdResponse>(alice, request, 4).error_code); };
+  const auto begin = [&] { return code(host.call<wire::InitProducerIdResponse>(alice, request, 4).error_code); };
   EXPECT_EQ(begin(), ErrorCode::cluster_authorization_failed);
   allow(write, "orders");
   EXPECT_EQ(begin(), ErrorCode::none);
@@ -194,42 +195,42 @@ TEST_F(RightsTest, producers_begin_where_there_may_be_a_topic_for_them) {
   EXPECT_EQ(begin(), ErrorCode::transactional_id_authorization_failed);
 }
 
-TEST_F(RightsTest, only_administrators_change_the_cluster) {
+TEST_F(AuthorizationTest, only_administrators_change_the_cluster) {
   wire::AlterUserScramCredentialsRequest::Deletion deletion;
   deletion.name = "root";
   deletion.mechanism = 1;
   wire::AlterUserScramCredentialsRequest passwords;
   passwords.deletions = std::span(&deletion, 1);
   const auto change = [&](ConnectionId client) {
-    return code(host.ask<wire::AlterUserScramCredentialsResponse>(client, passwords, 0).results[0].error_code);
+    return code(host.call<wire::AlterUserScramCredentialsResponse>(client, passwords, 0).results[0].error_code);
   };
   EXPECT_EQ(change(alice), ErrorCode::cluster_authorization_failed);
   EXPECT_EQ(change(root), ErrorCode::resource_not_found);
 
-  wire::CreateAclsRequest::Creation rule;
-  rule.resource_type = 2;
-  rule.resource_name = "orders";
-  rule.principal = "User:alice";
-  rule.host = "*";
-  rule.operation = 2;
-  rule.permission_type = 3;
-  wire::CreateAclsRequest rules;
-  rules.creations = std::span(&rule, 1);
-  EXPECT_EQ(code(host.ask<wire::CreateAclsResponse>(alice, rules, 3).results[0].error_code),
+  wire::CreateAclsRequest::Creation acl;
+  acl.resource_type = 2;
+  acl.resource_name = "orders";
+  acl.principal = "User:alice";
+  acl.host = "*";
+  acl.operation = 2;
+  acl.permission_type = 3;
+  wire::CreateAclsRequest acls;
+  acls.creations = std::span(&acl, 1);
+  EXPECT_EQ(code(host.call<wire::CreateAclsResponse>(alice, acls, 3).results[0].error_code),
             ErrorCode::cluster_authorization_failed);
 
   wire::DescribeAclsRequest describe_all;
   describe_all.resource_type_filter = describe_all.pattern_type_filter = 1;
   describe_all.operation = describe_all.permission_type = 1;
   describe_all.resource_name_filter = describe_all.principal_filter = describe_all.host_filter = wire::null;
-  EXPECT_EQ(code(host.ask<wire::DescribeAclsResponse>(alice, describe_all, 3).error_code),
+  EXPECT_EQ(code(host.call<wire::DescribeAclsResponse>(alice, describe_all, 3).error_code),
             ErrorCode::cluster_authorization_failed);
-  EXPECT_EQ(host.ask<wire::DescribeAclsResponse>(root, describe_all, 3).resources.size(), 0U);
+  EXPECT_EQ(host.call<wire::DescribeAclsResponse>(root, describe_all, 3).resources.size(), 0U);
   allow(read, "orders");
   allow(read, "orders");  // a rule that exists is not written again
-  const auto& told = host.ask<wire::DescribeAclsResponse>(root, describe_all, 3);
-  ASSERT_EQ(told.resources.size(), 1U);
-  EXPECT_EQ(told.resources[0].acls.size(), 1U);
+  const auto& response = host.call<wire::DescribeAclsResponse>(root, describe_all, 3);
+  ASSERT_EQ(response.resources.size(), 1U);
+  EXPECT_EQ(response.resources[0].acls.size(), 1U);
 
   wire::WriteTxnMarkersRequest::Topic topic;
   const int32_t index = 0;
@@ -241,11 +242,11 @@ TEST_F(RightsTest, only_administrators_change_the_cluster) {
   wire::WriteTxnMarkersRequest markers;
   markers.markers = std::span(&marker, 1);
   EXPECT_EQ(
-      code(host.ask<wire::WriteTxnMarkersResponse>(alice, markers, 1).markers[0].topics[0].partitions[0].error_code),
+      code(host.call<wire::WriteTxnMarkersResponse>(alice, markers, 1).markers[0].topics[0].partitions[0].error_code),
       ErrorCode::cluster_authorization_failed);
 }
 
-TEST_F(RightsTest, refusals_are_told_in_the_log_but_not_all_of_them) {
+TEST_F(AuthorizationTest, refusals_are_told_in_the_log_but_not_all_of_them) {
   for (int i = 0; i < 100; ++i) produce("orders");
   const std::string log = host.log().text();
   EXPECT_NE(log.find("refused a request user=User:alice client=127.0.0.1 operation=WRITE on=TOPIC name=orders"),
@@ -256,12 +257,12 @@ TEST_F(RightsTest, refusals_are_told_in_the_log_but_not_all_of_them) {
   EXPECT_EQ(lines, 10U);
 }
 
-TEST(Rights, everybody_may_do_everything_without_an_authorizer) {
+TEST(Authorization, everybody_may_do_everything_without_an_authorizer) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
-  EXPECT_EQ(only(host.ask<wire::ProduceResponse>(client, ProduceOne("t", 0, make_batch()).request, 9)).error_code, 0);
-  EXPECT_EQ(error_from_wire(host.ask<wire::DescribeAclsResponse>(client, wire::DescribeAclsRequest(), 3).error_code),
+  EXPECT_EQ(only(host.call<wire::ProduceResponse>(client, ProduceOne("t", 0, make_batch()).request, 9)).error_code, 0);
+  EXPECT_EQ(error_from_wire(host.call<wire::DescribeAclsResponse>(client, wire::DescribeAclsRequest(), 3).error_code),
             ErrorCode::security_disabled);
 }
 
@@ -276,7 +277,7 @@ TEST(SecureCluster, judges_everybody_whatever_the_settings_say) {
     request.topics = std::span(&one, 1);
     request.timeout_ms = 1000;
     const auto client = host.connect(ListenerId(0), as);
-    return error_from_wire(host.ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
+    return error_from_wire(host.call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);
   };
   const Principal admin{"User", "admin"};
   EXPECT_EQ(may_create("a", Principal::anonymous()), ErrorCode::none);

@@ -46,32 +46,32 @@ class SaslAuthenticatorTest : public testing::Test {
     return change(request);
   }
   ErrorCode change(const Alter& request) {
-    const auto& told = host.ask<wire::AlterUserScramCredentialsResponse>(admin, request, 0);
-    EXPECT_EQ(told.results.size(), 1U);
-    return static_cast<ErrorCode>(told.results[0].error_code);
+    const auto& response = host.call<wire::AlterUserScramCredentialsResponse>(admin, request, 0);
+    EXPECT_EQ(response.results.size(), 1U);
+    return static_cast<ErrorCode>(response.results[0].error_code);
   }
 
   ConnectionId connect() { return host.connect(BrokerHost::kSaslListener); }
-  ErrorCode choose(ConnectionId client, std::string_view mechanism = "SCRAM-SHA-512", wire::Version version = 1) {
+  ErrorCode handshake(ConnectionId client, std::string_view mechanism = "SCRAM-SHA-512", wire::Version version = 1) {
     wire::SaslHandshakeRequest request;
     request.mechanism = mechanism;
-    return static_cast<ErrorCode>(host.ask<wire::SaslHandshakeResponse>(client, request, version).error_code);
+    return static_cast<ErrorCode>(host.call<wire::SaslHandshakeResponse>(client, request, version).error_code);
   }
-  const wire::SaslAuthenticateResponse& say(ConnectionId client, const std::string& message) {
+  const wire::SaslAuthenticateResponse& send_token(ConnectionId client, const std::string& message) {
     wire::SaslAuthenticateRequest request;
     request.auth_bytes = wire::Bytes(BytesView::of(message));
-    return host.ask<wire::SaslAuthenticateResponse>(client, request, 2);
+    return host.call<wire::SaslAuthenticateResponse>(client, request, 2);
   }
   // How the broker answers the client's last message.
-  ErrorCode log_in(ConnectionId client, const std::string& user, const std::string& password) {
+  ErrorCode authenticate(ConnectionId client, const std::string& user, const std::string& password) {
     sim::SeededEntropy entropy(7);
-    ScramClient side(ScramMechanism::sha512, user, password, entropy);
-    EXPECT_EQ(choose(client), ErrorCode::none);
-    const SaslStep proof = side.take(say(client, side.begin()).auth_bytes.view().text());
-    EXPECT_EQ(proof.outcome, SaslStep::Outcome::goes_on) << proof.why;
-    const auto& last = say(client, proof.answer);
+    ScramClient scram(ScramMechanism::sha512, user, password, entropy);
+    EXPECT_EQ(handshake(client), ErrorCode::none);
+    const SaslStep proof = scram.evaluate(send_token(client, scram.begin()).auth_bytes.view().text());
+    EXPECT_EQ(proof.outcome, SaslStep::Outcome::in_progress) << proof.why;
+    const auto& last = send_token(client, proof.response);
     if (last.error_code == 0) {
-      EXPECT_EQ(side.take(last.auth_bytes.view().text()).outcome, SaslStep::Outcome::done);
+      EXPECT_EQ(scram.evaluate(last.auth_bytes.view().text()).outcome, SaslStep::Outcome::done);
     }
     return static_cast<ErrorCode>(last.error_code);
   }
@@ -79,7 +79,7 @@ class SaslAuthenticatorTest : public testing::Test {
   // Sends a password, and does not wait for the answer.
   ConnectionId offer_password(std::string_view user, std::string_view password) {
     const ConnectionId client = connect();
-    EXPECT_EQ(choose(client, "PLAIN"), ErrorCode::none);
+    EXPECT_EQ(handshake(client, "PLAIN"), ErrorCode::none);
     const std::string message = plain_message(user, password);
     wire::SaslAuthenticateRequest request;
     request.auth_bytes = wire::Bytes(BytesView::of(message));
@@ -87,8 +87,8 @@ class SaslAuthenticatorTest : public testing::Test {
     host.settle();
     return client;
   }
-  bool is_in(ConnectionId client) {
-    return host.has_answer(client) && host.receive<wire::SaslAuthenticateResponse>(client).error_code == 0;
+  bool is_authenticated(ConnectionId client) {
+    return host.has_response(client) && host.receive<wire::SaslAuthenticateResponse>(client).error_code == 0;
   }
 
   BrokerHost host;
@@ -97,17 +97,16 @@ class SaslAuthenticatorTest : public testing::Test {
 
 TEST_F(SaslAuthenticatorTest, lets_a_user_ask_after_the_login) {
   const ConnectionId client = connect();
-  host.ask<wire::ApiVersionsResponse>(client, wire::ApiVersionsRequest(), 0);
-  EXPECT_EQ(log_in(client, "alice", "pencil"), ErrorCode::none);
-  EXPECT_EQ(host.ask<wire::MetadataResponse>(client, wire::MetadataRequest(), 12).brokers.size(), 1U);
-  EXPECT_EQ(choose(client), ErrorCode::illegal_sasl_state) << "it is known already";
+  host.call<wire::ApiVersionsResponse>(client, wire::ApiVersionsRequest(), 0);
+  EXPECT_EQ(authenticate(client, "alice", "pencil"), ErrorCode::none);
+  EXPECT_EQ(host.call<wire::MetadataResponse>(client, wire::MetadataRequest(), 12).brokers.size(), 1U);
+  EXPECT_EQ(handshake(client), ErrorCode::illegal_sasl_state) << "it is known already";
 }
 
 TEST_F(SaslAuthenticatorTest, closes_the_connection_after_a_refusal_and_does_not_say_whether_the_user_exists) {
-  std::string said;
   for (const auto& [user, password] : {std::pair("alice", "pencils"), std::pair("bob", "pencil")}) {
     const ConnectionId client = connect();
-    EXPECT_EQ(log_in(client, user, password), ErrorCode::sasl_authentication_failed) << user;
+    EXPECT_EQ(authenticate(client, user, password), ErrorCode::sasl_authentication_failed) << user;
     EXPECT_TRUE(host.closed(client)) << user;
     EXPECT_NE(host.log().text().find(std::string("refused a login user=") + user), std::string::npos);
   }
@@ -119,12 +118,12 @@ TEST_F(SaslAuthenticatorTest, takes_nothing_but_a_login_from_a_stranger) {
   host.settle();
   EXPECT_TRUE(host.closed(client));
   client = connect();
-  EXPECT_EQ(choose(client), ErrorCode::none);
+  EXPECT_EQ(handshake(client), ErrorCode::none);
   host.send(client, wire::MetadataRequest(), 12);
   host.settle();
   EXPECT_TRUE(host.closed(client));
   client = connect();
-  EXPECT_EQ(say(client, "n,,n=alice,r=abc").error_code, number(ErrorCode::illegal_sasl_state));
+  EXPECT_EQ(send_token(client, "n,,n=alice,r=abc").error_code, number(ErrorCode::illegal_sasl_state));
   client = connect();
   const uint8_t large[] = {0, 16, 0, 0, 0, 18, 0, 0};  // a frame of a megabyte
   host.offer(client, {large, sizeof large});
@@ -135,10 +134,10 @@ TEST_F(SaslAuthenticatorTest, names_the_mechanisms_to_who_wants_another_one) {
   const ConnectionId client = connect();
   wire::SaslHandshakeRequest request;
   request.mechanism = "GSSAPI";
-  const auto& told = host.ask<wire::SaslHandshakeResponse>(client, request, 1);
-  EXPECT_EQ(told.error_code, number(ErrorCode::unsupported_sasl_mechanism));
-  ASSERT_EQ(told.mechanisms.size(), 2U);
-  EXPECT_EQ(told.mechanisms[0].view(), "SCRAM-SHA-512");
+  const auto& response = host.call<wire::SaslHandshakeResponse>(client, request, 1);
+  EXPECT_EQ(response.error_code, number(ErrorCode::unsupported_sasl_mechanism));
+  ASSERT_EQ(response.mechanisms.size(), 2U);
+  EXPECT_EQ(response.mechanisms[0].view(), "SCRAM-SHA-512");
   EXPECT_TRUE(host.closed(client));
 }
 
@@ -146,9 +145,9 @@ TEST_F(SaslAuthenticatorTest, names_the_mechanisms_to_who_wants_another_one) {
 TEST_F(SaslAuthenticatorTest, takes_bare_messages_after_the_first_version_of_the_handshake) {
   for (const char* password : {"pencil", "pencils"}) {
     const ConnectionId client = connect();
-    EXPECT_EQ(choose(client, "SCRAM-SHA-512", 0), ErrorCode::none);
+    EXPECT_EQ(handshake(client, "SCRAM-SHA-512", 0), ErrorCode::none);
     sim::SeededEntropy entropy(7);
-    ScramClient side(ScramMechanism::sha512, "alice", password, entropy);
+    ScramClient scram(ScramMechanism::sha512, "alice", password, entropy);
     const auto exchange = [&](const std::string& message) {
       std::string frame(4, '\0');
       frame[3] = static_cast<char>(message.size());
@@ -157,49 +156,50 @@ TEST_F(SaslAuthenticatorTest, takes_bare_messages_after_the_first_version_of_the
       for (const char byte : frame) host.offer(client, BytesView::of(std::string_view(&byte, 1)));
       return host.received(client).substr(std::min(host.received(client).size(), before + 4));
     };
-    const std::string answer = exchange(side.take(exchange(side.begin())).answer);
-    EXPECT_EQ(host.closed(client), answer.empty());
-    EXPECT_EQ(!answer.empty(), std::string_view(password) == "pencil");
-    if (answer.empty()) continue;
-    EXPECT_EQ(side.take(answer).outcome, SaslStep::Outcome::done);
+    const std::string response = exchange(scram.evaluate(exchange(scram.begin())).response);
+    EXPECT_EQ(host.closed(client), response.empty());
+    EXPECT_EQ(!response.empty(), std::string_view(password) == "pencil");
+    if (response.empty()) continue;
+    EXPECT_EQ(scram.evaluate(response).outcome, SaslStep::Outcome::done);
   }
 }
 
 TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
   const ConnectionId slow = connect();
   const ConnectionId known = connect();
-  EXPECT_EQ(log_in(known, "alice", "pencil"), ErrorCode::none);
+  EXPECT_EQ(authenticate(known, "alice", "pencil"), ErrorCode::none);
   host.pass(Duration::from_s(9));
   EXPECT_FALSE(host.closed(slow));
   host.pass(Duration::from_s(2));
   EXPECT_TRUE(host.closed(slow));
   EXPECT_FALSE(host.closed(known));
-  std::vector<ConnectionId> crowd(limits::kLoginsMax);
-  for (ConnectionId& one : crowd) one = connect();
+  std::vector<ConnectionId> many(limits::kLoginsMax);
+  for (ConnectionId& one : many) one = connect();
   host.settle();
-  EXPECT_FALSE(host.closed(crowd[crowd.size() / 2]));
-  EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::none) << "a crowd of strangers keeps nobody out";
-  EXPECT_TRUE(host.closed(crowd[crowd.size() / 2]));
-  for (size_t i = 0; i < 2 * crowd.size(); ++i) connect();
-  EXPECT_EQ(log_in(crowd.front(), "alice", "pencil"), ErrorCode::none) << "those that came first have time to finish";
+  EXPECT_FALSE(host.closed(many[many.size() / 2]));
+  EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::none) << "a crowd of strangers keeps nobody out";
+  EXPECT_TRUE(host.closed(many[many.size() / 2]));
+  for (size_t i = 0; i < 2 * many.size(); ++i) connect();
+  EXPECT_EQ(authenticate(many.front(), "alice", "pencil"), ErrorCode::none)
+      << "those that came first have time to finish";
 }
 
 // Otherwise a stranger could make the broker keep a megabyte of answers that nobody reads.
 TEST_F(SaslAuthenticatorTest, takes_only_a_few_requests_before_the_login) {
-  const ConnectionId stranger = connect();
+  const ConnectionId unauthenticated = connect();
   for (size_t i = 0; i < limits::kRequestsBeforeLoginMax; ++i)
-    EXPECT_EQ(host.ask<wire::ApiVersionsResponse>(stranger, wire::ApiVersionsRequest(), 0).error_code, 0);
-  host.send(stranger, wire::ApiVersionsRequest(), 0);
+    EXPECT_EQ(host.call<wire::ApiVersionsResponse>(unauthenticated, wire::ApiVersionsRequest(), 0).error_code, 0);
+  host.send(unauthenticated, wire::ApiVersionsRequest(), 0);
   host.settle();
-  EXPECT_TRUE(host.closed(stranger));
+  EXPECT_TRUE(host.closed(unauthenticated));
 }
 
 TEST_F(SaslAuthenticatorTest, forgets_a_password_that_was_changed_or_removed) {
   EXPECT_EQ(set_password("alice", "pen"), ErrorCode::none);
-  EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::sasl_authentication_failed);
-  EXPECT_EQ(log_in(connect(), "alice", "pen"), ErrorCode::none);
+  EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::sasl_authentication_failed);
+  EXPECT_EQ(authenticate(connect(), "alice", "pen"), ErrorCode::none);
   EXPECT_EQ(remove("alice"), ErrorCode::none);
-  EXPECT_EQ(log_in(connect(), "alice", "pen"), ErrorCode::sasl_authentication_failed);
+  EXPECT_EQ(authenticate(connect(), "alice", "pen"), ErrorCode::sasl_authentication_failed);
   EXPECT_EQ(remove("alice"), ErrorCode::resource_not_found);
 }
 
@@ -208,9 +208,9 @@ TEST_F(SaslAuthenticatorTest, ends_the_connections_of_a_user_whose_password_chan
   const ConnectionId alice = offer_password("alice", "pencil");
   const ConnectionId bob = offer_password("bob", "ink");
   const ConnectionId half_way = connect();
-  EXPECT_EQ(choose(half_way), ErrorCode::none);
-  EXPECT_EQ(say(half_way, "n,,n=alice,r=abc").error_code, 0);
-  EXPECT_TRUE(is_in(alice) && is_in(bob));
+  EXPECT_EQ(handshake(half_way), ErrorCode::none);
+  EXPECT_EQ(send_token(half_way, "n,,n=alice,r=abc").error_code, 0);
+  EXPECT_TRUE(is_authenticated(alice) && is_authenticated(bob));
   EXPECT_EQ(remove("alice"), ErrorCode::none);
   EXPECT_TRUE(host.closed(alice));
   EXPECT_TRUE(host.closed(half_way));
@@ -221,39 +221,39 @@ TEST_F(SaslAuthenticatorTest, ends_the_connections_of_a_user_whose_password_chan
 }
 
 TEST_F(SaslAuthenticatorTest, remembers_a_plain_password_until_it_changes) {
-  EXPECT_FALSE(is_in(offer_password("alice", "pencils")));
-  EXPECT_FALSE(is_in(offer_password("bob", "pencil")));
-  EXPECT_TRUE(is_in(offer_password("alice", "pencil")));
+  EXPECT_FALSE(is_authenticated(offer_password("alice", "pencils")));
+  EXPECT_FALSE(is_authenticated(offer_password("bob", "pencil")));
+  EXPECT_TRUE(is_authenticated(offer_password("alice", "pencil")));
   host.jobs_run = false;
-  EXPECT_TRUE(is_in(offer_password("alice", "pencil")));
-  EXPECT_FALSE(host.has_answer(offer_password("alice", "pencils")));
-  EXPECT_FALSE(host.has_answer(offer_password("bob", "pencil"))) << "an unknown user takes the same steps";
+  EXPECT_TRUE(is_authenticated(offer_password("alice", "pencil")));
+  EXPECT_FALSE(host.has_response(offer_password("alice", "pencils")));
+  EXPECT_FALSE(host.has_response(offer_password("bob", "pencil"))) << "an unknown user takes the same steps";
   host.jobs_run = true;
   EXPECT_EQ(set_password("alice", "pen"), ErrorCode::none);
-  EXPECT_FALSE(is_in(offer_password("alice", "pencil")));
-  EXPECT_TRUE(is_in(offer_password("alice", "pen")));
+  EXPECT_FALSE(is_authenticated(offer_password("alice", "pencil")));
+  EXPECT_TRUE(is_authenticated(offer_password("alice", "pen")));
 }
 
 TEST_F(SaslAuthenticatorTest, checks_one_password_at_a_time_and_lets_addresses_take_turns) {
   host.jobs_run = false;
-  std::vector<ConnectionId> crowd(10);
-  for (ConnectionId& one : crowd) one = offer_password("alice", "guess");
+  std::vector<ConnectionId> many(10);
+  for (ConnectionId& one : many) one = offer_password("alice", "guess");
   host.client_address = "10.0.0.2";
   const ConnectionId alice = offer_password("alice", "pencil");
-  host.disconnect(crowd.front());  // while its check runs
+  host.disconnect(many.front());  // while its check runs
   for (int check = 0; check < 3; ++check) {
     EXPECT_EQ(host.job_count(), 1U);
     host.run_jobs();
     host.settle();
   }
-  EXPECT_TRUE(is_in(alice));
-  EXPECT_FALSE(host.has_answer(crowd[2]));
+  EXPECT_TRUE(is_authenticated(alice));
+  EXPECT_FALSE(host.has_response(many[2]));
 }
 
 TEST_F(SaslAuthenticatorTest, takes_no_second_message_while_a_password_is_checked) {
   for (const std::string_view password : {"pencils", "pencil"}) {
     const ConnectionId client = connect();
-    EXPECT_EQ(choose(client, "PLAIN", 0), ErrorCode::none);
+    EXPECT_EQ(handshake(client, "PLAIN", 0), ErrorCode::none);
     const std::string message = plain_message("alice", password);
     const std::string frame = std::string(3, '\0') + static_cast<char>(message.size()) + message;
     host.send_bytes(client, BytesView::of(frame));
@@ -267,7 +267,7 @@ TEST_F(SaslAuthenticatorTest, takes_no_second_message_while_a_password_is_checke
 TEST_F(SaslAuthenticatorTest, keeps_passwords_over_a_restart) {
   host.stop();
   host.start();
-  EXPECT_EQ(log_in(connect(), "alice", "pencil"), ErrorCode::none);
+  EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::none);
 }
 
 TEST_F(SaslAuthenticatorTest, refuses_credentials_that_cannot_be) {
@@ -288,24 +288,24 @@ TEST_F(SaslAuthenticatorTest, refuses_credentials_that_cannot_be) {
 
 TEST_F(SaslAuthenticatorTest, describes_credentials_without_their_secrets) {
   EXPECT_EQ(set_password("bob", "pencil", 5000), ErrorCode::none);
-  using Asked = wire::DescribeUserScramCredentialsRequest;
+  using Request = wire::DescribeUserScramCredentialsRequest;
   using Response = wire::DescribeUserScramCredentialsResponse;
   const ConnectionId client = host.connect();
-  const auto& all = host.ask<Response>(client, Asked(), 0);
+  const auto& all = host.call<Response>(client, Request(), 0);
   ASSERT_EQ(all.results.size(), 2U);
   EXPECT_EQ(all.results[1].user.view(), "bob");
   ASSERT_EQ(all.results[1].credential_infos.size(), 1U);
   EXPECT_EQ(all.results[1].credential_infos[0].mechanism, 2);
   EXPECT_EQ(all.results[1].credential_infos[0].iterations, 5000);
-  Asked::User names[3];
+  Request::User names[3];
   names[0].name = "carol";
   names[1].name = names[2].name = "bob";
-  Asked some;
-  some.users = wire::Array<Asked::User>(names);
-  const auto& told = host.ask<Response>(client, some, 0);
-  ASSERT_EQ(told.results.size(), 2U);
-  EXPECT_EQ(told.results[0].error_code, number(ErrorCode::duplicate_resource));
-  EXPECT_EQ(told.results[1].error_code, number(ErrorCode::resource_not_found));
+  Request some;
+  some.users = wire::Array<Request::User>(names);
+  const auto& response = host.call<Response>(client, some, 0);
+  ASSERT_EQ(response.results.size(), 2U);
+  EXPECT_EQ(response.results[0].error_code, number(ErrorCode::duplicate_resource));
+  EXPECT_EQ(response.results[1].error_code, number(ErrorCode::resource_not_found));
 }
 
 }  // namespace

@@ -44,10 +44,10 @@ TEST(HostileConnection, survives_random_bytes) {
     const ConnectionId id = host.open();
     std::string bytes = heartbeat_frame(1, 50) + heartbeat_frame(2, 5000);
     for (uint64_t i = prng.below(6) + 1; i > 0; --i) bytes[prng.below(bytes.size())] = static_cast<char>(prng.next());
-    host.requests.answer_at_once = true;
+    host.requests.respond_at_once = true;
     host.send(id, bytes_of(bytes), 1 + prng.below(500));
     host.end_turn();
-    EXPECT_LE(host.answers(id).size(), 2U) << seed;
+    EXPECT_LE(host.responses(id).size(), 2U) << seed;
   }
 }
 
@@ -75,15 +75,15 @@ TEST(HostileConnection, buffers_grow_with_received_bytes_not_with_claims) {
   const ConnectionId id = host.open();
   std::string frame = heartbeat_frame(1, 30'000);
   host.send(id, bytes_of(frame));  // one valid header
-  host.requests.answer_next();
+  host.requests.respond_to_next();
   host.end_turn();
   EXPECT_EQ(host.connections.memory(id), 0U);
-  std::string promised = raw_frame(90'000'000, heartbeat_frame(2, 30'000).substr(4));
+  std::string claimed = raw_frame(90'000'000, heartbeat_frame(2, 30'000).substr(4));
   size_t received = 0;
   for (int i = 0; i < 300; ++i) {
-    received += host.send(id, bytes_of(promised));
+    received += host.send(id, bytes_of(claimed));
     EXPECT_LE(host.connections.memory(id), 5 * received);
-    promised = std::string(10'000, 'x');
+    claimed = std::string(10'000, 'x');
     host.end_turn();
   }
   EXPECT_GT(received, 2'900'000U);
@@ -91,7 +91,7 @@ TEST(HostileConnection, buffers_grow_with_received_bytes_not_with_claims) {
 
 TEST(HostileConnection, holds_no_memory_while_it_is_idle) {
   ConnectionHost host;
-  host.requests.answer_at_once = true;
+  host.requests.respond_at_once = true;
   const ConnectionId id = host.open();
   host.connections.receive_buffer(id);  // the host was ready to read, and nothing came
   host.end_turn();
@@ -106,7 +106,7 @@ TEST(HostileConnection, stops_reading_a_client_that_does_not_read) {
   // Answers of 60 KB.
   const std::string large(60'000, 'x');
   const Bytes body = Bytes::copy_of(bytes_of(large));
-  host.requests.handler = [&](RequestContextPtr context) { context->answer_body(body); };
+  host.requests.handler = [&](RequestContextPtr context) { context->respond_with_body(body); };
   const ConnectionId id = host.open();
   std::string all;
   for (int32_t i = 0; i < 300; ++i) all += heartbeat_frame(i, 50);
@@ -121,15 +121,15 @@ TEST(HostileConnection, stops_reading_a_client_that_does_not_read) {
   EXPECT_LT(begun, 30U);
 
   // The client reads again, and gets everything.
-  size_t told = 0;
+  size_t acknowledged = 0;
   for (int turn = 0; turn < 10'000 && host.requests.begun < 300; ++turn) {
-    host.acknowledge(id, host.sent(id).size() - told);
-    told = host.sent(id).size();
+    host.acknowledge(id, host.sent(id).size() - acknowledged);
+    acknowledged = host.sent(id).size();
     if (host.reading(id)) at += host.send(id, bytes_of(all).from(at));
     host.end_turn(true);
   }
   EXPECT_EQ(host.requests.begun, 300U);
-  EXPECT_EQ(host.answers(id).size(), 300U);
+  EXPECT_EQ(host.responses(id).size(), 300U);
 }
 
 TEST(HostileConnection, stops_reading_while_too_many_requests_wait) {

@@ -22,23 +22,23 @@ TEST(Connection, assembles_requests_however_the_bytes_are_split) {
   const std::string two = heartbeat_frame(1, 100) + list_groups_frame(2);
   for (size_t split = 1; split < two.size(); ++split) {
     ConnectionHost host;
-    host.requests.answer_at_once = true;
+    host.requests.respond_at_once = true;
     const ConnectionId id = host.open();
     host.send(id, bytes_of(two).first(split));
     host.end_turn();
     host.send(id, bytes_of(two).from(split));
     host.end_turn();
-    EXPECT_THAT(host.answers(id), ElementsAre(1, 2)) << split;
+    EXPECT_THAT(host.responses(id), ElementsAre(1, 2)) << split;
   }
 }
 
 TEST(Connection, accepts_single_bytes) {
   ConnectionHost host;
-  host.requests.answer_at_once = true;
+  host.requests.respond_at_once = true;
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1, 9000) + list_groups_frame(2)), 1);
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1, 2));
+  EXPECT_THAT(host.responses(id), ElementsAre(1, 2));
 }
 
 TEST(Connection, sends_answers_in_the_order_of_requests) {
@@ -46,13 +46,13 @@ TEST(Connection, sends_answers_in_the_order_of_requests) {
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2) + heartbeat_frame(3)));
   ASSERT_EQ(host.requests.waiting.size(), 3U);
-  StubSink::answer(std::move(host.requests.waiting[2]));
-  StubSink::answer(std::move(host.requests.waiting[1]));
+  StubSink::respond(std::move(host.requests.waiting[2]));
+  StubSink::respond(std::move(host.requests.waiting[1]));
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre());
-  StubSink::answer(std::move(host.requests.waiting[0]));
+  EXPECT_THAT(host.responses(id), ElementsAre());
+  StubSink::respond(std::move(host.requests.waiting[0]));
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1, 2, 3));
+  EXPECT_THAT(host.responses(id), ElementsAre(1, 2, 3));
 }
 
 TEST(Connection, begins_a_request_alone_if_its_api_demands_it) {
@@ -61,35 +61,35 @@ TEST(Connection, begins_a_request_alone_if_its_api_demands_it) {
   host.send(id, bytes_of(heartbeat_frame(1) + list_groups_frame(2) + heartbeat_frame(3)));
   host.end_turn();
   EXPECT_EQ(host.requests.begun, 1U);
-  host.requests.answer_next();
+  host.requests.respond_to_next();
   host.end_turn();
   EXPECT_EQ(host.requests.begun, 2U);  // the second is ListGroups; the heartbeat after it waits
-  host.requests.answer_next();
+  host.requests.respond_to_next();
   host.end_turn();
   EXPECT_EQ(host.requests.begun, 3U);
-  host.requests.answer_next();
+  host.requests.respond_to_next();
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1, 2, 3));
+  EXPECT_THAT(host.responses(id), ElementsAre(1, 2, 3));
 }
 
 TEST(Connection, begins_nothing_while_a_request_holds_it) {
   ConnectionHost host;
   std::vector<RequestContextPtr> kept;
   host.requests.handler = [&](RequestContextPtr context) {
-    if (kept.empty()) context->hold_connection();
+    if (kept.empty()) context->mute_connection();
     kept.push_back(std::move(context));
   };
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2)));
   host.end_turn();
   EXPECT_EQ(kept.size(), 1U);
-  kept[0]->let_connection_go();
+  kept[0]->unmute_connection();
   host.end_turn();
   ASSERT_EQ(kept.size(), 2U);
-  StubSink::answer(std::move(kept[1]));
-  StubSink::answer(std::move(kept[0]));
+  StubSink::respond(std::move(kept[1]));
+  StubSink::respond(std::move(kept[0]));
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1, 2));
+  EXPECT_THAT(host.responses(id), ElementsAre(1, 2));
 }
 
 // Otherwise a client could make the broker hold any number of large answers behind one that never comes.
@@ -107,22 +107,22 @@ TEST(Connection, begins_nothing_while_large_answers_wait_for_an_earlier_one) {
   send(1, 6);
   ASSERT_EQ(kept.size(), 6U);
   for (size_t i = 1; i < 6; ++i) {
-    kept[i]->answer_body(Bytes::copy_of(BytesView::of(std::string(limits::kOutputUnsentMax / 4, 'x'))));
+    kept[i]->respond_with_body(Bytes::copy_of(BytesView::of(std::string(limits::kOutputUnsentMax / 4, 'x'))));
     kept[i].reset();
   }
   host.end_turn();
   EXPECT_FALSE(host.reading(id));
   send(7, 12);
   EXPECT_EQ(kept.size(), 6U);
-  StubSink::answer(std::move(kept[0]));
+  StubSink::respond(std::move(kept[0]));
   host.end_turn();
   host.end_turn();
   EXPECT_TRUE(host.reading(id));
   send(7, 12);
   ASSERT_EQ(kept.size(), 12U);
-  for (size_t i = 6; i < 12; ++i) StubSink::answer(std::move(kept[i]));
+  for (size_t i = 6; i < 12; ++i) StubSink::respond(std::move(kept[i]));
   host.end_turn();
-  EXPECT_EQ(host.answers(id).size(), 12U);
+  EXPECT_EQ(host.responses(id).size(), 12U);
 }
 
 TEST(Connection, answers_ten_thousand_pipelined_requests_in_order) {
@@ -131,45 +131,45 @@ TEST(Connection, answers_ten_thousand_pipelined_requests_in_order) {
   std::string all;
   for (int32_t i = 0; i < 10'000; ++i) all += i % 7 == 3 ? list_groups_frame(i) : heartbeat_frame(i, i % 300);
   Prng prng(7);
-  std::vector<int32_t> answered;
+  std::vector<int32_t> responded;
   size_t at = 0;
   size_t most = 0;
-  for (int turn = 0; turn < 100'000 && answered.size() < 10'000; ++turn) {
+  for (int turn = 0; turn < 100'000 && responded.size() < 10'000; ++turn) {
     if (host.reading(id)) at += host.send(id, bytes_of(all).from(at), 1 + prng.below(3000));
     host.end_turn();
     most = std::max(most, host.requests.waiting.size());
-    for (size_t i = prng.below(host.requests.waiting.size() + 1); i > 0; --i) host.requests.answer_next();
+    for (size_t i = prng.below(host.requests.waiting.size() + 1); i > 0; --i) host.requests.respond_to_next();
     host.end_turn();
-    for (const int32_t answer : host.answers(id)) answered.push_back(answer);
+    for (const int32_t correlation_id : host.responses(id)) responded.push_back(correlation_id);
   }
   std::vector<int32_t> expected(10'000);
   std::iota(expected.begin(), expected.end(), 0);
-  EXPECT_EQ(answered, expected);
+  EXPECT_EQ(responded, expected);
   EXPECT_LE(most, limits::kRequestsInFlightMax);
 }
 
 TEST(Connection, answers_many_requests_in_one_turn) {
   ConnectionHost host;
-  host.requests.answer_at_once = true;
+  host.requests.respond_at_once = true;
   const ConnectionId id = host.open();
   std::string all;
   for (int32_t i = 0; i < 100; ++i) all += list_groups_frame(i);
   host.send(id, bytes_of(all));
   host.end_turn();
-  EXPECT_EQ(host.answers(id).size(), 100U);
+  EXPECT_EQ(host.responses(id).size(), 100U);
 }
 
 TEST(Connection, keeps_requests_until_the_broker_is_ready) {
   ConnectionHost host;
   host.connections.set_running(false);
   const ConnectionId id = host.open();
-  host.requests.answer_at_once = true;
+  host.requests.respond_at_once = true;
   host.send(id, bytes_of(heartbeat_frame(1)));
   host.end_turn();
   EXPECT_EQ(host.requests.begun, 0U);
   host.connections.set_running(true);
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1));
+  EXPECT_THAT(host.responses(id), ElementsAre(1));
 }
 
 // --- Ends
@@ -205,8 +205,8 @@ TEST(Connection, ignores_answers_after_it_has_closed) {
   host.connections.closed(id);
   EXPECT_FALSE(host.requests.waiting[0]->open());
   EXPECT_EQ(host.requests.waiting[0]->principal(), Principal::anonymous());
-  host.requests.answer_next();
-  host.requests.answer_next();
+  host.requests.respond_to_next();
+  host.requests.respond_to_next();
   host.end_turn();
   EXPECT_EQ(host.sent(id), "");
   EXPECT_EQ(host.connections.in_flight(), 0U);
@@ -218,13 +218,13 @@ TEST(Connection, sends_earlier_answers_when_a_handler_closes_it) {
     if (context->header().correlation_id == 2) {
       context->close_connection("test");
     } else {
-      StubSink::answer(std::move(context));
+      StubSink::respond(std::move(context));
     }
   };
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2) + heartbeat_frame(3)));
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(1));
+  EXPECT_THAT(host.responses(id), ElementsAre(1));
   EXPECT_TRUE(host.closed(id));
   EXPECT_EQ(host.requests.begun, 2U);
 }
@@ -233,15 +233,15 @@ TEST(Connection, goes_on_after_a_request_without_an_answer) {
   ConnectionHost host;
   host.requests.handler = [&](RequestContextPtr context) {
     if (context->header().correlation_id == 1) {
-      context->answer_nothing();
+      context->finish_without_response();
     } else {
-      StubSink::answer(std::move(context));
+      StubSink::respond(std::move(context));
     }
   };
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2)));
   host.end_turn();
-  EXPECT_THAT(host.answers(id), ElementsAre(2));
+  EXPECT_THAT(host.responses(id), ElementsAre(2));
 }
 
 }  // namespace

@@ -20,14 +20,14 @@ void StubSink::begin(const ServedApi&, RequestContextPtr context) {
   ++begun;
   if (handler) {
     handler(std::move(context));
-  } else if (answer_at_once) {
-    answer(std::move(context));
+  } else if (respond_at_once) {
+    respond(std::move(context));
   } else {
     waiting.push_back(std::move(context));
   }
 }
 
-void StubSink::answer(RequestContextPtr context) {
+void StubSink::respond(RequestContextPtr context) {
   if (context->header().api_key == kPipelined) {
     context->respond(wire::HeartbeatResponse());
   } else {
@@ -55,10 +55,10 @@ ConnectionId ConnectionHost::open() {
 size_t ConnectionHost::send(ConnectionId id, BytesView bytes, size_t piece) {
   size_t taken = 0;
   while (taken < bytes.size() && !closed(id)) {
-    const std::span<uint8_t> room = connections.receive_buffer(id);
-    if (room.empty()) break;
-    const size_t size = std::min({room.size(), piece, bytes.size() - taken});
-    std::copy_n(bytes.data() + taken, size, room.data());
+    const std::span<uint8_t> buffer = connections.receive_buffer(id);
+    if (buffer.empty()) break;
+    const size_t size = std::min({buffer.size(), piece, bytes.size() - taken});
+    std::copy_n(bytes.data() + taken, size, buffer.data());
     taken += size;
     connections.received(id, size);
   }
@@ -93,7 +93,7 @@ bool ConnectionHost::closed(ConnectionId id) const {
 
 bool ConnectionHost::reading(ConnectionId id) const { return reading_.at(id.value()); }
 
-std::vector<int32_t> ConnectionHost::answers(ConnectionId id) {
+std::vector<int32_t> ConnectionHost::responses(ConnectionId id) {
   std::string& bytes = sent_[id.value()];
   std::vector<int32_t> ids;
   size_t at = 0;

@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-class SilentSink final : public LogSink {
+class NullSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
   [[nodiscard]] bool wants(LogLevel) const override { return false; }
@@ -31,15 +31,15 @@ class StubSink final : public RequestSink {
   void begin(const ServedApi& api, RequestContextPtr context) override;
 
   std::deque<RequestContextPtr> waiting;  // requests without an answer, in the order in which they began
-  bool answer_at_once = false;
+  bool respond_at_once = false;
   std::function<void(RequestContextPtr)> handler;  // if set, it gets the requests instead
   size_t begun = 0;
 
-  static void answer(RequestContextPtr context);
-  void answer_next() {
+  static void respond(RequestContextPtr context);
+  void respond_to_next() {
     RequestContextPtr context = std::move(waiting.front());
     waiting.pop_front();
-    answer(std::move(context));
+    respond(std::move(context));
   }
 };
 
@@ -58,11 +58,11 @@ class ConnectionHost {
   [[nodiscard]] bool closed(ConnectionId id) const;
   [[nodiscard]] bool reading(ConnectionId id) const;
   // Takes the complete answers out of sent(id) and returns their correlation ids in order.
-  std::vector<int32_t> answers(ConnectionId id);
+  std::vector<int32_t> responses(ConnectionId id);
   // Reports bytes as sent.
   void acknowledge(ConnectionId id, size_t size) { connections.sent(id, size); }
 
-  SilentSink sink;
+  NullSink sink;
   StubSink requests;
   Connections connections;
   Instant now;

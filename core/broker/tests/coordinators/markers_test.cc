@@ -45,9 +45,9 @@ TEST_F(Markers, wake_fetches_that_wait_for_committed_records) {
   waiting.request.max_wait_ms = 1'000'000;
   host.send(reader, waiting.request, 12);
   host.settle();
-  EXPECT_FALSE(host.has_answer(reader));
+  EXPECT_FALSE(host.has_response(reader));
   host.mark({.topic = "a", .producer = producer_of(5)});
-  ASSERT_TRUE(host.has_answer(reader));
+  ASSERT_TRUE(host.has_response(reader));
   EXPECT_FALSE(only(host.receive<wire::FetchResponse>(reader)).records->empty());
 }
 
@@ -80,10 +80,10 @@ TEST_F(Markers, are_answered_when_they_are_committed) {
   host.jobs_run = false;
   host.send_marker({.topic = "a", .producer = producer_of(5)});
   host.settle();
-  EXPECT_FALSE(host.has_answer(host.client));
+  EXPECT_FALSE(host.has_response(host.client));
   host.run_jobs();
   host.settle();
-  ASSERT_TRUE(host.has_answer(host.client));
+  ASSERT_TRUE(host.has_response(host.client));
   EXPECT_EQ(host.receive<wire::WriteTxnMarkersResponse>(host.client).markers[0].topics[0].partitions[0].error_code, 0);
 }
 
@@ -94,7 +94,7 @@ TEST_F(Markers, wait_for_the_recovery_of_the_log) {
   host.jobs_run = false;
   host.send_marker({.topic = "a", .producer = producer_of(5)});
   host.settle();
-  EXPECT_FALSE(host.has_answer(host.client));
+  EXPECT_FALSE(host.has_response(host.client));
   host.jobs_run = true;
   host.run_jobs();
   host.settle();
@@ -143,17 +143,17 @@ TEST_F(Markers, are_written_in_every_version) {
     markers[1].topics = {};
     wire::WriteTxnMarkersRequest request;
     request.markers = markers;
-    const auto& answer = host.ask<wire::WriteTxnMarkersResponse>(host.client, request, version);
-    ASSERT_EQ(answer.markers.size(), 2U);
+    const auto& response = host.call<wire::WriteTxnMarkersResponse>(host.client, request, version);
+    ASSERT_EQ(response.markers.size(), 2U);
     const auto unknown = static_cast<int16_t>(ErrorCode::unknown_topic_or_partition);
-    EXPECT_EQ(answer.markers[0].topics[0].partitions[0].error_code, 0);
-    EXPECT_EQ(answer.markers[0].topics[0].partitions[1].partition_index, 9);
-    EXPECT_EQ(answer.markers[0].topics[0].partitions[1].error_code, unknown);
-    EXPECT_EQ(answer.markers[0].topics[1].partitions[0].error_code, unknown);
-    EXPECT_TRUE(answer.markers[1].topics.empty());
+    EXPECT_EQ(response.markers[0].topics[0].partitions[0].error_code, 0);
+    EXPECT_EQ(response.markers[0].topics[0].partitions[1].partition_index, 9);
+    EXPECT_EQ(response.markers[0].topics[0].partitions[1].error_code, unknown);
+    EXPECT_EQ(response.markers[0].topics[1].partitions[0].error_code, unknown);
+    EXPECT_TRUE(response.markers[1].topics.empty());
   }
   EXPECT_THAT(host.read("a", true), ElementsAre("v0", "v1", "v2"));
-  EXPECT_TRUE(host.ask<wire::WriteTxnMarkersResponse>(host.client, wire::WriteTxnMarkersRequest(), 1).markers.empty());
+  EXPECT_TRUE(host.call<wire::WriteTxnMarkersResponse>(host.client, wire::WriteTxnMarkersRequest(), 1).markers.empty());
 }
 
 // --- In __consumer_offsets
@@ -203,12 +203,12 @@ TEST_F(Markers, make_offsets_visible_when_they_are_committed) {
   const ConnectionId coordinator = host.client;
   host.send_marker({.topic = "__consumer_offsets", .producer = producer_of(5)});
   host.settle();
-  EXPECT_FALSE(host.has_answer(coordinator));
+  EXPECT_FALSE(host.has_response(coordinator));
   host.client = host.connect();
   EXPECT_EQ(host.offset_of("g"), TransactionHost::kUnstable);
   host.run_jobs();
   host.settle();
-  EXPECT_TRUE(host.has_answer(coordinator));
+  EXPECT_TRUE(host.has_response(coordinator));
   EXPECT_EQ(host.offset_of("g"), 10);
 }
 

@@ -27,9 +27,9 @@ TEST_F(InitProducerId, gives_ids_of_one_block_to_producers_that_ask_together) {
   host.settle();
   std::set<int64_t> ids;
   for (const ConnectionId id : clients) {
-    const auto& answer = host.receive<wire::InitProducerIdResponse>(id);
-    EXPECT_EQ(answer.error_code, 0);
-    ids.insert(answer.producer_id);
+    const auto& response = host.receive<wire::InitProducerIdResponse>(id);
+    EXPECT_EQ(response.error_code, 0);
+    ids.insert(response.producer_id);
   }
   EXPECT_EQ(ids.size(), clients.size());
   EXPECT_EQ(host.broker().image()->next_producer_id(), ProducerId(2 * limits::kProducerIdBlockSize));
@@ -37,22 +37,22 @@ TEST_F(InitProducerId, gives_ids_of_one_block_to_producers_that_ask_together) {
 
 TEST_F(InitProducerId, never_gives_an_id_twice_even_after_a_restart) {
   std::vector<int64_t> ids;
-  for (int life = 0; life < 3; ++life) {
+  for (int restart = 0; restart < 3; ++restart) {
     for (int i = 0; i < 3; ++i) {
-      ids.push_back(
-          host.ask<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = wire::null}, 4)
-              .producer_id);
+      ids.push_back(host.call<wire::InitProducerIdResponse>(
+                            client, wire::InitProducerIdRequest{.transactional_id = wire::null}, 4)
+                        .producer_id);
     }
-    if (life == 0) host.stop();
-    if (life == 1) host.cut_power();
-    if (life < 2) {
+    if (restart == 0) host.stop();
+    if (restart == 1) host.cut_power();
+    if (restart < 2) {
       host.start();
       client = host.connect();
     }
   }
   for (size_t i = 1; i < ids.size(); ++i) EXPECT_GT(ids[i], ids[i - 1]);
   const auto& refused =
-      host.ask<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = "x"}, 4);
+      host.call<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = "x"}, 4);
   EXPECT_EQ(refused.error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
 }
 

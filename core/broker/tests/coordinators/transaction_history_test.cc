@@ -14,7 +14,7 @@ namespace {
 const std::string kTopics[] = {"a", "b"};
 constexpr int kSteps = 150;
 
-enum class Fate : uint8_t { open, committed, aborted };
+enum class Outcome : uint8_t { open, committed, aborted };
 
 struct Writer {
   std::string id;
@@ -57,17 +57,17 @@ class History {
         case 9: end(writer, prng_.chance(2, 3)); break;
         default: produce(writer); break;
       }
-      look(false);
+      verify(false);
     }
     for (Writer& writer : writers_) end(writer, true);
     host_.pass(Duration::from_s(2));
-    look(true);
+    verify(true);
   }
 
  private:
   // Repeats a call as long as its error asks for that.
   template <class Call>
-  ErrorCode patiently(Call&& call) {
+  ErrorCode with_retries(Call&& call) {
     for (int i = 0; i < 100; ++i) {
       const ErrorCode error = call();
       if (!is_retriable(error)) return error;
@@ -78,27 +78,27 @@ class History {
   }
 
   void init(Writer& writer) {
-    EXPECT_EQ(patiently([&] { return host_.init(writer.id, writer.producer); }), ErrorCode::none);
-    if (writer.transaction >= 0) ended(writer, Fate::aborted);
+    EXPECT_EQ(with_retries([&] { return host_.init(writer.id, writer.producer); }), ErrorCode::none);
+    if (writer.transaction >= 0) ended(writer, Outcome::aborted);
     writer.sequences.clear();
     writer.ended
         .clear();  // the epoch has changed; a repeated request in the same epoch would be answered as a duplicate
   }
   void begin(Writer& writer) {
     if (writer.transaction >= 0) return;
-    writer.transaction = static_cast<int>(fates_.size());
-    fates_.push_back(Fate::open);
+    writer.transaction = static_cast<int>(outcomes_.size());
+    outcomes_.push_back(Outcome::open);
   }
   void produce(Writer& writer) {
     begin(writer);
     const std::string& topic = kTopics[prng_.below(2)];
     if (!writer.v2 && writer.added.insert(topic).second) {
-      EXPECT_EQ(patiently([&] { return host_.add(writer.id, writer.producer, topic); }), ErrorCode::none);
+      EXPECT_EQ(with_retries([&] { return host_.add(writer.id, writer.producer, topic); }), ErrorCode::none);
     }
     const std::string value = std::to_string(++values_);
     const TransactionHost::Produced what{topic, writer.producer, writer.sequences[topic]++,
                                          value, writer.id,       writer.produce_version()};
-    EXPECT_EQ(patiently([&] { return host_.produce(what); }), ErrorCode::none) << writer.id;
+    EXPECT_EQ(with_retries([&] { return host_.produce(what); }), ErrorCode::none) << writer.id;
     written_[topic].emplace_back(value, writer.transaction);
     writer.added.insert(topic);
     if (prng_.chance(1, 2)) writer.ended.push_back(what);
@@ -106,10 +106,11 @@ class History {
   void stage(Writer& writer) {
     begin(writer);
     if (!writer.v2) {
-      EXPECT_EQ(patiently([&] { return host_.add_offsets(writer.id, writer.producer, writer.id); }), ErrorCode::none);
+      EXPECT_EQ(with_retries([&] { return host_.add_offsets(writer.id, writer.producer, writer.id); }),
+                ErrorCode::none);
     }
     writer.staged = ++values_;
-    EXPECT_EQ(patiently([&] {
+    EXPECT_EQ(with_retries([&] {
                 return host_.commit_offset(writer.id, writer.producer, *writer.staged, writer.v2 ? 5 : 3, writer.id);
               }),
               ErrorCode::none);
@@ -119,17 +120,17 @@ class History {
     // With v2 the coordinator does not know a transaction in which nothing was written.
     if (writer.transaction < 0) return;
     const ProducerIdAndEpoch before = writer.producer;
-    EXPECT_EQ(patiently([&] { return host_.end(writer.id, writer.producer, commit, writer.v2 ? 5 : 4); }),
+    EXPECT_EQ(with_retries([&] { return host_.end(writer.id, writer.producer, commit, writer.v2 ? 5 : 4); }),
               ErrorCode::none);
     if (writer.v2) {
       EXPECT_NE(writer.producer, before);
       writer.sequences.clear();
     }
-    ended(writer, commit ? Fate::committed : Fate::aborted);
+    ended(writer, commit ? Outcome::committed : Outcome::aborted);
   }
-  void ended(Writer& writer, Fate fate) {
-    fates_[static_cast<size_t>(writer.transaction)] = fate;
-    if (fate == Fate::committed && writer.staged) writer.offset = writer.staged;
+  void ended(Writer& writer, Outcome outcome) {
+    outcomes_[static_cast<size_t>(writer.transaction)] = outcome;
+    if (outcome == Outcome::committed && writer.staged) writer.offset = writer.staged;
     writer.staged.reset();
     writer.transaction = -1;
     writer.added.clear();
@@ -156,29 +157,29 @@ class History {
   }
 
   // Readers of committed records must see them in order, and nothing after the first open transaction.
-  void look(bool at_rest) {
+  void verify(bool at_rest) {
     for (const std::string& topic : kTopics) {
-      std::vector<std::string> may;
+      std::vector<std::string> expected;
       for (const auto& [value, transaction] : written_[topic]) {
-        const Fate fate = fates_[static_cast<size_t>(transaction)];
-        if (fate == Fate::open) break;
-        if (fate == Fate::committed) may.push_back(value);
+        const Outcome outcome = outcomes_[static_cast<size_t>(transaction)];
+        if (outcome == Outcome::open) break;
+        if (outcome == Outcome::committed) expected.push_back(value);
       }
       const std::vector<std::string> read = host_.read(topic, true);
-      EXPECT_LE(read.size(), may.size());
+      EXPECT_LE(read.size(), expected.size());
       if (at_rest) {
-        EXPECT_EQ(read, may) << topic;
+        EXPECT_EQ(read, expected) << topic;
       } else {
-        EXPECT_TRUE(std::equal(read.begin(), read.end(), may.begin(),
-                               may.begin() + static_cast<ptrdiff_t>(std::min(read.size(), may.size()))));
+        EXPECT_TRUE(std::equal(read.begin(), read.end(), expected.begin(),
+                               expected.begin() + static_cast<ptrdiff_t>(std::min(read.size(), expected.size()))));
       }
     }
     for (const Writer& writer : writers_) {
-      const std::optional<int64_t> told = host_.offset_of(writer.id);
-      if (told == TransactionHost::kUnstable) {
+      const std::optional<int64_t> committed = host_.offset_of(writer.id);
+      if (committed == TransactionHost::kUnstable) {
         EXPECT_FALSE(at_rest);
       } else if (at_rest || !writer.staged) {
-        EXPECT_EQ(told, writer.offset) << writer.id;
+        EXPECT_EQ(committed, writer.offset) << writer.id;
       }
     }
   }
@@ -186,7 +187,7 @@ class History {
   Prng prng_;
   TransactionHost host_;
   std::vector<Writer> writers_;
-  std::vector<Fate> fates_;                                                  // by transaction
+  std::vector<Outcome> outcomes_;                                            // by transaction
   std::map<std::string, std::vector<std::pair<std::string, int>>> written_;  // by topic: value and transaction
   int64_t values_ = 0;
 };

@@ -33,62 +33,62 @@ class TransactionRequests : public testing::Test {
  protected:
   TransactionRequests() {
     host.create_topic("t", 2);
-    come();
+    connect_client();
   }
 
   // Connects a client and has the coordinator loaded.
-  void come() {
+  void connect_client() {
     client = host.connect();
-    wire::FindCoordinatorRequest asked;
-    asked.key = "x";
-    asked.key_type = 1;
-    EXPECT_EQ(host.ask<wire::FindCoordinatorResponse>(client, asked, 2).error_code, 0);
+    wire::FindCoordinatorRequest request;
+    request.key = "x";
+    request.key_type = 1;
+    EXPECT_EQ(host.call<wire::FindCoordinatorResponse>(client, request, 2).error_code, 0);
   }
   void finalize(int16_t level) {
     wire::UpdateFeaturesRequest::FeatureUpdate update;
     update.feature = kTransactionVersion;
     update.max_version_level = level;
     update.upgrade_type = level == 0 ? 2 : 1;
-    wire::UpdateFeaturesRequest asked;
-    asked.feature_updates = std::span(&update, 1);
-    const auto& answer = host.ask<wire::UpdateFeaturesResponse>(client, asked, 2);
-    EXPECT_EQ(answer.error_code, 0) << answer.error_message->view();
+    wire::UpdateFeaturesRequest request;
+    request.feature_updates = std::span(&update, 1);
+    const auto& response = host.call<wire::UpdateFeaturesResponse>(client, request, 2);
+    EXPECT_EQ(response.error_code, 0) << response.error_message->view();
     EXPECT_EQ(host.broker().image()->feature(kTransactionVersion), level);
   }
 
   const wire::InitProducerIdResponse& init(const char* id, wire::Version version = 5, Producer known = {},
                                            int32_t timeout_ms = 60'000) {
-    wire::InitProducerIdRequest asked;
-    asked.transactional_id = wire::String(id);
-    asked.transaction_timeout_ms = timeout_ms;
-    asked.producer_id = known.id;
-    asked.producer_epoch = known.epoch;
-    return host.ask<wire::InitProducerIdResponse>(client, asked, version);
+    wire::InitProducerIdRequest request;
+    request.transactional_id = wire::String(id);
+    request.transaction_timeout_ms = timeout_ms;
+    request.producer_id = known.id;
+    request.producer_epoch = known.epoch;
+    return host.call<wire::InitProducerIdResponse>(client, request, version);
   }
   Producer given(const char* id, int32_t timeout_ms = 60'000) {
-    const auto& answer = init(id, 5, {}, timeout_ms);
-    EXPECT_EQ(answer.error_code, 0);
-    return {answer.producer_id, answer.producer_epoch};
+    const auto& response = init(id, 5, {}, timeout_ms);
+    EXPECT_EQ(response.error_code, 0);
+    return {response.producer_id, response.producer_epoch};
   }
   std::vector<int16_t> add(const char* id, Producer producer, const std::vector<std::pair<const char*, int32_t>>& what,
                            wire::Version version = 3, bool verify_only = false) {
-    using Asked = wire::AddPartitionsToTxnRequest;
-    std::vector<Asked::Topic> topics;
+    using Request = wire::AddPartitionsToTxnRequest;
+    std::vector<Request::Topic> topics;
     for (const auto& [topic, index] : what) topics.push_back({topic, std::span(&index, 1)});
-    Asked asked;
-    asked.v3_and_below_transactional_id = id;
-    asked.v3_and_below_producer_id = producer.id;
-    asked.v3_and_below_producer_epoch = producer.epoch;
-    asked.v3_and_below_topics = topics;
-    Asked::Transaction one;
+    Request request;
+    request.v3_and_below_transactional_id = id;
+    request.v3_and_below_producer_id = producer.id;
+    request.v3_and_below_producer_epoch = producer.epoch;
+    request.v3_and_below_topics = topics;
+    Request::Transaction one;
     one.transactional_id = id;
     one.producer_id = producer.id;
     one.producer_epoch = producer.epoch;
     one.verify_only = verify_only;
     one.topics = topics;
-    if (version >= 4) asked.transactions = std::span(&one, 1);
-    const auto& answer = host.ask<wire::AddPartitionsToTxnResponse>(client, asked, version);
-    EXPECT_EQ(answer.error_code, 0);
+    if (version >= 4) request.transactions = std::span(&one, 1);
+    const auto& response = host.call<wire::AddPartitionsToTxnResponse>(client, request, version);
+    EXPECT_EQ(response.error_code, 0);
     std::vector<int16_t> codes;
     const auto take = [&](const auto& results) {
       for (const auto& topic : results) {
@@ -96,36 +96,36 @@ class TransactionRequests : public testing::Test {
       }
     };
     if (version < 4) {
-      take(answer.results_by_topic_v3_and_below);
+      take(response.results_by_topic_v3_and_below);
     } else {
-      EXPECT_EQ(answer.results_by_transaction.size(), 1U);
-      EXPECT_EQ(answer.results_by_transaction[0].transactional_id.view(), id);
-      take(answer.results_by_transaction[0].topic_results);
+      EXPECT_EQ(response.results_by_transaction.size(), 1U);
+      EXPECT_EQ(response.results_by_transaction[0].transactional_id.view(), id);
+      take(response.results_by_transaction[0].topic_results);
     }
     return codes;
   }
   const wire::EndTxnResponse& end(const char* id, Producer producer, bool commits, wire::Version version = 4) {
-    return host.ask<wire::EndTxnResponse>(client, end_request(id, producer, commits), version);
+    return host.call<wire::EndTxnResponse>(client, end_request(id, producer, commits), version);
   }
   static wire::EndTxnRequest end_request(const char* id, Producer producer, bool commits) {
-    wire::EndTxnRequest asked;
-    asked.transactional_id = id;
-    asked.producer_id = producer.id;
-    asked.producer_epoch = producer.epoch;
-    asked.committed = commits;
-    return asked;
+    wire::EndTxnRequest request;
+    request.transactional_id = id;
+    request.producer_id = producer.id;
+    request.producer_epoch = producer.epoch;
+    request.committed = commits;
+    return request;
   }
   const wire::DescribeTransactionsResponse::TransactionState& describe(const char* id) {
     const wire::String ids[] = {id};
-    wire::DescribeTransactionsRequest asked;
-    asked.transactional_ids = ids;
-    return host.ask<wire::DescribeTransactionsResponse>(client, asked, 0).transaction_states[0];
+    wire::DescribeTransactionsRequest request;
+    request.transactional_ids = ids;
+    return host.call<wire::DescribeTransactionsResponse>(client, request, 0).transaction_states[0];
   }
   std::string state(const char* id) { return std::string(describe(id).transaction_state.view()); }
-  std::vector<std::pair<std::string, std::string>> list(const wire::ListTransactionsRequest& asked = {},
+  std::vector<std::pair<std::string, std::string>> list(const wire::ListTransactionsRequest& request = {},
                                                         wire::Version version = 1) {
     std::vector<std::pair<std::string, std::string>> listed;
-    for (const auto& one : host.ask<wire::ListTransactionsResponse>(client, asked, version).transaction_states) {
+    for (const auto& one : host.call<wire::ListTransactionsResponse>(client, request, version).transaction_states) {
       listed.emplace_back(one.transactional_id.view(), one.transaction_state.view());
     }
     return listed;
@@ -136,12 +136,12 @@ class TransactionRequests : public testing::Test {
     wire::DescribeProducersRequest::Topic topic;
     topic.name = "t";
     topic.partition_indexes = indexes;
-    wire::DescribeProducersRequest asked;
-    asked.topics = std::span(&topic, 1);
-    const auto& told = host.ask<wire::DescribeProducersResponse>(client, asked, 0).topics[0].partitions[0];
-    EXPECT_EQ(told.error_code, 0);
-    if (told.active_producers.empty()) return {-1, -1};
-    return {told.active_producers[0].producer_id, told.active_producers[0].producer_epoch};
+    wire::DescribeProducersRequest request;
+    request.topics = std::span(&topic, 1);
+    const auto& response = host.call<wire::DescribeProducersResponse>(client, request, 0).topics[0].partitions[0];
+    EXPECT_EQ(response.error_code, 0);
+    if (response.active_producers.empty()) return {-1, -1};
+    return {response.active_producers[0].producer_id, response.active_producers[0].producer_epoch};
   }
 
   BrokerHost host;
@@ -172,13 +172,13 @@ TEST_F(TransactionRequests, of_v2_return_the_next_epoch) {
   Producer producer = given("x");
   for (const bool commits : {true, false}) {
     EXPECT_THAT(add("x", producer, {{"t", 1}}, 5), ElementsAre(0));
-    const auto& answer = end("x", producer, commits, 5);
-    EXPECT_EQ(answer.error_code, 0);
-    EXPECT_EQ(answer.producer_id, producer.id);
-    EXPECT_EQ(answer.producer_epoch, producer.epoch + 1);
+    const auto& response = end("x", producer, commits, 5);
+    EXPECT_EQ(response.error_code, 0);
+    EXPECT_EQ(response.producer_id, producer.id);
+    EXPECT_EQ(response.producer_epoch, producer.epoch + 1);
     EXPECT_EQ(marked(1), (std::pair<int64_t, int32_t>(producer.id, producer.epoch + 1)));
     EXPECT_EQ(state("x"), commits ? "CompleteCommit" : "CompleteAbort");
-    producer.epoch = answer.producer_epoch;
+    producer.epoch = response.producer_epoch;
   }
   const auto& refused = end("x", producer, true, 5);
   EXPECT_EQ(refused.error_code, code(ErrorCode::invalid_txn_state));
@@ -210,12 +210,12 @@ TEST_F(TransactionRequests, for_unknown_partitions_add_nothing) {
   EXPECT_EQ(end("y", producer, true).error_code, code(ErrorCode::invalid_producer_id_mapping));
   EXPECT_EQ(describe("y").error_code, code(ErrorCode::transactional_id_not_found));
   const wire::String twice[] = {"y", "x", "y", "x"};
-  wire::DescribeTransactionsRequest asked;
-  asked.transactional_ids = twice;
-  const auto& told = host.ask<wire::DescribeTransactionsResponse>(client, asked, 0);
-  ASSERT_EQ(told.transaction_states.size(), 2U);
-  EXPECT_EQ(told.transaction_states[0].transactional_id.view(), "y");
-  EXPECT_EQ(told.transaction_states[1].transactional_id.view(), "x");
+  wire::DescribeTransactionsRequest request;
+  request.transactional_ids = twice;
+  const auto& response = host.call<wire::DescribeTransactionsResponse>(client, request, 0);
+  ASSERT_EQ(response.transaction_states.size(), 2U);
+  EXPECT_EQ(response.transaction_states[0].transactional_id.view(), "y");
+  EXPECT_EQ(response.transaction_states[1].transactional_id.view(), "x");
 }
 
 TEST_F(TransactionRequests, of_brokers_verify_without_adding) {
@@ -230,12 +230,12 @@ TEST_F(TransactionRequests, of_brokers_verify_without_adding) {
 // The group has no coordinator yet.
 TEST_F(TransactionRequests, add_the_offsets_of_a_group) {
   const Producer producer = given("x");
-  wire::AddOffsetsToTxnRequest asked;
-  asked.transactional_id = "x";
-  asked.producer_id = producer.id;
-  asked.producer_epoch = producer.epoch;
-  asked.group_id = "g";
-  EXPECT_EQ(host.ask<wire::AddOffsetsToTxnResponse>(client, asked, 3).error_code, 0);
+  wire::AddOffsetsToTxnRequest request;
+  request.transactional_id = "x";
+  request.producer_id = producer.id;
+  request.producer_epoch = producer.epoch;
+  request.group_id = "g";
+  EXPECT_EQ(host.call<wire::AddOffsetsToTxnResponse>(client, request, 3).error_code, 0);
   const auto& open = describe("x");
   ASSERT_EQ(open.topics.size(), 1U);
   EXPECT_EQ(open.topics[0].topic.view(), kOffsetsTopic);
@@ -243,8 +243,8 @@ TEST_F(TransactionRequests, add_the_offsets_of_a_group) {
   EXPECT_EQ(end("x", producer, true).error_code, 0);
   host.pass(Duration::from_ms(100));  // the marker loads the group's coordinator, and is sent again
   EXPECT_EQ(state("x"), "CompleteCommit");
-  asked.producer_id = 12345;
-  EXPECT_EQ(host.ask<wire::AddOffsetsToTxnResponse>(client, asked, 3).error_code,
+  request.producer_id = 12345;
+  EXPECT_EQ(host.call<wire::AddOffsetsToTxnResponse>(client, request, 3).error_code,
             code(ErrorCode::invalid_producer_id_mapping));
 }
 
@@ -258,27 +258,27 @@ TEST_F(TransactionRequests, list_and_describe_transactions) {
   end("done", done, false);
   EXPECT_THAT(list(),
               UnorderedElementsAre(Pair("empty", "Empty"), Pair("open", "Ongoing"), Pair("done", "CompleteAbort")));
-  wire::ListTransactionsRequest asked;
+  wire::ListTransactionsRequest request;
   const wire::String states[] = {"Ongoing", "Sleeping", "Empty"};
-  asked.state_filters = states;
-  EXPECT_THAT(list(asked), UnorderedElementsAre(Pair("open", "Ongoing"), Pair("empty", "Empty")));
-  const auto& told = host.ask<wire::ListTransactionsResponse>(client, asked, 0);
-  ASSERT_EQ(told.unknown_state_filters.size(), 1U);
-  EXPECT_EQ(told.unknown_state_filters[0].view(), "Sleeping");
-  asked = {};
+  request.state_filters = states;
+  EXPECT_THAT(list(request), UnorderedElementsAre(Pair("open", "Ongoing"), Pair("empty", "Empty")));
+  const auto& response = host.call<wire::ListTransactionsResponse>(client, request, 0);
+  ASSERT_EQ(response.unknown_state_filters.size(), 1U);
+  EXPECT_EQ(response.unknown_state_filters[0].view(), "Sleeping");
+  request = {};
   const int64_t ids[] = {done.id, 99};
-  asked.producer_id_filters = ids;
-  EXPECT_THAT(list(asked), ElementsAre(Pair("done", "CompleteAbort")));
-  asked = {};
-  asked.duration_filter = 1000;
-  EXPECT_THAT(list(asked), IsEmpty());
+  request.producer_id_filters = ids;
+  EXPECT_THAT(list(request), ElementsAre(Pair("done", "CompleteAbort")));
+  request = {};
+  request.duration_filter = 1000;
+  EXPECT_THAT(list(request), IsEmpty());
   host.pass(Duration::from_ms(1500));
-  EXPECT_THAT(list(asked), ElementsAre(Pair("open", "Ongoing")));
-  asked = {};
-  asked.transactional_id_pattern = wire::String("(d|e).+");
-  EXPECT_THAT(list(asked, 2), UnorderedElementsAre(Pair("empty", "Empty"), Pair("done", "CompleteAbort")));
-  asked.transactional_id_pattern = wire::String("(");
-  EXPECT_EQ(host.ask<wire::ListTransactionsResponse>(client, asked, 2).error_code,
+  EXPECT_THAT(list(request), ElementsAre(Pair("open", "Ongoing")));
+  request = {};
+  request.transactional_id_pattern = wire::String("(d|e).+");
+  EXPECT_THAT(list(request, 2), UnorderedElementsAre(Pair("empty", "Empty"), Pair("done", "CompleteAbort")));
+  request.transactional_id_pattern = wire::String("(");
+  EXPECT_EQ(host.call<wire::ListTransactionsResponse>(client, request, 2).error_code,
             code(ErrorCode::invalid_regular_expression));
 }
 
@@ -299,18 +299,18 @@ TEST_F(TransactionRequests, need_not_come_for_a_transaction_to_end) {
 TEST_F(TransactionRequests, are_kept_across_restarts) {
   const Producer producer = given("x");
   add("x", producer, {{"t", 0}});
-  for (int life = 0; life < 2; ++life) {
-    life == 0 ? host.stop() : host.cut_power();
+  for (int restart = 0; restart < 2; ++restart) {
+    restart == 0 ? host.stop() : host.cut_power();
     host.start();
-    come();
+    connect_client();
     EXPECT_EQ(state("x"), "Ongoing");
     EXPECT_THAT(list(), ElementsAre(Pair("x", "Ongoing")));
   }
-  const auto& answer = end("x", producer, true, 5);
-  EXPECT_EQ(answer.producer_epoch, producer.epoch + 1);
+  const auto& response = end("x", producer, true, 5);
+  EXPECT_EQ(response.producer_epoch, producer.epoch + 1);
   host.cut_power();
   host.start();
-  come();
+  connect_client();
   EXPECT_EQ(state("x"), "CompleteCommit");
   EXPECT_EQ(end("x", producer, true, 5).producer_epoch,
             producer.epoch + 1);  // as if the first answer had been lost
@@ -321,7 +321,7 @@ TEST_F(TransactionRequests, of_a_known_id_wait_for_no_block_of_producer_ids) {
   const Producer before = given("x");
   host.stop();
   host.start();
-  come();
+  connect_client();
   const ProducerId next = host.broker().image()->next_producer_id();
   EXPECT_EQ(given("x").id, before.id);
   EXPECT_EQ(host.broker().image()->next_producer_id(), next);
@@ -335,13 +335,13 @@ TEST_F(TransactionRequests, that_were_answered_are_carried_out_after_a_power_cut
     ASSERT_THAT(add("x", producer, {{"t", 0}, {"t", 1}}), ElementsAre(0, 0));
     host.send(client, end_request("x", producer, true), 5);
     for (int turn = 0; turn < turns; ++turn) host.turn();
-    const bool answered = host.has_answer(client);
+    const bool responded = host.has_response(client);
     host.cut_power();
     host.start();
-    come();
+    connect_client();
     host.pass(Duration::from_s(2));
     if (state("x") == "Ongoing") {
-      EXPECT_FALSE(answered);
+      EXPECT_FALSE(responded);
       EXPECT_EQ(end("x", producer, true, 5).error_code, 0);
     }
     EXPECT_EQ(state("x"), "CompleteCommit");

@@ -36,7 +36,7 @@ TransactionHost::TransactionHost(Settings settings, std::optional<std::vector<Br
     wire::FindCoordinatorRequest request;
     request.key = "any";
     request.key_type = type;
-    ask<wire::FindCoordinatorResponse>(client, request, 3);
+    call<wire::FindCoordinatorResponse>(client, request, 3);
   }
 }
 
@@ -49,9 +49,9 @@ ErrorCode TransactionHost::init(const std::string& id, ProducerIdAndEpoch& produ
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::String(std::string_view(id));
   request.transaction_timeout_ms = timeout_ms;
-  const auto& answer = ask<wire::InitProducerIdResponse>(client, request, 4);
-  producer = {ProducerId(answer.producer_id), ProducerEpoch(answer.producer_epoch)};
-  return error_from_wire(answer.error_code);
+  const auto& response = call<wire::InitProducerIdResponse>(client, request, 4);
+  producer = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
+  return error_from_wire(response.error_code);
 }
 
 ProducerIdAndEpoch TransactionHost::init(const std::string& id) {
@@ -70,29 +70,31 @@ ErrorCode TransactionHost::add(const std::string& id, const ProducerIdAndEpoch& 
   request.v3_and_below_producer_id = producer.producer.value();
   request.v3_and_below_producer_epoch = producer.epoch.value();
   request.v3_and_below_topics = std::span(&one, 1);
-  const auto& answer = ask<wire::AddPartitionsToTxnResponse>(client, request, 3);
-  return error_from_wire(answer.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
+  const auto& response = call<wire::AddPartitionsToTxnResponse>(client, request, 3);
+  return error_from_wire(response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
 }
 
-ErrorCode TransactionHost::add_offsets(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& group) {
+ErrorCode TransactionHost::add_offsets(const std::string& id, const ProducerIdAndEpoch& producer,
+                                       const std::string& group) {
   wire::AddOffsetsToTxnRequest request;
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
   request.producer_epoch = producer.epoch.value();
   request.group_id = std::string_view(group);
-  return error_from_wire(ask<wire::AddOffsetsToTxnResponse>(client, request, 3).error_code);
+  return error_from_wire(call<wire::AddOffsetsToTxnResponse>(client, request, 3).error_code);
 }
 
-ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& producer, bool commit, wire::Version version) {
+ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& producer, bool commit,
+                               wire::Version version) {
   wire::EndTxnRequest request;
   request.transactional_id = std::string_view(id);
   request.producer_id = producer.producer.value();
   request.producer_epoch = producer.epoch.value();
   request.committed = commit;
-  const auto& answer = ask<wire::EndTxnResponse>(client, request, version);
-  const ErrorCode error = error_from_wire(answer.error_code);
+  const auto& response = call<wire::EndTxnResponse>(client, request, version);
+  const ErrorCode error = error_from_wire(response.error_code);
   if (version >= 5 && error == ErrorCode::none) {
-    producer = {ProducerId(answer.producer_id), ProducerEpoch(answer.producer_epoch)};
+    producer = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
   }
   return error;
 }
@@ -105,7 +107,7 @@ ErrorCode TransactionHost::produce(const Produced& what) {
                              .sequence = what.sequence,
                              .transactional = true}));
   one.request.transactional_id = wire::String(std::string_view(what.id));
-  return error_from_wire(only(ask_in_time<wire::ProduceResponse>(one.request, what.version)).error_code);
+  return error_from_wire(only(call_and_wait<wire::ProduceResponse>(one.request, what.version)).error_code);
 }
 
 void TransactionHost::send_marker(const Marked& what) {
@@ -128,30 +130,30 @@ void TransactionHost::send_marker(const Marked& what) {
 ErrorCode TransactionHost::mark(const Marked& what) {
   send_marker(what);
   settle();
-  const auto& answer = receive<wire::WriteTxnMarkersResponse>(client);
-  EXPECT_EQ(answer.markers[0].producer_id, what.producer.producer.value());
-  return error_from_wire(answer.markers[0].topics[0].partitions[0].error_code);
+  const auto& response = receive<wire::WriteTxnMarkersResponse>(client);
+  EXPECT_EQ(response.markers[0].producer_id, what.producer.producer.value());
+  return error_from_wire(response.markers[0].topics[0].partitions[0].error_code);
 }
 
 const wire::FetchResponse::Partition& TransactionHost::fetch(const std::string& topic, bool committed, int64_t from) {
   FetchOne fetch(topic, 0, from);
   fetch.request.isolation_level = committed ? 1 : 0;
   fetch.request.max_wait_ms = 0;
-  const auto& answer = only(ask<wire::FetchResponse>(client, fetch.request, 12));
-  EXPECT_EQ(answer.error_code, 0);
-  return answer;
+  const auto& response = only(call<wire::FetchResponse>(client, fetch.request, 12));
+  EXPECT_EQ(response.error_code, 0);
+  return response;
 }
 
 std::vector<std::string> TransactionHost::read(const std::string& topic, bool committed) {
-  const auto& answer = fetch(topic, committed);
+  const auto& response = fetch(topic, committed);
   std::vector<std::string> values;
   std::set<int64_t> aborted;  // producers
   DecompressionScratch scratch;
-  for (BytesView rest = answer.records ? answer.records->view() : BytesView(); !rest.empty();) {
+  for (BytesView rest = response.records ? response.records->view() : BytesView(); !rest.empty();) {
     const BatchView batch = BatchView::first_of(rest).value();
     rest = rest.from(batch.size());
-    for (size_t i = 0; committed && answer.aborted_transactions && i < answer.aborted_transactions->size(); ++i) {
-      const auto& one = (*answer.aborted_transactions)[i];
+    for (size_t i = 0; committed && response.aborted_transactions && i < response.aborted_transactions->size(); ++i) {
+      const auto& one = (*response.aborted_transactions)[i];
       if (one.first_offset == batch.base_offset().value()) aborted.insert(one.producer_id);
     }
     RecordIterator records(batch, scratch);
@@ -181,8 +183,8 @@ ErrorCode TransactionHost::commit_offset(const std::string& group, const Produce
   request.producer_id = producer.producer.value();
   request.producer_epoch = producer.epoch.value();
   request.topics = std::span(&topic, 1);
-  const auto& answer = ask_in_time<wire::TxnOffsetCommitResponse>(request, version);
-  return error_from_wire(answer.topics[0].partitions[0].error_code);
+  const auto& response = call_and_wait<wire::TxnOffsetCommitResponse>(request, version);
+  return error_from_wire(response.topics[0].partitions[0].error_code);
 }
 
 std::optional<int64_t> TransactionHost::offset_of(const std::string& group, bool require_stable) {
@@ -196,13 +198,13 @@ std::optional<int64_t> TransactionHost::offset_of(const std::string& group, bool
   wire::OffsetFetchRequest request;
   request.groups = std::span(&one, 1);
   request.require_stable = require_stable;
-  const auto& answer = ask<wire::OffsetFetchResponse>(client, request, 8).groups[0];
-  EXPECT_EQ(answer.error_code, 0);
-  const auto& told = answer.topics[0].partitions[0];
-  if (error_from_wire(told.error_code) == ErrorCode::unstable_offset_commit) return kUnstable;
-  EXPECT_EQ(told.error_code, 0);
-  if (told.committed_offset < 0) return std::nullopt;
-  return told.committed_offset;
+  const auto& response = call<wire::OffsetFetchResponse>(client, request, 8).groups[0];
+  EXPECT_EQ(response.error_code, 0);
+  const auto& partition = response.topics[0].partitions[0];
+  if (error_from_wire(partition.error_code) == ErrorCode::unstable_offset_commit) return kUnstable;
+  EXPECT_EQ(partition.error_code, 0);
+  if (partition.committed_offset < 0) return std::nullopt;
+  return partition.committed_offset;
 }
 
 }  // namespace ottla

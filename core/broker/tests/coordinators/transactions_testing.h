@@ -60,12 +60,12 @@ struct TransactionHost : BrokerHost {
   // The committed offset for topic "a", kUnstable while a transaction may change it, or nothing.
   std::optional<int64_t> offset_of(const std::string& group, bool require_stable = true);
 
-  // Like ask(), but lets a moment pass if the broker waits for one.
+  // Like call(), but lets a moment pass if the broker waits for one.
   template <wire::WireMessage R, wire::WireMessage M>
-  const R& ask_in_time(const M& request, wire::Version version) {
+  const R& call_and_wait(const M& request, wire::Version version) {
     send(client, request, version);
     settle();
-    for (int i = 0; i < 1000 && !has_answer(client); ++i) pass(Duration::from_ms(1));
+    for (int i = 0; i < 1000 && !has_response(client); ++i) pass(Duration::from_ms(1));
     return receive<R>(client);
   }
 

@@ -20,9 +20,9 @@ class Sessions : public FetchTest {
   int32_t begin() {
     FetchMany all("t", {{0, 0}, {1, 0}, {2, 0}});
     all.request.session_epoch = 0;
-    const auto& answer = fetch(all.request);
-    EXPECT_THAT(partitions_of(answer), ElementsAre(0, 1, 2));
-    return answer.session_id;
+    const auto& response = fetch(all.request);
+    EXPECT_THAT(partitions_of(response), ElementsAre(0, 1, 2));
+    return response.session_id;
   }
   const FetchResponse& next(int32_t id, int32_t epoch, const std::vector<std::pair<int32_t, int64_t>>& changes = {},
                             int32_t max_wait_ms = 0) {
@@ -32,7 +32,7 @@ class Sessions : public FetchTest {
     many.request.max_wait_ms = max_wait_ms;
     host.send(client, many.request, 12);
     host.settle();
-    if (!host.has_answer(client)) host.pass(Duration::from_ms(max_wait_ms + 1));
+    if (!host.has_response(client)) host.pass(Duration::from_ms(max_wait_ms + 1));
     return host.receive<FetchResponse>(client);
   }
 };
@@ -42,9 +42,9 @@ TEST_F(Sessions, answer_only_with_news) {
   ASSERT_NE(id, 0);
   EXPECT_THAT(partitions_of(next(id, 1)), IsEmpty());
   produce("a", 1);
-  const auto& news = next(id, 2);
-  EXPECT_THAT(partitions_of(news), ElementsAre(1));
-  EXPECT_EQ(news.session_id, id);
+  const auto& changes = next(id, 2);
+  EXPECT_THAT(partitions_of(changes), ElementsAre(1));
+  EXPECT_EQ(changes.session_id, id);
   // The record comes again until the client asks for the next offset.
   EXPECT_THAT(partitions_of(next(id, 3)), ElementsAre(1));
   EXPECT_THAT(partitions_of(next(id, 4, {{1, 1}})), IsEmpty());
@@ -67,9 +67,9 @@ TEST_F(Sessions, wake_a_waiting_fetch) {
   many.request.max_wait_ms = 10'000;
   host.send(client, many.request, 12);
   host.settle();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   produce("x", 2);
-  ASSERT_TRUE(host.has_answer(client));
+  ASSERT_TRUE(host.has_response(client));
   EXPECT_THAT(partitions_of(host.receive<FetchResponse>(client)), ElementsAre(2));
 }
 
@@ -82,8 +82,8 @@ TEST_F(Sessions, give_each_partition_its_turn) {
     many.request.session_id = id;
     many.request.session_epoch = epoch;
     many.request.max_bytes = 100;
-    const auto& answer = fetch(many.request);
-    for (const auto& topic : answer.responses) {
+    const auto& response = fetch(many.request);
+    for (const auto& topic : response.responses) {
       for (const auto& partition : topic.partitions) {
         if (!records_of(partition).empty()) firsts.push_back(partition.partition_index);
       }
@@ -103,12 +103,12 @@ TEST_F(Sessions, answer_a_waiting_fetch_before_they_end) {
     const ConnectionId other = host.connect();
     host.send(other, waiting.request, 12);
     host.settle();
-    ASSERT_FALSE(host.has_answer(other));
+    ASSERT_FALSE(host.has_response(other));
     FetchMany anew("t", {{0, 0}});
     anew.request.session_id = id;
     anew.request.session_epoch = epoch;
     EXPECT_EQ(fetch(anew.request).error_code, 0);
-    ASSERT_TRUE(host.has_answer(other)) << epoch;
+    ASSERT_TRUE(host.has_response(other)) << epoch;
     EXPECT_EQ(host.receive<FetchResponse>(other).error_code, 0) << epoch;
   }
 }
@@ -165,11 +165,11 @@ TEST_F(Sessions, are_bounded_and_further_clients_fetch_without_one) {
   const ConnectionId one = small.connect();
   FetchMany all("t", {{0, 0}});
   all.request.session_epoch = 0;
-  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
-  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
-  EXPECT_EQ(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_EQ(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
   small.pass(Duration::from_s(121));
-  EXPECT_NE(small.ask<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
 }
 
 // A broker that looked and parked in different turns would miss a record in between. Fetches and appends come in
@@ -189,9 +189,9 @@ TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
     if (!before) host.send(producer, one.request, 9);
     host.settle();
     host.receive<ProduceResponse>(producer);
-    ASSERT_TRUE(host.has_answer(client)) << epoch;
-    const auto& answer = host.receive<FetchResponse>(client);
-    for (const auto& partition : answer.responses[0].partitions) {
+    ASSERT_TRUE(host.has_response(client)) << epoch;
+    const auto& response = host.receive<FetchResponse>(client);
+    for (const auto& partition : response.responses[0].partitions) {
       if (partition.partition_index == 0) offset += static_cast<int64_t>(records_of(partition).size());
     }
     ASSERT_EQ(offset, epoch);
@@ -201,13 +201,13 @@ TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
 TEST_F(Sessions, survive_the_deletion_of_a_topic) {
   const int32_t id = begin();
   host.delete_topic("t");
-  const auto& answer = next(id, 1);
-  for (const auto& topic : answer.responses) {
+  const auto& response = next(id, 1);
+  for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
       EXPECT_EQ(partition.error_code, code(ErrorCode::unknown_topic_or_partition));
     }
   }
-  EXPECT_THAT(partitions_of(answer), SizeIs(3));
+  EXPECT_THAT(partitions_of(response), SizeIs(3));
 }
 
 }  // namespace

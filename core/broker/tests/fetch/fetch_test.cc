@@ -19,11 +19,11 @@ TEST_F(Fetch, reads_from_an_offset_in_every_version) {
   for (int i = 0; i < 4; ++i) produce("v" + std::to_string(i));
   for (wire::Version version = 4; version <= 18; ++version) {
     const TopicId id = version >= 13 ? host.topic_id("t") : TopicId();
-    const auto& answer = only(fetch(FetchOne("t", 0, 2, id).request, version));
-    EXPECT_EQ(answer.error_code, 0) << version;
-    EXPECT_EQ(answer.high_watermark, 4);
-    EXPECT_EQ(answer.last_stable_offset, 4);
-    EXPECT_THAT(records_of(answer), ElementsAre(Pair(2, "v2"), Pair(3, "v3")));
+    const auto& response = only(fetch(FetchOne("t", 0, 2, id).request, version));
+    EXPECT_EQ(response.error_code, 0) << version;
+    EXPECT_EQ(response.high_watermark, 4);
+    EXPECT_EQ(response.last_stable_offset, 4);
+    EXPECT_THAT(records_of(response), ElementsAre(Pair(2, "v2"), Pair(3, "v3")));
   }
 }
 
@@ -37,24 +37,24 @@ TEST_F(Fetch, sends_large_reads_as_slices_of_the_file) {
 TEST_F(Fetch, waits_for_records_and_is_woken_by_them) {
   host.send(client, FetchOne("t", 0, 0).request, 12);
   host.settle();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   produce("there", 1);
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   produce("here", 0);
-  ASSERT_TRUE(host.has_answer(client));
+  ASSERT_TRUE(host.has_response(client));
   EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "here")));
 }
 
 TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {
   host.send(client, FetchOne("t", 0, 0).request, 12);
   host.pass(Duration::from_ms(499));
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   host.pass(Duration::from_ms(2));
-  ASSERT_TRUE(host.has_answer(client));
-  const auto& answer = only(host.receive<FetchResponse>(client));
-  EXPECT_EQ(answer.error_code, 0);
-  EXPECT_EQ(answer.high_watermark, 0);
-  EXPECT_THAT(records_of(answer), IsEmpty());
+  ASSERT_TRUE(host.has_response(client));
+  const auto& response = only(host.receive<FetchResponse>(client));
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_EQ(response.high_watermark, 0);
+  EXPECT_THAT(records_of(response), IsEmpty());
 }
 
 TEST_F(Fetch, waits_for_its_minimal_size) {
@@ -63,9 +63,9 @@ TEST_F(Fetch, waits_for_its_minimal_size) {
   host.send(client, one.request, 12);
   host.settle();
   produce("1");
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   produce("2");
-  ASSERT_TRUE(host.has_answer(client));
+  ASSERT_TRUE(host.has_response(client));
   EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), SizeIs(2));
 }
 
@@ -105,14 +105,14 @@ TEST_F(Fetch, names_the_leader_and_its_address_since_version_16) {
   for (wire::Version version = 13; version <= 18; ++version) {
     FetchOne misled("t", 0, 0, id);
     (version < 15 ? misled.request.replica_id : misled.request.replica_state.replica_id) = 2;
-    const auto& answer = fetch(misled.request, version);
-    EXPECT_EQ(only(answer).error_code, code(ErrorCode::not_leader_or_follower)) << version;
-    EXPECT_EQ(only(answer).current_leader.leader_id, version >= 16 ? 1 : -1) << version;
-    ASSERT_EQ(answer.node_endpoints.size(), version >= 16 ? 1U : 0U) << version;
+    const auto& response = fetch(misled.request, version);
+    EXPECT_EQ(only(response).error_code, code(ErrorCode::not_leader_or_follower)) << version;
+    EXPECT_EQ(only(response).current_leader.leader_id, version >= 16 ? 1 : -1) << version;
+    ASSERT_EQ(response.node_endpoints.size(), version >= 16 ? 1U : 0U) << version;
     if (version < 16) continue;
-    EXPECT_EQ(answer.node_endpoints[0].node_id, 1);
-    EXPECT_EQ(answer.node_endpoints[0].host.view(), "here");
-    EXPECT_EQ(answer.node_endpoints[0].port, 9092);
+    EXPECT_EQ(response.node_endpoints[0].node_id, 1);
+    EXPECT_EQ(response.node_endpoints[0].host.view(), "here");
+    EXPECT_EQ(response.node_endpoints[0].port, 9092);
     EXPECT_TRUE(fetch(FetchOne("t", 7, 0, id).request, version)
                     .node_endpoints.empty());  // this error does not concern the leader
   }
@@ -128,9 +128,9 @@ TEST_F(Fetch, reports_where_the_log_diverges_from_what_the_reader_has) {
   produce("b");
   FetchOne one("t", 0, 2);
   one.partitions[0].last_fetched_epoch = epoch;
-  const auto& answer = only(fetch(one.request));
-  EXPECT_EQ(answer.diverging_epoch.epoch, epoch);
-  EXPECT_EQ(answer.diverging_epoch.end_offset, 1);
+  const auto& response = only(fetch(one.request));
+  EXPECT_EQ(response.diverging_epoch.epoch, epoch);
+  EXPECT_EQ(response.diverging_epoch.end_offset, 1);
 }
 
 TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
@@ -143,11 +143,11 @@ TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
   one.request.max_wait_ms = 0;
   host.send(client, one.request, 12);
   host.turn();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   host.jobs_run = true;
   host.run_jobs();
   host.settle();
-  ASSERT_TRUE(host.has_answer(client));
+  ASSERT_TRUE(host.has_response(client));
   EXPECT_FALSE(records_of(only(host.receive<FetchResponse>(client))).empty());
 }
 
@@ -158,13 +158,13 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
   client = host.connect();
   FetchOne end("t", 0, 20);
   end.request.max_wait_ms = 0;
-  host.ask<FetchResponse>(client, end.request, 12);  // the log is loaded
+  host.call<FetchResponse>(client, end.request, 12);  // the log is loaded
   host.disk().faults().add({.operation = IoOperation::read, .for_ever = true, .path_contains = "t-0/"});
   FetchOne one("t", 0, 0);
   one.request.max_wait_ms = 30'000;
   host.send(client, one.request, 12);
   host.settle();
-  ASSERT_TRUE(host.has_answer(client));
+  ASSERT_TRUE(host.has_response(client));
   EXPECT_EQ(only(host.receive<FetchResponse>(client)).error_code, code(ErrorCode::kafka_storage_error));
   EXPECT_LE(host.disk().faults().hit_count(), 3U) << "the read was repeated";
 }
@@ -186,7 +186,7 @@ TEST_F(Fetch, is_answered_after_earlier_requests_of_its_connection) {
   host.send(client, FetchOne("t", 1, 0).request, 12);  // has nothing to read yet
   host.send(client, FetchOne("t", 0, 0).request, 12);  // has something to read
   host.settle();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   produce("b", 1);
   EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "b")));
   EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "a")));

@@ -20,10 +20,10 @@ class FetchTest : public testing::Test {
   }
   void produce(const std::string& value, int32_t partition = 0, const std::string& topic = "t") {
     const ProduceOne one(topic, partition, make_batch({.value = value}));
-    ASSERT_EQ(only(host.ask<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
   }
   const wire::FetchResponse& fetch(const wire::FetchRequest& request, wire::Version version = 12) {
-    return host.ask<wire::FetchResponse>(client, request, version);
+    return host.call<wire::FetchResponse>(client, request, version);
   }
 
   BrokerHost host;
@@ -57,9 +57,9 @@ struct FetchMany {
   std::vector<wire::FetchRequest::Topic> topics;
 };
 
-inline std::vector<int32_t> partitions_of(const wire::FetchResponse& answer) {
+inline std::vector<int32_t> partitions_of(const wire::FetchResponse& response) {
   std::vector<int32_t> indexes;
-  for (const auto& topic : answer.responses) {
+  for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) indexes.push_back(partition.partition_index);
   }
   return indexes;

@@ -29,7 +29,7 @@ class WaitingCost : public testing::TestWithParam<bool> {
 
   void append(int32_t partition) {
     const ProduceOne one("t", partition, make_batch());
-    ASSERT_EQ(only(host.ask<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
   }
 
   BrokerHost host;
@@ -45,7 +45,7 @@ TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
   request.min_bytes = 0;
   if (GetParam()) {
     request.session_epoch = 0;
-    request.session_id = host.ask<wire::FetchResponse>(client, request, 12).session_id;
+    request.session_id = host.call<wire::FetchResponse>(client, request, 12).session_id;
     ASSERT_NE(request.session_id, 0);
     request.session_epoch = 1;
     request.topics = {};
@@ -57,10 +57,10 @@ TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
   request.max_bytes = 200'000'000;
   host.send(client, request, 12);
   host.settle();
-  ASSERT_FALSE(host.has_answer(client));
+  ASSERT_FALSE(host.has_response(client));
   const uint64_t before = host.broker().metrics().fetch_looks();
   for (int i = 0; i < kAppends; ++i) append(i);
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   const uint64_t looks = host.broker().metrics().fetch_looks() - before;
   EXPECT_GE(looks, uint64_t{kAppends});
   EXPECT_LT(looks, uint64_t{10 * kAppends}) << "a look at every partition would make " << kAppends * kPartitions;

@@ -19,19 +19,19 @@ class ScriptedLocal final : public LocalController {
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_now; }
   [[nodiscard]] bool leads() const override { return decides; }
   ControllerRequestId send(ControllerRequest request) override {
-    asked.push_back(std::move(request));
-    return ControllerRequestId(asked.size());
+    requests.push_back(std::move(request));
+    return ControllerRequestId(requests.size());
   }
   std::span<const ControllerReply> take_responses() override {
-    given_ = std::exchange(answers, {});
+    given_ = std::exchange(replies, {});
     return given_;
   }
 
   BrokerId leader_now = kNoBroker;
   LeaderEpoch epoch_now{4};
   bool decides = false;
-  std::deque<ControllerRequest> asked;
-  std::vector<ControllerReply> answers;
+  std::deque<ControllerRequest> requests;
+  std::vector<ControllerReply> replies;
 
  private:
   std::vector<ControllerReply> given_;
@@ -66,10 +66,10 @@ class Route : public testing::Test {
     return messages;
   }
   // The error of the only answer, if there is one.
-  std::optional<ErrorCode> answer() {
-    const auto answers = route.take_responses();
-    EXPECT_LE(answers.size(), 1U);
-    return answers.empty() ? std::nullopt : std::optional(answers.front().response.error);
+  std::optional<ErrorCode> next_error() {
+    const auto replies = route.take_responses();
+    EXPECT_LE(replies.size(), 1U);
+    return replies.empty() ? std::nullopt : std::optional(replies.front().response.error);
   }
 
   Instant now;
@@ -87,20 +87,20 @@ TEST_F(Route, waits_until_there_is_a_leader) {
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kOther);
   EXPECT_TRUE(turn().empty()) << "it is asked once";
-  route.receive(kThird, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
-  EXPECT_EQ(answer(), std::nullopt) << "this node was not asked";
-  route.receive(kOther, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
-  const auto answers = route.take_responses();
-  ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers[0].id, id);
+  route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  EXPECT_EQ(next_error(), std::nullopt) << "this node was not asked";
+  route.receive(kOther, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  const auto replies = route.take_responses();
+  ASSERT_EQ(replies.size(), 1U);
+  EXPECT_EQ(replies[0].id, id);
 }
 
 TEST_F(Route, asks_the_next_leader_when_the_first_has_done_nothing) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
-  const uint64_t question = turn().at(0).message.question;
-  route.receive(kOther, {.question = question, .what = response(ErrorCode::not_controller)});
-  EXPECT_EQ(answer(), std::nullopt);
+  const uint64_t correlation_id = turn().at(0).message.correlation_id;
+  route.receive(kOther, {.correlation_id = correlation_id, .what = response(ErrorCode::not_controller)});
+  EXPECT_EQ(next_error(), std::nullopt);
   EXPECT_TRUE(turn().empty()) << "a leader may need a moment before it can decide";
   EXPECT_LT(route.next_deadline(), now + Duration::from_ms(100));
   local.leader_now = kThird;
@@ -119,13 +119,14 @@ TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replace
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kThird);
   pass(200);
-  route.receive(kOther, {.question = messages[0].message.question, .what = response(ErrorCode::not_controller)});
+  route.receive(kOther,
+                {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::not_controller)});
   EXPECT_TRUE(turn().empty()) << "the old controller's answer does not count any more";
-  route.receive(kThird, {.question = messages[0].message.question, .what = response(ErrorCode::none)});
-  const auto answers = route.take_responses();
-  ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers[0].id, id);
-  EXPECT_EQ(answers[0].response.error, ErrorCode::none);
+  route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  const auto replies = route.take_responses();
+  ASSERT_EQ(replies.size(), 1U);
+  EXPECT_EQ(replies[0].id, id);
+  EXPECT_EQ(replies[0].response.error, ErrorCode::none);
 }
 
 // Its sender may have asked another controller meanwhile, and believes that one's refusal.
@@ -135,7 +136,7 @@ TEST_F(Route, refuses_a_question_for_an_earlier_leadership) {
   const PeerMessage delayed = turn().at(0).message;
   local.epoch_now = LeaderEpoch(6);
   route.receive(kThird, delayed);
-  EXPECT_TRUE(local.asked.empty());
+  EXPECT_TRUE(local.requests.empty());
   const auto messages = turn();
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kThird);
@@ -149,8 +150,8 @@ TEST_F(Route, ignores_the_answer_of_an_earlier_leadership_of_the_same_node) {
   for (const BrokerId leader : {kOther, kThird, kOther}) {
     local.leader_now = leader;
     local.epoch_now = local.epoch_now + 1;
-    const PeerMessage asked = turn().at(0).message;
-    if (first.question == 0) first = asked;
+    const PeerMessage request = turn().at(0).message;
+    if (first.correlation_id == 0) first = request;
   }
   first.what = response(ErrorCode::not_controller);
   route.receive(kOther, first);
@@ -164,9 +165,9 @@ TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   local.leader_now = kOther;
   turn();
   route.peer_closed(kThird);
-  EXPECT_EQ(answer(), std::nullopt);
+  EXPECT_EQ(next_error(), std::nullopt);
   route.peer_closed(kOther);
-  EXPECT_EQ(answer(), ErrorCode::request_timed_out);
+  EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
   pass(10'000);
   EXPECT_TRUE(turn().empty());
 }
@@ -174,48 +175,48 @@ TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
 TEST_F(Route, says_whether_somebody_was_asked_when_the_time_is_up) {
   route.send(forwarded(5'000));
   pass(4'999);
-  EXPECT_EQ(answer(), std::nullopt);
+  EXPECT_EQ(next_error(), std::nullopt);
   pass(1);
-  EXPECT_EQ(answer(), ErrorCode::not_controller);
+  EXPECT_EQ(next_error(), ErrorCode::not_controller);
 
   route.send(forwarded(5'000));
   local.leader_now = kOther;
   EXPECT_EQ(turn().at(0).message.timeout, Duration::from_s(5));
   pass(5'000);
-  EXPECT_EQ(answer(), ErrorCode::request_timed_out);
+  EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
 }
 
 TEST_F(Route, asks_the_controller_here_when_it_can_decide) {
   route.send(heartbeat(1));
   local.leader_now = kSelf;
   EXPECT_TRUE(turn().empty());
-  EXPECT_TRUE(local.asked.empty());
+  EXPECT_TRUE(local.requests.empty());
   local.decides = true;
   EXPECT_TRUE(turn().empty());
-  ASSERT_EQ(local.asked.size(), 1U);
-  local.answers.push_back({ControllerRequestId(1), response(ErrorCode::none)});
-  EXPECT_EQ(answer(), ErrorCode::none);
+  ASSERT_EQ(local.requests.size(), 1U);
+  local.replies.push_back({ControllerRequestId(1), response(ErrorCode::none)});
+  EXPECT_EQ(next_error(), ErrorCode::none);
 }
 
 TEST_F(Route, returns_answers_to_the_node_that_asked) {
-  route.receive(kOther, {.question = 7, .what = heartbeat(2)});
-  route.receive(kThird, {.question = 7, .what = heartbeat(3)});
-  ASSERT_EQ(local.asked.size(), 2U);
+  route.receive(kOther, {.correlation_id = 7, .what = heartbeat(2)});
+  route.receive(kThird, {.correlation_id = 7, .what = heartbeat(3)});
+  ASSERT_EQ(local.requests.size(), 2U);
   route.peer_closed(kOther);
-  local.answers.push_back({ControllerRequestId(1), response(ErrorCode::none)});
-  local.answers.push_back({ControllerRequestId(2), response(ErrorCode::not_controller)});
-  EXPECT_EQ(answer(), std::nullopt);
+  local.replies.push_back({ControllerRequestId(1), response(ErrorCode::none)});
+  local.replies.push_back({ControllerRequestId(2), response(ErrorCode::not_controller)});
+  EXPECT_EQ(next_error(), std::nullopt);
   const auto messages = turn();
   ASSERT_EQ(messages.size(), 1U) << "who lost its link may use the number again";
   EXPECT_EQ(messages[0].to, kThird);
-  EXPECT_EQ(messages[0].message.question, 7U);
+  EXPECT_EQ(messages[0].message.correlation_id, 7U);
 }
 
 TEST_F(Route, of_a_node_that_is_alone_leads_here) {
   ControllerRoute alone({.self = kSelf, .alone = true, .controller = &local}, now);
   EXPECT_EQ(alone.send(heartbeat(1)), ControllerRequestId(1));
-  EXPECT_EQ(local.asked.size(), 1U);
-  local.answers.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});
+  EXPECT_EQ(local.requests.size(), 1U);
+  local.replies.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});
   ASSERT_EQ(alone.take_responses().size(), 1U) << "there is nobody else to ask";
 }
 

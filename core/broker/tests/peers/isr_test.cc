@@ -9,7 +9,7 @@ namespace ottla::isr_test {
 namespace {
 
 // Node 1 is the broker, and leads. Node 2 is the test. Both must be in sync.
-class InSync : public testing::Test {
+class Isr : public testing::Test {
  protected:
   void SetUp() override { host.create_on("t", {1, 2}); }
 
@@ -18,40 +18,41 @@ class InSync : public testing::Test {
     host.send(host.client, ProduceOne("t", 0, batch, acks).request, 9);
     host.settle();
   }
-  ErrorCode answer() {
-    EXPECT_TRUE(host.has_answer(host.client));
+  ErrorCode produce_error() {
+    EXPECT_TRUE(host.has_response(host.client));
     return static_cast<ErrorCode>(only(host.receive<wire::ProduceResponse>(host.client)).error_code);
   }
   // Node 2 follows, and says that it has the records below `end`.
   void follow(int64_t end) {
     const PartitionImage partition = host.partition("t");
     const ReplicationStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
-    const ReplicationRequest::Partition asked{.stream = stream,
-                                              .leader_epoch = partition.leader_epoch,
-                                              .partition_epoch = partition.partition_epoch,
-                                              .log_start = {},
-                                              .log_end = {}};
+    const ReplicationRequest::Partition follower{.stream = stream,
+                                                 .leader_epoch = partition.leader_epoch,
+                                                 .partition_epoch = partition.partition_epoch,
+                                                 .log_start = {},
+                                                 .log_end = {}};
     const int64_t epoch = host.broker().image()->find_broker(WithOtherNode::kOther)->epoch;
-    host.say({.what = ReplicationMessage{ReplicationRequest{.broker_epoch = epoch, .partitions = {asked}}}});
+    host.send_to_broker(
+        {.what = ReplicationMessage{ReplicationRequest{.broker_epoch = epoch, .partitions = {follower}}}});
     const ReplicationProgress::Partition has{
         .stream = stream, .ends = {Offset(end), Offset(end)}, .leadership_check = 0};
-    host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
+    host.send_to_broker({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
     host.pass(Duration::from_ms(250));  // the leader pauses after the controller has refused a fenced node
     ASSERT_EQ(host.partition("t").isr().size(), 2U);
   }
   // Node 2 confirms what it was asked: that node 1 still leads.
   void confirm() {
-    for (const PeerMessage& heard : host.hear_all()) {
-      const auto* copied = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&heard.what));
-      if (copied == nullptr) continue;
-      const ReplicationBatches::Partition& one = copied->partitions.front();
+    for (const PeerMessage& message : host.take_messages()) {
+      const auto* batches = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&message.what));
+      if (batches == nullptr) continue;
+      const ReplicationBatches::Partition& one = batches->partitions.front();
       const ReplicationProgress::Partition has{
           .stream = one.stream, .ends = {one.start, one.start}, .leadership_check = one.leadership_check};
-      host.say({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
+      host.send_to_broker({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
     }
   }
   ErrorCode fetched() {
-    EXPECT_TRUE(host.has_answer(host.client));
+    EXPECT_TRUE(host.has_response(host.client));
     return static_cast<ErrorCode>(only(host.receive<wire::FetchResponse>(host.client)).error_code);
   }
   void fall_behind() {
@@ -65,46 +66,46 @@ class InSync : public testing::Test {
   uint64_t streams_ = 0;
 };
 
-TEST_F(InSync, too_few_refuse_a_batch_unless_the_leader_is_enough_for_it) {
+TEST_F(Isr, too_few_refuse_a_batch_unless_the_leader_is_enough_for_it) {
   fall_behind();
   send(0);
-  EXPECT_EQ(answer(), ErrorCode::not_enough_replicas);
+  EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas);
   send(0, 1);
-  EXPECT_EQ(answer(), ErrorCode::none);
+  EXPECT_EQ(produce_error(), ErrorCode::none);
 }
 
 // The leader is the whole in-sync set now, and has the batch. That must not count.
-TEST_F(InSync, a_batch_is_not_acknowledged_when_they_become_too_few_after_its_append) {
+TEST_F(Isr, a_batch_is_not_acknowledged_when_they_become_too_few_after_its_append) {
   send(0);
   fall_behind();
-  EXPECT_FALSE(host.has_answer(host.client));
+  EXPECT_FALSE(host.has_response(host.client));
   host.pass(Duration::from_s(2));
-  EXPECT_EQ(answer(), ErrorCode::request_timed_out);
+  EXPECT_EQ(produce_error(), ErrorCode::request_timed_out);
   follow(1);
   send(0);
-  EXPECT_EQ(answer(), ErrorCode::none);
+  EXPECT_EQ(produce_error(), ErrorCode::none);
 }
 
 // OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka begin a new epoch, and send records again that are stored.
-TEST_F(InSync, batches_behind_a_refused_one_get_its_error_with_five_under_way) {
+TEST_F(Isr, batches_behind_a_refused_one_get_its_error_with_five_under_way) {
   send(0);
   follow(1);
-  ASSERT_EQ(answer(), ErrorCode::none);
+  ASSERT_EQ(produce_error(), ErrorCode::none);
   fall_behind();
   send(1);
   follow(1);
   for (const int32_t sequence : {2, 3, 4, 5}) send(sequence);
-  for (int count = 0; count < 5; ++count) EXPECT_EQ(answer(), ErrorCode::not_enough_replicas) << count;
+  for (int count = 0; count < 5; ++count) EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas) << count;
 
   for (const int32_t sequence : {1, 2, 3, 4, 5}) send(sequence);
   follow(6);
-  for (int count = 0; count < 5; ++count) EXPECT_EQ(answer(), ErrorCode::none) << count;
+  for (int count = 0; count < 5; ++count) EXPECT_EQ(produce_error(), ErrorCode::none) << count;
   send(7);
-  EXPECT_EQ(answer(), ErrorCode::out_of_order_sequence_number) << "a real gap is still told";
+  EXPECT_EQ(produce_error(), ErrorCode::out_of_order_sequence_number) << "a real gap is still told";
 }
 
 // Node 2 may lead by now, and the consumer may have its offset from there.
-TEST_F(InSync, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
+TEST_F(Isr, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
   follow(0);
   for (const int32_t session_epoch : {-1, 0}) {
     for (const int32_t wait_ms : {0, 500}) {
@@ -114,13 +115,13 @@ TEST_F(InSync, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
       ahead.request.max_wait_ms = wait_ms;
       host.send(host.client, ahead.request, 12);
       host.pass(Duration::from_ms(200));
-      EXPECT_FALSE(host.has_answer(host.client));
+      EXPECT_FALSE(host.has_response(host.client));
       host.pass(Duration::from_ms(100));
       EXPECT_EQ(fetched(), ErrorCode::not_leader_or_follower);
 
       host.send(host.client, ahead.request, 12);
       host.settle();
-      EXPECT_FALSE(host.has_answer(host.client));
+      EXPECT_FALSE(host.has_response(host.client));
       confirm();
       EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
     }
@@ -129,7 +130,7 @@ TEST_F(InSync, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
 
 // Each question wakes the fetch that asked it. If it looked at all its partitions then, one client could stall the
 // node.
-TEST_F(InSync, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times) {
+TEST_F(Isr, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times) {
   constexpr int32_t kPartitions = 200;
   host.create_on("wide", {1, 2}, kPartitions);
   FetchOne ahead("wide", 0, 7);
@@ -142,30 +143,30 @@ TEST_F(InSync, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_ti
   EXPECT_LT(host.broker().metrics().fetch_looks(), uint64_t{10 * kPartitions});
 }
 
-TEST_F(InSync, each_partition_of_a_request_hears_what_became_of_its_own_question) {
+TEST_F(Isr, each_partition_of_a_request_hears_what_became_of_its_own_question) {
   host.create_on("other", {1, 2});
   follow(0);
-  using Asked = wire::DeleteRecordsRequest;
-  const Asked::Partition first{.partition_index = 0, .offset = 0};
-  std::vector<Asked::Topic> topics(3);
-  for (Asked::Topic& topic : topics) topic = {.name = "t", .partitions = std::span(&first, 1)};
+  using Request = wire::DeleteRecordsRequest;
+  const Request::Partition first{.partition_index = 0, .offset = 0};
+  std::vector<Request::Topic> topics(3);
+  for (Request::Topic& topic : topics) topic = {.name = "t", .partitions = std::span(&first, 1)};
   topics[1].name = "other";  // which node 2 does not follow
-  Asked request;
+  Request request;
   request.topics = topics;
   request.timeout_ms = 500;
   host.send(host.client, request, 2);
   host.settle();
   confirm();
-  EXPECT_FALSE(host.has_answer(host.client));
+  EXPECT_FALSE(host.has_response(host.client));
   host.pass(Duration::from_ms(600));
-  std::vector<ErrorCode> heard;
+  std::vector<ErrorCode> errors;
   for (const auto& topic : host.receive<wire::DeleteRecordsResponse>(host.client).topics) {
-    heard.push_back(static_cast<ErrorCode>(topic.partitions[0].error_code));
+    errors.push_back(static_cast<ErrorCode>(topic.partitions[0].error_code));
   }
-  EXPECT_EQ(heard, (std::vector{ErrorCode::none, ErrorCode::request_timed_out, ErrorCode::none}));
+  EXPECT_EQ(errors, (std::vector{ErrorCode::none, ErrorCode::request_timed_out, ErrorCode::none}));
 }
 
-TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
+TEST_F(Isr, a_session_asks_again_when_its_topic_was_made_anew) {
   follow(0);
   FetchOne ahead("t", 0, 7);
   ahead.request.session_epoch = 0;
@@ -180,7 +181,7 @@ TEST_F(InSync, a_session_asks_again_when_its_topic_was_made_anew) {
   ahead.request.topics = {};
   host.send(host.client, ahead.request, 12);
   host.settle();
-  EXPECT_FALSE(host.has_answer(host.client));
+  EXPECT_FALSE(host.has_response(host.client));
   confirm();
   EXPECT_EQ(fetched(), ErrorCode::offset_out_of_range);
 }

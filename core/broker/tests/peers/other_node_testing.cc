@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-BrokerHost::Settings with_patience(BrokerHost::Settings settings) {
+BrokerHost::Settings with_long_session(BrokerHost::Settings settings) {
   settings.try_emplace("broker.session.timeout.ms", "1000000");  // the test sends no heartbeats
   return settings;
 }
@@ -19,36 +19,36 @@ BrokerHost::Settings with_patience(BrokerHost::Settings settings) {
 }  // namespace
 
 WithOtherNode::WithOtherNode(Settings settings)
-    : TransactionHost(with_patience(std::move(settings)), std::vector{BrokerId(1)}) {
+    : TransactionHost(with_long_session(std::move(settings)), std::vector{BrokerId(1)}) {
   broker().peer_opened(kOther, incarnation_);
-  const ControllerResponse registered = ask_controller({RegisterBroker{.id = kOther,
-                                                                       .incarnation = incarnation_,
-                                                                       .rack = "there",
-                                                                       .listeners = {{"PLAINTEXT", "there", 9092}},
-                                                                       .directories = {Uuid{{2}}},
-                                                                       .features = {}}});
+  const ControllerResponse registered = send_to_controller({RegisterBroker{.id = kOther,
+                                                                           .incarnation = incarnation_,
+                                                                           .rack = "there",
+                                                                           .listeners = {{"PLAINTEXT", "there", 9092}},
+                                                                           .directories = {Uuid{{2}}},
+                                                                           .features = {}}});
   epoch_ = std::get<BrokerRegistered>(registered.what).epoch;
-  beat();
+  heartbeat();
 }
 
-void WithOtherNode::say(PeerMessage message) {
+void WithOtherNode::send_to_broker(PeerMessage message) {
   broker().peer_message(kOther, std::move(message));
   settle();
 }
 
-std::vector<PeerMessage> WithOtherNode::hear_all() {
+std::vector<PeerMessage> WithOtherNode::take_messages() {
   settle();
-  std::vector<PeerMessage> heard;
+  std::vector<PeerMessage> taken;
   for (PeerEnvelope& envelope : std::exchange(messages, {})) {
-    if (!std::holds_alternative<QuorumMessage>(envelope.message.what)) heard.push_back(std::move(envelope.message));
+    if (!std::holds_alternative<QuorumMessage>(envelope.message.what)) taken.push_back(std::move(envelope.message));
   }
-  return heard;
+  return taken;
 }
 
-PeerMessage WithOtherNode::hear() {
-  std::vector<PeerMessage> heard = hear_all();
-  if (heard.size() != 1) throw std::runtime_error("heard " + std::to_string(heard.size()) + " messages");
-  return std::move(heard.front());
+PeerMessage WithOtherNode::take_message() {
+  std::vector<PeerMessage> taken = take_messages();
+  if (taken.size() != 1) throw std::runtime_error("heard " + std::to_string(taken.size()) + " messages");
+  return std::move(taken.front());
 }
 
 void WithOtherNode::renew_link() {
@@ -57,32 +57,33 @@ void WithOtherNode::renew_link() {
   settle();
 }
 
-ControllerResponse WithOtherNode::ask_controller(ControllerRequest request) {
-  say({.question = ++last_question_, .timeout = Duration::from_s(1), .what = std::move(request)});
-  const auto answer = std::ranges::find(messages, last_question_,
-                                        [](const PeerEnvelope& envelope) { return envelope.message.question; });
-  if (answer == messages.end()) throw std::runtime_error("the controller does not answer");
-  ControllerResponse response = std::get<ControllerResponse>(answer->message.what);
+ControllerResponse WithOtherNode::send_to_controller(ControllerRequest request) {
+  send_to_broker(
+      {.correlation_id = ++last_correlation_id_, .timeout = Duration::from_s(1), .what = std::move(request)});
+  const auto reply = std::ranges::find(messages, last_correlation_id_,
+                                       [](const PeerEnvelope& envelope) { return envelope.message.correlation_id; });
+  if (reply == messages.end()) throw std::runtime_error("the controller does not answer");
+  ControllerResponse response = std::get<ControllerResponse>(reply->message.what);
   if (response.error != ErrorCode::none) throw std::runtime_error(response.message);
-  messages.erase(answer);
+  messages.erase(reply);
   return response;
 }
 
 // The controller unfences only a node that follows the metadata log.
-void WithOtherNode::beat(bool wants_fence) {
+void WithOtherNode::heartbeat(bool wants_fence) {
   const Voter self{.id = kOther, .directory = Uuid{{2}}};
-  say({.what =
-           QuorumMessage(StreamRequest{.epoch = broker().quorum().epoch, .node = self, .may_vote = false, .log = {}})});
-  ask_controller({BrokerHeartbeat{
+  send_to_broker({.what = QuorumMessage(
+                      StreamRequest{.epoch = broker().quorum().epoch, .node = self, .may_vote = false, .log = {}})});
+  send_to_controller({BrokerHeartbeat{
       .id = kOther, .epoch = epoch_, .metadata_end = broker().image()->end(), .wants_fence = wants_fence}});
 }
 
 void WithOtherNode::renew_leadership() {
-  beat(true);
-  beat();
+  heartbeat(true);
+  heartbeat();
 }
 
-void WithOtherNode::create_there(std::string_view name, int32_t partition_count) {
+void WithOtherNode::create_on_peer(std::string_view name, int32_t partition_count) {
   create_on(name, {kOther.value()}, partition_count);
 }
 
@@ -94,7 +95,7 @@ void WithOtherNode::set_isr(std::string_view name, const std::vector<int32_t>& n
                                    .isr = {}};
   for (const int32_t id : nodes) wanted.isr.push_back({.id = BrokerId(id)});
   const ControllerResponse response =
-      ask_controller({AlterPartition{.id = kOther, .epoch = epoch_, .partitions = {wanted}}});
+      send_to_controller({AlterPartition{.id = kOther, .epoch = epoch_, .partitions = {wanted}}});
   EXPECT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
 }
 
@@ -109,10 +110,10 @@ void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>&
   topic.assignments = assignments;
   wire::CreateTopicsRequest request;
   request.topics = std::span(&topic, 1);
-  EXPECT_EQ(ask<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
+  EXPECT_EQ(call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
 }
 
-void WithOtherNode::widen_there(std::string_view name) {
+void WithOtherNode::add_partition_on_peer(std::string_view name) {
   const int32_t node = kOther.value();
   wire::CreatePartitionsRequest::Assignment assignment;
   assignment.broker_ids = std::span(&node, 1);
@@ -122,7 +123,7 @@ void WithOtherNode::widen_there(std::string_view name) {
   topic.assignments = wire::Array<wire::CreatePartitionsRequest::Assignment>(std::span(&assignment, 1));
   wire::CreatePartitionsRequest request;
   request.topics = std::span(&topic, 1);
-  EXPECT_EQ(ask<wire::CreatePartitionsResponse>(client, request, 3).results[0].error_code, 0);
+  EXPECT_EQ(call<wire::CreatePartitionsResponse>(client, request, 3).results[0].error_code, 0);
 }
 
 const PartitionImage& WithOtherNode::partition(std::string_view topic, int32_t index) {

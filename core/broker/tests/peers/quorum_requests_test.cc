@@ -36,20 +36,20 @@ class Requests : public testing::Test {
   template <class Response, class Request>
   Response call(const Request& request, wire::Version version) {
     const ControllerRequestId id = requests->send({controller_testing::TestCluster::forwarded(request, version)});
-    const Instant asked = cluster->now;
-    while (cluster->now < asked + Duration::from_s(40)) {
+    const Instant sent_at = cluster->now;
+    while (cluster->now < sent_at + Duration::from_s(40)) {
       requests->tick(cluster->now);
       if (requests->turn()) (*cluster)[leader].is_awake = true;
-      for (const ControllerReply& answer : requests->take_responses()) {
-        EXPECT_EQ(answer.id, id);
-        response = answer.response;
-        waited = cluster->now - asked;
-        Response told;
+      for (const ControllerReply& reply : requests->take_responses()) {
+        EXPECT_EQ(reply.id, id);
+        response = reply.response;
+        waited = cluster->now - sent_at;
+        Response result;
         arena.reset();
         if (response.error == ErrorCode::none) {
-          EXPECT_TRUE(wire::decode(response.body, version, arena, told).ok());
+          EXPECT_TRUE(wire::decode(response.body, version, arena, result).ok());
         }
-        return told;
+        return result;
       }
       (*cluster)[leader].is_awake = true;
       cluster->run(Duration::from_ms(1));
@@ -72,11 +72,11 @@ class Requests : public testing::Test {
     request.voter_directory_id = voter.directory;
     return note(call<wire::RemoveRaftVoterResponse>(request, 0));
   }
-  ErrorCode note(const auto& told) {
+  ErrorCode note(const auto& result) {
     if (response.error != ErrorCode::none) return response.error;
-    why = told.error_message.or_empty();
-    EXPECT_EQ(why.empty(), told.error_code == 0);
-    return error_from_wire(told.error_code);
+    why = result.error_message.or_empty();
+    EXPECT_EQ(why.empty(), result.error_code == 0);
+    return error_from_wire(result.error_code);
   }
   Voter voter(size_t node) { return (*cluster)[node].voter; }
   VoterSet voters() { return (*cluster)[leader].quorum->voters(); }
@@ -157,23 +157,23 @@ TEST_F(Requests, that_nobody_can_commit_are_not_said_to_be_undone) {
   cluster->isolate(leader);
   cluster->run(Duration::from_s(3));
   EXPECT_FALSE(requests->turn());
-  const auto answers = requests->take_responses();
-  ASSERT_EQ(answers.size(), 1U);
-  EXPECT_EQ(answers[0].response.error, ErrorCode::request_timed_out);
+  const auto replies = requests->take_responses();
+  ASSERT_EQ(replies.size(), 1U);
+  EXPECT_EQ(replies[0].response.error, ErrorCode::request_timed_out);
 }
 
 TEST_F(Requests, describe_the_quorum) {
   begin(4, 3);
   cluster->run(Duration::from_ms(500));
-  using Asked = wire::DescribeQuorumRequest;
-  const Asked::Partition partitions[] = {{0}, {1}, {0}};
-  const Asked::Topic topics[] = {{"__cluster_metadata", partitions}, {"t", partitions}};
-  Asked asked;
-  asked.topics = topics;
-  const auto told = call<wire::DescribeQuorumResponse>(asked, 2);
-  EXPECT_EQ(told.error_code, 0);
+  using Request = wire::DescribeQuorumRequest;
+  const Request::Partition partitions[] = {{0}, {1}, {0}};
+  const Request::Topic topics[] = {{"__cluster_metadata", partitions}, {"t", partitions}};
+  Request request;
+  request.topics = topics;
+  const auto result = call<wire::DescribeQuorumResponse>(request, 2);
+  EXPECT_EQ(result.error_code, 0);
   const Quorum& quorum = *(*cluster)[leader].quorum;
-  const auto& partition = told.topics[0].partitions[0];
+  const auto& partition = result.topics[0].partitions[0];
   EXPECT_EQ(partition.error_code, 0);
   EXPECT_EQ(partition.leader_id, voter(leader).id.value());
   EXPECT_EQ(partition.leader_epoch, quorum.epoch().value());
@@ -188,11 +188,11 @@ TEST_F(Requests, describe_the_quorum) {
     EXPECT_GT(state.last_fetch_timestamp, 1'700'000'000'000);
     EXPECT_GT(state.last_caught_up_timestamp, 1'700'000'000'000);
   }
-  ASSERT_EQ(told.nodes.size(), 4U);
-  EXPECT_EQ(told.nodes[0].listeners.size(), 1U) << "broker 1 has registered";
-  EXPECT_TRUE(told.nodes[1].listeners.empty());
+  ASSERT_EQ(result.nodes.size(), 4U);
+  EXPECT_EQ(result.nodes[0].listeners.size(), 1U) << "broker 1 has registered";
+  EXPECT_TRUE(result.nodes[1].listeners.empty());
   for (const auto& [topic, at] : {std::pair{0, 1}, {0, 2}, {1, 0}}) {
-    EXPECT_EQ(error_from_wire(told.topics[static_cast<size_t>(topic)].partitions[static_cast<size_t>(at)].error_code),
+    EXPECT_EQ(error_from_wire(result.topics[static_cast<size_t>(topic)].partitions[static_cast<size_t>(at)].error_code),
               ErrorCode::unknown_topic_or_partition);
   }
 
@@ -204,7 +204,7 @@ TEST_F(Requests, describe_the_quorum) {
                                            .quorum = (*cluster)[leader].quorum.get(),
                                            .listeners = &listeners},
                    cluster->now);
-  call<wire::DescribeQuorumResponse>(asked, 2);
+  call<wire::DescribeQuorumResponse>(request, 2);
   EXPECT_EQ(response.error, ErrorCode::not_controller);
 }
 
@@ -215,8 +215,8 @@ TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
     node.directories.clear();
     const ControllerRequestId id = requests->send({node});
     controller.turn();
-    const ControllerResponse* answer = controller.answer(id);
-    return answer == nullptr ? -1 : std::get<BrokerRegistered>(answer->what).id.value();
+    const ControllerResponse* reply = controller.response(id);
+    return reply == nullptr ? -1 : std::get<BrokerRegistered>(reply->what).id.value();
   };
   int32_t free = 2;  // the controller's broker has the first
   while (voters().find(BrokerId(free)) != nullptr) ++free;

@@ -21,7 +21,7 @@ constexpr wire::Version kV2 = 12;  // the version of Produce that adds its parti
 class MarkersElsewhere : public testing::Test {
  protected:
   MarkersElsewhere() {
-    host.create_there("far");
+    host.create_on_peer("far");
     producer = host.init("id");
   }
   void end() {
@@ -30,8 +30,8 @@ class MarkersElsewhere : public testing::Test {
   }
   // Adding to a transaction is refused until the last one has its markers.
   bool is_complete() { return host.add("id", producer, "a") == ErrorCode::none; }
-  void answer(const PeerMessage& asked, ErrorCode error) {
-    host.say({.question = asked.question, .what = TransactionCheckResult{.errors = {error}}});
+  void respond(const PeerMessage& request, ErrorCode error) {
+    host.send_to_broker({.correlation_id = request.correlation_id, .what = TransactionCheckResult{.errors = {error}}});
   }
 
   WithOtherNode host;
@@ -40,67 +40,67 @@ class MarkersElsewhere : public testing::Test {
 
 TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
   end();
-  const PeerMessage asked = host.hear();
-  const auto& wanted = std::get<WriteMarkersRequest>(asked.what);
+  const PeerMessage request = host.take_message();
+  const auto& wanted = std::get<WriteMarkersRequest>(request.what);
   EXPECT_THAT(wanted.markers.partitions, ElementsAre(TopicPartition{"far", PartitionIndex(0)}));
   EXPECT_THAT(wanted.leader_epochs, ElementsAre(host.partition("far").leader_epoch));
   EXPECT_TRUE(wanted.markers.commit);
   EXPECT_EQ(wanted.markers.producer, producer);
   EXPECT_FALSE(is_complete());
-  answer(asked, ErrorCode::none);
+  respond(request, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
 
 TEST_F(MarkersElsewhere, are_not_asked_for_again_while_the_link_is_open) {
   end();
-  const PeerMessage asked = host.hear();
+  const PeerMessage request = host.take_message();
   host.pass(Duration::from_s(100));
-  EXPECT_THAT(host.hear_all(), IsEmpty());
+  EXPECT_THAT(host.take_messages(), IsEmpty());
   EXPECT_FALSE(is_complete());
-  answer(asked, ErrorCode::none);
+  respond(request, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
 
 TEST_F(MarkersElsewhere, are_asked_for_again_when_the_link_is_gone) {
   end();
-  const PeerMessage lost = host.hear();
+  const PeerMessage lost = host.take_message();
   host.renew_link();
   host.pass(Duration::from_s(1));
-  const PeerMessage asked = host.hear();
-  answer(lost, ErrorCode::none);
+  const PeerMessage request = host.take_message();
+  respond(lost, ErrorCode::none);
   EXPECT_FALSE(is_complete()) << "an answer to a question that has ended";
-  answer(asked, ErrorCode::none);
+  respond(request, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
 
 TEST_F(MarkersElsewhere, are_asked_for_in_the_next_epoch_of_the_leader) {
   end();
-  const PeerMessage refused = host.hear();
+  const PeerMessage refused = host.take_message();
   host.renew_leadership();
-  answer(refused, ErrorCode::fenced_leader_epoch);
+  respond(refused, ErrorCode::fenced_leader_epoch);
   host.pass(Duration::from_s(1));
-  const PeerMessage asked = host.hear();
+  const PeerMessage request = host.take_message();
   const LeaderEpoch now = host.partition("far").leader_epoch;
   EXPECT_GT(now, std::get<WriteMarkersRequest>(refused.what).leader_epochs[0]);
-  EXPECT_THAT(std::get<WriteMarkersRequest>(asked.what).leader_epochs, ElementsAre(now));
-  answer(asked, ErrorCode::none);
+  EXPECT_THAT(std::get<WriteMarkersRequest>(request.what).leader_epochs, ElementsAre(now));
+  respond(request, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
 
 TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
   constexpr int32_t kCount = 250;
-  host.create_there("wide", kCount);
+  host.create_on_peer("wide", kCount);
   std::vector<int32_t> indexes;
   for (int32_t index = 0; index < kCount; ++index) indexes.push_back(index);
   EXPECT_EQ(host.add("id", producer, "wide", indexes), ErrorCode::none);
   EXPECT_EQ(host.end("id", producer, false), ErrorCode::none);
   size_t count = 0;
-  for (const PeerMessage& asked : host.hear_all()) {
-    const size_t asked_for = std::get<WriteMarkersRequest>(asked.what).markers.partitions.size();
-    EXPECT_LE(asked_for, limits::kPeerPartitionsMax);
-    count += asked_for;
-    host.say({.question = asked.question,
-              .what = TransactionCheckResult{.errors = std::vector(asked_for, ErrorCode::none)}});
+  for (const PeerMessage& request : host.take_messages()) {
+    const size_t partition_count = std::get<WriteMarkersRequest>(request.what).markers.partitions.size();
+    EXPECT_LE(partition_count, limits::kPeerPartitionsMax);
+    count += partition_count;
+    host.send_to_broker({.correlation_id = request.correlation_id,
+                         .what = TransactionCheckResult{.errors = std::vector(partition_count, ErrorCode::none)}});
   }
   EXPECT_EQ(count, static_cast<size_t>(kCount));
   EXPECT_TRUE(is_complete());
@@ -112,10 +112,10 @@ class CoordinatorHere : public MarkersElsewhere {
  protected:
   TransactionCheckResult check(bool adds, const std::string& topic) {
     TransactionCheck check{.id = "id", .producer = producer, .adds = adds, .partitions = {{topic, PartitionIndex(0)}}};
-    host.say({.question = 7, .timeout = Duration::from_s(1), .what = std::move(check)});
-    const PeerMessage answer = host.hear();
-    EXPECT_EQ(answer.question, 7U);
-    return std::get<TransactionCheckResult>(answer.what);
+    host.send_to_broker({.correlation_id = 7, .timeout = Duration::from_s(1), .what = std::move(check)});
+    const PeerMessage response = host.take_message();
+    EXPECT_EQ(response.correlation_id, 7U);
+    return std::get<TransactionCheckResult>(response.what);
   }
 };
 
@@ -136,13 +136,14 @@ TEST_F(CoordinatorHere, adds_no_partition_that_this_node_does_not_know_yet) {
 
 TEST_F(CoordinatorHere, answers_nobody_by_a_later_link) {
   host.jobs_run = false;
-  host.say({.question = 7,
-            .what = TransactionCheck{
-                .id = "id", .producer = producer, .adds = true, .partitions = {{"far", PartitionIndex(0)}}}});
+  host.send_to_broker(
+      {.correlation_id = 7,
+       .what = TransactionCheck{
+           .id = "id", .producer = producer, .adds = true, .partitions = {{"far", PartitionIndex(0)}}}});
   host.renew_link();
   host.jobs_run = true;
   host.run_jobs();
-  EXPECT_THAT(host.hear_all(), IsEmpty());
+  EXPECT_THAT(host.take_messages(), IsEmpty());
 }
 
 // --- The partitions are here, and the coordinator there
@@ -150,7 +151,7 @@ TEST_F(CoordinatorHere, answers_nobody_by_a_later_link) {
 class CoordinatorElsewhere : public testing::Test {
  protected:
   CoordinatorElsewhere() {
-    host.widen_there("__transaction_state");
+    host.add_partition_on_peer("__transaction_state");
     while (coordinating_partition(id, 2) != PartitionIndex(1)) id += "d";
   }
   void send(wire::Version version, int32_t sequence = 0) {
@@ -162,13 +163,15 @@ class CoordinatorElsewhere : public testing::Test {
     one.request.timeout_ms = 30'000;
     host.send(host.client, one.request, version);
   }
-  ErrorCode heard() { return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code); }
-  void answer(const PeerMessage& asked, ErrorCode error, LeaderEpoch epoch = LeaderEpoch(5)) {
-    host.say(
-        {.question = asked.question, .what = TransactionCheckResult{.errors = {error}, .coordinator_epoch = epoch}});
+  ErrorCode produce_error() {
+    return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code);
+  }
+  void respond(const PeerMessage& request, ErrorCode error, LeaderEpoch epoch = LeaderEpoch(5)) {
+    host.send_to_broker({.correlation_id = request.correlation_id,
+                         .what = TransactionCheckResult{.errors = {error}, .coordinator_epoch = epoch}});
   }
   PeerMessage markers(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
-    return {.question = 9,
+    return {.correlation_id = 9,
             .what = WriteMarkersRequest{.markers = {.producer = producer,
                                                     .commit = true,
                                                     .coordinator_epoch = coordinator,
@@ -176,10 +179,10 @@ class CoordinatorElsewhere : public testing::Test {
                                         .leader_epochs = {leader_epoch}}};
   }
   ErrorCode mark(const std::string& topic, LeaderEpoch leader_epoch, LeaderEpoch coordinator = LeaderEpoch(5)) {
-    host.say(markers(topic, leader_epoch, coordinator));
-    const PeerMessage answer = host.hear();
-    EXPECT_EQ(answer.question, 9U);
-    return std::get<TransactionCheckResult>(answer.what).errors.at(0);
+    host.send_to_broker(markers(topic, leader_epoch, coordinator));
+    const PeerMessage response = host.take_message();
+    EXPECT_EQ(response.correlation_id, 9U);
+    return std::get<TransactionCheckResult>(response.what).errors.at(0);
   }
 
   WithOtherNode host;
@@ -191,47 +194,47 @@ TEST_F(CoordinatorElsewhere, is_asked_before_the_first_record) {
   for (const bool adds : {false, true}) {
     producer.producer = ProducerId(adds ? 78 : 77);
     send(adds ? kV2 : 11);
-    const PeerMessage asked = host.hear();
-    const auto& check = std::get<TransactionCheck>(asked.what);
+    const PeerMessage request = host.take_message();
+    const auto& check = std::get<TransactionCheck>(request.what);
     EXPECT_EQ(check.id, id);
     EXPECT_EQ(check.producer, producer);
     EXPECT_EQ(check.adds, adds);
     EXPECT_THAT(check.partitions, ElementsAre(TopicPartition{"a", PartitionIndex(0)}));
-    EXPECT_FALSE(host.has_answer(host.client));
-    answer(asked, ErrorCode::none);
-    EXPECT_EQ(heard(), ErrorCode::none);
+    EXPECT_FALSE(host.has_response(host.client));
+    respond(request, ErrorCode::none);
+    EXPECT_EQ(produce_error(), ErrorCode::none);
     send(adds ? kV2 : 11, 1);
-    EXPECT_THAT(host.hear_all(), IsEmpty()) << "the partition knows the transaction";
-    EXPECT_EQ(heard(), ErrorCode::none);
+    EXPECT_THAT(host.take_messages(), IsEmpty()) << "the partition knows the transaction";
+    EXPECT_EQ(produce_error(), ErrorCode::none);
   }
 }
 
 TEST_F(CoordinatorElsewhere, has_its_refusals_translated_for_producers) {
-  const std::pair<ErrorCode, ErrorCode> told[] = {
+  const std::pair<ErrorCode, ErrorCode> cases[] = {
       {ErrorCode::producer_fenced, ErrorCode::invalid_producer_epoch},
       {ErrorCode::transaction_abortable, ErrorCode::transaction_abortable},
       {ErrorCode::not_coordinator, ErrorCode::not_enough_replicas},
       {ErrorCode::coordinator_load_in_progress, ErrorCode::not_enough_replicas},
       {ErrorCode::concurrent_transactions, ErrorCode::not_enough_replicas},
   };
-  for (const auto& [said, expected] : told) {
+  for (const auto& [reported, expected] : cases) {
     send(11);
-    answer(host.hear(), said);
-    EXPECT_EQ(heard(), expected) << error_name(said);
+    respond(host.take_message(), reported);
+    EXPECT_EQ(produce_error(), expected) << error_name(reported);
   }
 }
 
 // The client repeats its batch, and this node asks anew.
 TEST_F(CoordinatorElsewhere, may_stay_silent_or_lose_its_link) {
   send(11);
-  host.hear();
+  host.take_message();
   host.renew_link();
-  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
+  EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas);
   send(11);
-  const PeerMessage late = host.hear();
+  const PeerMessage late = host.take_message();
   host.pass(Duration::from_s(3));
-  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
-  answer(late, ErrorCode::none);
+  EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas);
+  respond(late, ErrorCode::none);
   EXPECT_THAT(host.read("a", false), IsEmpty());
 }
 
@@ -240,11 +243,11 @@ TEST_F(CoordinatorElsewhere, may_stay_silent_or_lose_its_link) {
 TEST_F(CoordinatorElsewhere, is_not_believed_once_a_newer_one_has_ended_a_transaction) {
   ASSERT_EQ(mark("a", host.partition("a").leader_epoch, LeaderEpoch(6)), ErrorCode::none);
   send(11);
-  answer(host.hear(), ErrorCode::none, LeaderEpoch(5));
-  EXPECT_EQ(heard(), ErrorCode::not_enough_replicas);
+  respond(host.take_message(), ErrorCode::none, LeaderEpoch(5));
+  EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas);
   send(11);
-  answer(host.hear(), ErrorCode::none, LeaderEpoch(6));
-  EXPECT_EQ(heard(), ErrorCode::none);
+  respond(host.take_message(), ErrorCode::none, LeaderEpoch(6));
+  EXPECT_EQ(produce_error(), ErrorCode::none);
 }
 
 // A question about many partitions goes in parts. What is said about one of them may be old, whatever happens to the
@@ -257,19 +260,19 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_los
   TransactionCheck check{.id = id, .producer = producer, .partitions = {}};
   constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
   for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
-  TransactionCheckResult told;
-  ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& verdict) { told = verdict; }));
-  std::vector<PeerEnvelope> asked;
-  route.collect(asked);
-  ASSERT_EQ(asked.size(), 2U);
+  TransactionCheckResult response;
+  ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& verdict) { response = verdict; }));
+  std::vector<PeerEnvelope> request;
+  route.collect(request);
+  ASSERT_EQ(request.size(), 2U);
   route.receive(WithOtherNode::kOther,
-                {.question = asked[0].message.question,
+                {.correlation_id = request[0].message.correlation_id,
                  .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
                                                 .coordinator_epoch = LeaderEpoch(5)}});
   route.peer_closed(WithOtherNode::kOther);
-  ASSERT_EQ(told.errors.size(), limits::kPeerPartitionsMax + 1);
-  EXPECT_EQ(told.errors.back(), ErrorCode::network_exception);
-  EXPECT_EQ(told.coordinator_epoch, LeaderEpoch(5));
+  ASSERT_EQ(response.errors.size(), limits::kPeerPartitionsMax + 1);
+  EXPECT_EQ(response.errors.back(), ErrorCode::network_exception);
+  EXPECT_EQ(response.coordinator_epoch, LeaderEpoch(5));
 }
 
 TEST_F(CoordinatorElsewhere, has_markers_written_in_the_present_epoch_of_the_leader) {
@@ -289,16 +292,16 @@ TEST_F(CoordinatorElsewhere, has_markers_written_in_the_present_epoch_of_the_lea
 // it would end half of the next transaction.
 TEST_F(CoordinatorElsewhere, has_no_marker_written_that_came_by_a_link_that_is_gone) {
   send(11);
-  answer(host.hear(), ErrorCode::none);
-  ASSERT_EQ(heard(), ErrorCode::none);
+  respond(host.take_message(), ErrorCode::none);
+  ASSERT_EQ(produce_error(), ErrorCode::none);
   host.cut_power();
   host.start_again();
   host.jobs_run = false;  // the log is still being recovered
-  host.say(markers("a", host.partition("a").leader_epoch));
+  host.send_to_broker(markers("a", host.partition("a").leader_epoch));
   host.renew_link();
   host.jobs_run = true;
   host.run_jobs();
-  EXPECT_THAT(host.hear_all(), IsEmpty());
+  EXPECT_THAT(host.take_messages(), IsEmpty());
   EXPECT_THAT(host.read("a", true), IsEmpty());
   EXPECT_THAT(host.read("a", false), ElementsAre("value"));
   EXPECT_EQ(mark("a", host.partition("a").leader_epoch), ErrorCode::none);

@@ -27,12 +27,12 @@ class Produce : public testing::Test {
   const ProduceResponse::Partition& produce(const std::string& batch, wire::Version version = 9,
                                             const std::string& topic = "t", int16_t acks = -1) {
     const ProduceOne one(topic, 0, batch, acks);
-    return only(host.ask<ProduceResponse>(client, one.request, version));
+    return only(host.call<ProduceResponse>(client, one.request, version));
   }
   std::vector<std::pair<int64_t, std::string>> fetched(const std::string& topic = "t") {
     FetchOne fetch(topic, 0, 0);
     fetch.request.max_wait_ms = 0;
-    return records_of(only(host.ask<FetchResponse>(client, fetch.request, 12)));
+    return records_of(only(host.call<FetchResponse>(client, fetch.request, 12)));
   }
 
   BrokerHost host;
@@ -42,14 +42,14 @@ class Produce : public testing::Test {
 TEST_F(Produce, stores_records_in_every_version) {
   int64_t next = 0;
   for (wire::Version version = 3; version <= 12; ++version) {
-    const auto& answer = produce(make_batch({.count = 2, .value = "v" + std::to_string(version)}), version);
-    EXPECT_EQ(answer.error_code, 0) << version;
-    EXPECT_EQ(answer.base_offset, next);
-    EXPECT_EQ(answer.log_append_time_ms, -1);
+    const auto& response = produce(make_batch({.count = 2, .value = "v" + std::to_string(version)}), version);
+    EXPECT_EQ(response.error_code, 0) << version;
+    EXPECT_EQ(response.base_offset, next);
+    EXPECT_EQ(response.log_append_time_ms, -1);
     next += 2;
   }
   const ProduceOne by_id("", 0, make_batch({.value = "last"}), -1, host.topic_id("t"));
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, by_id.request, 13)).base_offset, next);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, by_id.request, 13)).base_offset, next);
   const auto records = fetched();
   ASSERT_EQ(records.size(), 21U);
   EXPECT_THAT(records.front(), Pair(0, "v3"));
@@ -61,11 +61,11 @@ TEST_F(Produce, waits_for_the_disk_if_the_topic_is_persisted) {
   for (const int16_t acks : {int16_t{1}, int16_t{-1}}) {
     host.send(client, ProduceOne("t", 0, make_batch(), acks).request, 9);
     host.settle();
-    EXPECT_FALSE(host.has_answer(client));
+    EXPECT_FALSE(host.has_response(client));
     EXPECT_GT(host.job_count(), 0U);
     host.run_jobs();
     host.settle();
-    EXPECT_TRUE(host.has_answer(client));
+    EXPECT_TRUE(host.has_response(client));
     EXPECT_EQ(only(host.receive<ProduceResponse>(client)).error_code, 0);
   }
 }
@@ -75,7 +75,7 @@ TEST_F(Produce, is_answered_at_once_if_the_topic_is_replicated) {
   host.jobs_run = false;
   host.send(client, ProduceOne("fast", 0, make_batch(), -1).request, 9);
   host.turn();
-  EXPECT_TRUE(host.has_answer(client));
+  EXPECT_TRUE(host.has_response(client));
 }
 
 TEST_F(Produce, needs_one_sync_round_for_many_requests) {
@@ -91,7 +91,7 @@ TEST_F(Produce, needs_one_sync_round_for_many_requests) {
 TEST_F(Produce, with_acks_0_gets_no_answer_and_closes_the_connection_on_an_error) {
   host.send(client, ProduceOne("t", 0, make_batch({.value = "quiet"}), 0).request, 9);
   host.settle();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   EXPECT_THAT(fetched(), ElementsAre(Pair(0, "quiet")));
   host.send(client, ProduceOne("nowhere", 0, make_batch(), 0).request, 9);
   host.settle();
@@ -102,10 +102,10 @@ TEST_F(Produce, refuses_unknown_partitions_and_invalid_acks) {
   EXPECT_EQ(produce(make_batch(), 9, "t", 2).error_code, code(ErrorCode::invalid_required_acks));
   EXPECT_EQ(produce(make_batch(), 9, "nowhere").error_code, code(ErrorCode::unknown_topic_or_partition));
   const ProduceOne no_partition("t", 7, make_batch());
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, no_partition.request, 9)).error_code,
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, no_partition.request, 9)).error_code,
             code(ErrorCode::unknown_topic_or_partition));
   const ProduceOne no_id("", 0, make_batch(), -1, Uuid{{1, 2, 3}});
-  EXPECT_EQ(only(host.ask<ProduceResponse>(client, no_id.request, 13)).error_code, code(ErrorCode::unknown_topic_id));
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, no_id.request, 13)).error_code, code(ErrorCode::unknown_topic_id));
   EXPECT_THAT(fetched(), SizeIs(0));
 }
 
@@ -115,11 +115,11 @@ TEST_F(Produce, refuses_malformed_batches_and_those_against_the_topics_rules) {
   EXPECT_EQ(produce(damaged).error_code, code(ErrorCode::corrupt_message));
 
   host.create_topic("compacted", 1, {{"cleanup.policy", "compact"}});
-  const auto& answer = produce(make_batch({.count = 3, .keys = false}), 8, "compacted");
-  EXPECT_EQ(answer.error_code, code(ErrorCode::invalid_record));
-  EXPECT_EQ(answer.base_offset, -1);
-  EXPECT_EQ(answer.record_errors.size(), 3U);
-  EXPECT_FALSE(answer.error_message.is_null());
+  const auto& response = produce(make_batch({.count = 3, .keys = false}), 8, "compacted");
+  EXPECT_EQ(response.error_code, code(ErrorCode::invalid_record));
+  EXPECT_EQ(response.base_offset, -1);
+  EXPECT_EQ(response.record_errors.size(), 3U);
+  EXPECT_FALSE(response.error_message.is_null());
 
   host.create_topic("small", 1, {{"max.message.bytes", "200"}});
   EXPECT_EQ(produce(make_batch({.count = 1, .value = std::string(300, 'x')}), 9, "small").error_code,
@@ -137,11 +137,11 @@ TEST_F(Produce, lists_every_record_that_breaks_a_rule_of_the_topic) {
   const TestBatch large{
       .count = 100, .value = std::string(10'000, 'x'), .compression = CompressionType::gzip, .keyless_every = 10};
   for (const TestBatch& batch : {small, large}) {  // the large one is checked by a job
-    const auto& answer = produce(make_batch(batch), 8, "compacted");
-    EXPECT_EQ(answer.error_code, code(ErrorCode::invalid_record));
-    ASSERT_EQ(answer.record_errors.size(), 10U);
+    const auto& response = produce(make_batch(batch), 8, "compacted");
+    EXPECT_EQ(response.error_code, code(ErrorCode::invalid_record));
+    ASSERT_EQ(response.record_errors.size(), 10U);
     for (int32_t i = 0; i < 10; ++i) {
-      const auto& error = answer.record_errors[static_cast<size_t>(i)];
+      const auto& error = response.record_errors[static_cast<size_t>(i)];
       EXPECT_EQ(error.batch_index, i * 10);
       EXPECT_EQ(error.batch_index_error_message->view(),
                 "Compacted topic cannot accept message without key in topic partition compacted-0");
@@ -153,9 +153,9 @@ TEST_F(Produce, lists_every_record_that_breaks_a_rule_of_the_topic) {
 TEST_F(Produce, lists_only_so_many_refused_records_in_one_answer) {
   host.create_topic("compacted", 1, {{"cleanup.policy", "compact"}});
   const int count = static_cast<int>(limits::kRecordErrorsMax) + 10;
-  const auto& answer = produce(make_batch({.count = count, .value = "", .keys = false}), 8, "compacted");
-  EXPECT_EQ(answer.error_code, code(ErrorCode::invalid_record));
-  EXPECT_EQ(answer.record_errors.size(), limits::kRecordErrorsMax);
+  const auto& response = produce(make_batch({.count = count, .value = "", .keys = false}), 8, "compacted");
+  EXPECT_EQ(response.error_code, code(ErrorCode::invalid_record));
+  EXPECT_EQ(response.record_errors.size(), limits::kRecordErrorsMax);
 }
 
 TEST_F(Produce, keeps_the_producers_timestamp_or_sets_the_brokers) {
@@ -179,7 +179,7 @@ TEST_F(Produce, stores_batches_as_sent_or_compressed_as_the_topic_says) {
                         9, topic)
                     .error_code,
                 0);
-      const auto& partition = only(host.ask<FetchResponse>(client, FetchOne(topic, 0, 0).request, 12));
+      const auto& partition = only(host.call<FetchResponse>(client, FetchOne(topic, 0, 0).request, 12));
       EXPECT_THAT(records_of(partition), SizeIs(5)) << topic;
       const auto batch = BatchView::only(partition.records->view());
       ASSERT_TRUE(batch.ok());
@@ -231,7 +231,7 @@ TEST_F(Produce, compresses_batches_in_a_job) {
 
 TEST_F(Produce, stores_a_repeated_batch_once) {
   const auto& id =
-      host.ask<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = wire::null}, 4);
+      host.call<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = wire::null}, 4);
   ASSERT_EQ(id.error_code, 0);
   const auto batch = [&](int32_t sequence, int16_t epoch = 0) {
     return make_batch(
@@ -276,7 +276,7 @@ TEST_F(Produce, with_acks_1_ignores_the_timeout_for_replication) {
   host.send(client, one.request, 9);
   host.turn();
   host.pass(Duration::from_ms(1001));
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   host.run_jobs();
   host.settle();
   EXPECT_EQ(only(host.receive<ProduceResponse>(client)).error_code, 0);
@@ -314,16 +314,16 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
     host.send(client, ProduceOne("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request, 9);
   }
   host.turn();
-  EXPECT_FALSE(host.has_answer(client));
+  EXPECT_FALSE(host.has_response(client));
   host.jobs_run = true;
   host.run_jobs();
   host.settle();
   int64_t last = -1;
   for (int i = 0; i < 3; ++i) {
-    const auto& answer = only(host.receive<ProduceResponse>(client));
-    EXPECT_EQ(answer.error_code, 0);
-    EXPECT_GT(answer.base_offset, last);
-    last = answer.base_offset;
+    const auto& response = only(host.receive<ProduceResponse>(client));
+    EXPECT_EQ(response.error_code, 0);
+    EXPECT_GT(response.base_offset, last);
+    last = response.base_offset;
   }
 }
 

@@ -129,9 +129,9 @@ TEST_F(TransactionalProduce, is_checked_for_each_partition) {
   request.acks = -1;
   request.timeout_ms = 1000;
   request.topic_data = topics;
-  const auto& answer = host.ask<wire::ProduceResponse>(host.client, request, 11);
+  const auto& response = host.call<wire::ProduceResponse>(host.client, request, 11);
   const auto error = [&](size_t topic) {
-    return error_from_wire(answer.responses[topic].partition_responses[0].error_code);
+    return error_from_wire(response.responses[topic].partition_responses[0].error_code);
   };
   EXPECT_EQ(error(0), ErrorCode::transaction_abortable);
   EXPECT_EQ(error(1), ErrorCode::none);
