@@ -158,7 +158,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.ephemeral = options.ephemeral;
   broker.boot_id = boot_id();
   broker.admin = options.admin;
-  broker.login_secret = options.login_secret;
+  broker.sasl_secret = options.sasl_secret;
   broker.has_secure_links = !is_reachable || options.links->authenticates_peers();
   for (const BoundListener& listener : clients) {
     broker.listeners.push_back({listener.endpoint.name, listener.endpoint.advertised_host,

@@ -34,14 +34,14 @@ CertificateRequest read(peer::CertificateRequest::Reader from) {
 
 void write(const CertificateResponse& answer, peer::CertificateResponse::Builder to) {
   const auto& [refusal, controller, node_certificate, server_certificate, nodes_authority, clients_authority,
-               login_secret] = answer;
+               sasl_secret] = answer;
   to.setRefusal(refusal);
   to.setController(controller);
   to.setNodeCertificate(node_certificate);
   to.setServerCertificate(server_certificate);
   to.setNodesAuthority(nodes_authority);
   to.setClientsAuthority(clients_authority);
-  to.setLoginSecret(login_secret);
+  to.setLoginSecret(sasl_secret);
 }
 
 CertificateResponse read(peer::CertificateResponse::Reader from) {
@@ -51,7 +51,7 @@ CertificateResponse read(peer::CertificateResponse::Reader from) {
           .server_certificate = from.getServerCertificate().cStr(),
           .nodes_authority = from.getNodesAuthority().cStr(),
           .clients_authority = from.getClientsAuthority().cStr(),
-          .login_secret = from.getLoginSecret().cStr()};
+          .sasl_secret = from.getLoginSecret().cStr()};
 }
 
 }  // namespace ottla

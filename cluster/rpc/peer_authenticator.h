@@ -45,7 +45,7 @@ struct CertificateResponse {
   // Their certificates. Only fetch_authorities gets their private keys, too.
   std::string nodes_authority{};
   std::string clients_authority{};
-  std::string login_secret{};
+  std::string sasl_secret{};
 };
 
 class PeerAuthenticator {

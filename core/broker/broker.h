@@ -73,7 +73,7 @@ struct BrokerOptions {
   std::optional<AdminCredentials> admin;  // makes the cluster secure
   // Decides the salts that are invented for unknown users. If nodes had different ones, a stranger who asks two could
   // tell that a user is unknown. Empty: a random one.
-  std::string login_secret;
+  std::string sasl_secret;
   bool has_secure_links = false;  // the host lets only nodes of this cluster speak as peers
   // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
   size_t metadata_push_max = 256 * limits::kKiB;

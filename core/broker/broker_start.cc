@@ -206,7 +206,7 @@ void Broker::Parts::fill_services() {
   services.lost_nodes = &lost_nodes;
   services.serves_closest_replica = serves_closest_replica(*options.settings);
   services.cluster_id = directories.cluster_id;
-  services.login_secret = options.login_secret.empty() ? Uuid::random(*options.entropy).text() : options.login_secret;
+  services.sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
   services.password_checks = &password_checks;
   services.denials = &denials;
   services.settings = options.settings;

@@ -39,7 +39,7 @@ struct Services {
   BrokerId self = kNoBroker;
   int64_t broker_epoch = -1;  // -1: not registered yet
   std::string cluster_id;
-  std::string login_secret;  // see BrokerOptions
+  std::string sasl_secret;  // see BrokerOptions
   PasswordChecks* password_checks = nullptr;
   const Authorizer* authorizer = nullptr;  // null: everybody may do everything
   DenialLog* denials = nullptr;

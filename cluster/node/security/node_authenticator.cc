@@ -254,7 +254,7 @@ Result<CertificateResponse, std::string> NodeAuthenticator::certify(const Certif
   OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
   OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));
   CertificateResponse response{
-      .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .login_secret = files_.login_secret()};
+      .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .sasl_secret = files_.sasl_secret()};
   OTTLA_TRY(response.node_certificate, issue_node_certificate(nodes_authority_, request.node_key, name_of(identity)));
   OTTLA_TRY(response.server_certificate,
             issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateDays));

@@ -177,7 +177,7 @@ void SecureFiles::apply_to(NodeOptions& options) const {
                          {{"setting", name}});
   }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
-  options.login_secret = login_secret_;
+  options.sasl_secret = login_secret_;
   options.renew_certificate = [this] {
     const auto renewed = renew_certificate();
     return renewed.ok() ? std::string() : renewed.error();

@@ -43,7 +43,7 @@ class SecureFiles {
 
   [[nodiscard]] const SecureFolder& folder() const { return folder_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
-  [[nodiscard]] const std::string& login_secret() const { return login_secret_; }
+  [[nodiscard]] const std::string& sasl_secret() const { return login_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
   [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
   [[nodiscard]] bool is_due(const std::string& server_file) const;

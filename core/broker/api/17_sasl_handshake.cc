@@ -22,7 +22,7 @@ std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerLis
     return find_credential(*services.image, kind, user);
   };
   if (mechanism == kPlainMechanism)
-    return std::make_unique<PlainServer>(find, services.login_secret, services.password_checks->known);
+    return std::make_unique<PlainServer>(find, services.sasl_secret, services.password_checks->known);
   if (mechanism == kBearerMechanism) {
     const auto is_local_user = [&services](std::string_view user) {
       // As "CN=billing", and not as base64, which may end with "=".
@@ -33,7 +33,7 @@ std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerLis
     return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_local_user);
   }
   const ScramMechanism kind = *find_scram_mechanism(mechanism);
-  return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.login_secret, *services.entropy);
+  return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.sasl_secret, *services.entropy);
 }
 
 }  // namespace
