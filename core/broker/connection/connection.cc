@@ -22,7 +22,7 @@ constexpr size_t kKeyAndVersion = sizeof(int16_t) + sizeof(wire::Version);
 // Receives into the rest of the present block if that is large enough. Otherwise the bytes of an unfinished frame move
 // to a larger block.
 std::span<uint8_t> Connection::free_space() {
-  if (!open_ || stop_reading_) return {};
+  if (!open() || is_paused()) return {};
   constexpr size_t kFreeSizeMin = limits::kFrameCopiedMax;
   const size_t size = receive_.size();
   size_t frame_left = 0;
@@ -37,11 +37,11 @@ std::span<uint8_t> Connection::free_space() {
   }
 
   size_t capacity = std::max(limits::kReceiveBufferMin, 2 * size);
-  if (proven_ && all_.received_capacity_ < limits::kReceiveBuffersExpectedMax) {
+  if (all_.received_capacity_ < limits::kReceiveBuffersExpectedMax) {
     capacity = std::max(capacity, std::min(last_frame_size_, limits::kReceiveBufferExpectedMax));
   }
   if (frame_left > 0 && size > 0) capacity = std::min(capacity, std::max(size + frame_left, limits::kReceiveBufferMin));
-  if (!proven_ && !header_checked_) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
+  if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
   OTTLA_ASSERT(capacity > size, capacity, size);
   receive_.move_to(capacity, all_.blocks_);
   count_receive_buffer();
@@ -51,17 +51,17 @@ std::span<uint8_t> Connection::free_space() {
 void Connection::received(size_t size) {
   receive_.received(size);
   all_.mark_active(*this);
-  if (!open_) return;
+  if (!open()) return;
   process();
 }
 
 void Connection::process() {
   if (processing_) return;
   processing_ = true;
-  while (open_ && begin_next()) {
+  while (open() && begin_next()) {
   }
   processing_ = false;
-  if (!open_) receive_.clear();
+  if (!open()) receive_.clear();
   update_reading();
   touch();
 }
@@ -69,7 +69,7 @@ void Connection::process() {
 // A bad frame is refused as early as possible: by its size after four bytes, by its API and version after eight, and by
 // its header before more memory is spent on it.
 bool Connection::check_header_so_far(BytesView frame) {
-  if (header_checked_ || frame.size() < kKeyAndVersion) return true;
+  if (header_ == Header::valid || frame.size() < kKeyAndVersion) return true;
   const auto key = load_be<int16_t>(frame.data());
   const auto version = load_be<wire::Version>(frame.data() + sizeof key);
   const ServedApi* served = all_.requests_.find(key);
@@ -83,12 +83,12 @@ bool Connection::check_header_so_far(BytesView frame) {
     fail("a malformed or too large header");
     return false;
   }
-  header_checked_ = true;
+  header_ = Header::valid;
   return true;
 }
 
 bool Connection::begin_next() {
-  if (has_failed_authentication_) {
+  if (authentication_ == Authentication::failed) {
     blocked_ = true;
     return false;
   }
@@ -105,7 +105,7 @@ bool Connection::begin_next() {
     blocked_ = in_flight() > 0 || authenticator_->waits();
     if (blocked_ || so_far.size() < **size) return false;
     take_raw_token(**size);
-    return open_;
+    return open();
   }
   if (so_far.size() < **size) {
     check_header_so_far(so_far);
@@ -136,14 +136,13 @@ bool Connection::begin_next() {
 
   RequestPool::Start start;
   start.frame = receive_.take(wire::kFramePrefixSize, **size, all_.blocks_);
-  header_checked_ = false;
+  header_ = Header::unchecked;
   last_frame_size_ = **size + wire::kFramePrefixSize;
   const auto body = wire::decode_request_header(start.frame, start.header);
   if (!body.ok()) {
     fail("a malformed header");
     return false;
   }
-  proven_ = true;
   start.owner = shared_from_this();
   start.api = &served->api();
   start.body = *body;
@@ -152,7 +151,7 @@ bool Connection::begin_next() {
   slots_.push_back(all_.take_slot());
   ++all_.in_flight_;
   last_api_key_ = key;
-  alone_ = served->order == ApiOrder::alone;
+  order_in_flight_ = served->order;
   if (all_.metrics_ != nullptr) all_.metrics_->request(key, last_frame_size_);
   all_.requests_.begin(*served, all_.request_pool_.take(std::move(start)));
   return true;
@@ -175,8 +174,13 @@ void Connection::take_raw_token(size_t size) {
 // A user that changes its own password must hear that this has worked.
 void Connection::revoke_session() {
   constexpr int16_t kAlterUserScramCredentials = 51;
-  is_logged_out_ = true;
+  authentication_ = Authentication::revoked;
   if (in_flight() == 0 || last_api_key_ != kAlterUserScramCredentials) close("its user's password has changed");
+}
+
+std::optional<std::string_view> Connection::sasl_user() const {
+  if (authentication_ == Authentication::not_required) return std::nullopt;
+  return authenticator_ != nullptr ? authenticator_->user() : std::string_view(principal_.name);
 }
 
 size_t Connection::frame_size_max() const {
@@ -185,18 +189,18 @@ size_t Connection::frame_size_max() const {
 }
 
 void Connection::end_authentication(const SaslStep& step) {
-  if (!open_) return;
+  if (!open()) return;
   const std::shared_ptr<SaslAuthenticator> authenticator = authenticator_;
   all_.authentication_ended(*this, *authenticator, step);
   if (step.outcome == SaslStep::Outcome::done) {
     principal_ = {"User", std::string(authenticator->user())};
-    has_logged_in_ = true;
+    authentication_ = Authentication::authenticated;
     authenticator_.reset();
   } else if (all_.options_.failed_authentication_delay == Duration()) {
     close("a refused login");
   } else {
     // The connection stays in the lobby, so the limits for unknown clients hold for it meanwhile.
-    has_failed_authentication_ = true;
+    authentication_ = Authentication::failed;
     all_.failed_authentications_.emplace_back(
         all_.now_ + std::min(all_.options_.failed_authentication_delay, PendingAuthentications::kTimeout), id_);
   }
@@ -204,9 +208,9 @@ void Connection::end_authentication(const SaslStep& step) {
 
 bool Connection::may_begin(const ServedApi& api) const {
   if (!all_.running_ || mute_count_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
-  if (output_size() > limits::kOutputUnsentMax || is_logged_out_) return false;
+  if (output_size() > limits::kOutputUnsentMax || authentication_ == Authentication::revoked) return false;
   if (authenticator_ != nullptr) return in_flight() == 0;
-  return in_flight() == 0 || (!alone_ && api.order == ApiOrder::pipelined);
+  return in_flight() == 0 || (order_in_flight_ == ApiOrder::pipelined && api.order == ApiOrder::pipelined);
 }
 
 void Connection::unmute(RequestContext&) {
@@ -219,7 +223,7 @@ void Connection::unmute(RequestContext&) {
 
 void Connection::respond(RequestContext& context, const OutgoingResponse& response) {
   if (context.mutes_) context.unmute_connection();
-  if (!open_) return;
+  if (!open()) return;
   const uint64_t index = context.start_.sequence - first_sequence_;
   OTTLA_ASSERT(index < in_flight(), index, in_flight());
   Slot& slot = *slots_[first_slot_ + index];
@@ -232,7 +236,7 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
   for (const ResponseGap& gap : slot.gaps) slot.size += gap.size();
   waiting_size_ += slot.size;
   if (first) release_completed();
-  if (is_logged_out_) revoke_session();
+  if (authentication_ == Authentication::revoked) revoke_session();
   touch();
 }
 
@@ -275,7 +279,7 @@ void Connection::release_completed() {
   if (in_flight() == 0) {
     slots_.clear();
     first_slot_ = 0;
-    alone_ = false;
+    order_in_flight_ = ApiOrder::pipelined;
   } else if (first_slot_ >= limits::kRequestsInFlightMax) {
     slots_.erase(slots_.begin(), slots_.begin() + static_cast<ptrdiff_t>(first_slot_));
     first_slot_ = 0;
@@ -308,16 +312,32 @@ void Connection::sent(size_t size) {
   unsent_ -= size;
   all_.unsent_ -= size;
   all_.mark_active(*this);
-  if (blocked_ || stop_reading_) touch();
+  if (blocked_ || is_paused()) touch();
 }
 
 // --- Stopping, resuming, closing
 
 // While requests can begin at once, everything is received. While a request is blocked, only half a small buffer is.
 void Connection::update_reading() {
-  if (!open_) return;
+  if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
-  stop_reading_ = output_full || (blocked_ && receive_.size() >= limits::kReceiveBufferMin / 2);
+  const bool pauses = output_full || (blocked_ && receive_.size() >= limits::kReceiveBufferMin / 2);
+  if (pauses == is_paused()) return;
+  if (pauses) {
+    reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
+  } else {
+    reading_ = reading_ == Reading::paused ? Reading::resuming : Reading::active;
+  }
+}
+
+void Connection::report_reading(Effects& effects) {
+  if (reading_ == Reading::pausing) {
+    reading_ = Reading::paused;
+    effects.reading.emplace_back(id_, ReadingChange::stop);
+  } else if (reading_ == Reading::resuming) {
+    reading_ = Reading::active;
+    effects.reading.emplace_back(id_, ReadingChange::resume);
+  }
 }
 
 // Looks at the connection at the end of the turn: it may have output, a request that can begin, or a change of reading.
@@ -337,16 +357,15 @@ void Connection::fail(std::string_view reason) {
 }
 
 void Connection::close(std::string_view reason) {
-  if (!open_) return;
+  if (!open()) return;
   all_.sink_.debug("closed a connection", {{"client", host_}, {"reason", reason}});
-  closing_ = true;
   touch();
-  forget();
+  forget(State::closing);
 }
 
-void Connection::forget() {
-  if (!open_) return;
-  open_ = false;
+void Connection::forget(State next) {
+  if (!open()) return;
+  state_ = next;
   for (size_t i = first_slot_; i < slots_.size(); ++i) all_.give_back(slots_[i]);
   all_.in_flight_ -= in_flight();
   waiting_size_ = 0;

@@ -41,7 +41,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   [[nodiscard]] ListenerId listener() const override { return listener_; }
   [[nodiscard]] const Principal& principal() const override { return principal_; }
   [[nodiscard]] std::string_view host() const override { return host_; }
-  [[nodiscard]] bool open() const override { return open_; }
+  [[nodiscard]] bool open() const override { return state_ == State::open; }
   void respond(RequestContext& context, const OutgoingResponse& response) override;
   void close(std::string_view reason) override;
   void mute(RequestContext&) override { ++mute_count_; }
@@ -55,6 +55,23 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
  private:
   friend class Connections;
 
+  enum class State : uint8_t {
+    open,
+    closing,  // by the broker; this turn's effects send the last output and close the socket
+    closed,   // by the client, or because the broker is destroyed
+  };
+  enum class Authentication : uint8_t {
+    not_required,  // the listener has no SASL
+    pending,       // only ApiVersions and the SASL requests are served
+    failed,        // no request begins, and the error response is held back until the connection closes
+    authenticated,
+    revoked,  // the user's password has changed; the connection closes after the response in flight
+  };
+  // Whether the host reads the socket. It learns of a change from the effects at the end of the turn.
+  enum class Reading : uint8_t { active, pausing, paused, resuming };
+  // The header of the frame that is being received. Until the first one is valid, the buffer stays small.
+  enum class Header : uint8_t { first_unchecked, unchecked, valid };
+
   // Keeps the answer of a request until all earlier requests are answered.
   struct Slot {
     BytesBuffer out;
@@ -66,7 +83,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   std::span<uint8_t> free_space();
   void received(size_t size);
   void sent(size_t size);
-  void forget();  // the connection is closed
+  void forget(State next);  // ends State::open, and drops the requests in flight
 
   void process();
   bool begin_next();
@@ -84,7 +101,12 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void fail(std::string_view reason);
   // Bytes of answers that the client does not have yet.
   [[nodiscard]] size_t output_size() const { return unsent_ + out_.size() + gap_bytes_ + waiting_size_; }
+  [[nodiscard]] bool is_paused() const { return reading_ == Reading::pausing || reading_ == Reading::paused; }
   void update_reading();
+  // Adds a change of reading_ to the effects.
+  void report_reading(Effects& effects);
+  // The SASL user, also while it is only claimed. Nothing if the listener has no SASL.
+  [[nodiscard]] std::optional<std::string_view> sasl_user() const;
   void touch();
   void count_receive_buffer();
 
@@ -94,21 +116,15 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const std::string host_;
   Principal principal_;
   std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client still has to log in
-  bool has_logged_in_ = false;
-  bool has_failed_authentication_ = false;  // it begins no request, and gets its answer only when it is closed
-  bool is_logged_out_ = false;              // it gets the answer that it waits for, and is closed then
+  State state_ = State::open;
+  Authentication authentication_ = Authentication::not_required;
+  Reading reading_ = Reading::active;
+  Header header_ = Header::first_unchecked;
+  ApiOrder order_in_flight_ = ApiOrder::pipelined;  // `alone`: the request in flight lets no other begin
   int16_t last_api_key_ = -1;
-  bool open_ = true;
-  bool closing_ = false;  // closed by the broker; the host hears it with this turn's effects
-  bool reading_ = true;   // as the host was told last
-  bool stop_reading_ = false;
-  bool proven_ = false;          // it has sent a valid header
-  bool header_checked_ = false;  // the header of the frame that is being received is valid
-  bool blocked_ = false;         // a whole frame waits for the requests in flight
-  bool alone_ = false;           // the request in flight lets no other begin (ApiOrder::alone)
-  bool processing_ = false;
-  bool touched_ = false;  // stands in the list of connections to look at when the turn ends
-  bool runnable_ = false;
+  bool blocked_ = false;     // a whole frame waits for the requests in flight
+  bool processing_ = false;  // process() is on the stack
+  bool touched_ = false;     // listed in Connections::touched_
 
   ReceiveBuffer receive_;
   size_t last_frame_size_ = 0;

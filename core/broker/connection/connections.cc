@@ -14,7 +14,7 @@ constexpr Duration kTrimInterval = Duration::from_s(1);
 }  // namespace
 
 Connections::~Connections() {
-  for (const ConnectionId id : connections_.sorted_keys()) (*connections_.find(id))->forget();
+  for (const ConnectionId id : connections_.sorted_keys()) (*connections_.find(id))->forget(Connection::State::closed);
 }
 
 void Connections::opened(ConnectionId id, ListenerId listener, std::string host, Principal principal,
@@ -22,6 +22,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
   auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal));
   append_newest(*connection);
   if (requires_sasl) {
+    connection->authentication_ = Connection::Authentication::pending;
     connection->authenticator_ = std::make_shared<SaslAuthenticator>(connection->host_);
     pending_.add(id, connection->host_, now_);
   } else {
@@ -76,7 +77,7 @@ void Connections::closed(ConnectionId id) {
   const auto* found = connections_.find(id);
   if (found == nullptr) return pending_.erase(id);
   const std::shared_ptr<Connection> connection = *found;
-  connection->forget();
+  connection->forget(Connection::State::closed);
   unsent_ -= connection->unsent_;
   connection->unsent_ = 0;
   connections_.erase(id);
@@ -92,7 +93,7 @@ bool Connections::run() {
   bool begun = false;
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
-    if (!connection.open_ || (!connection.blocked_ && !connection.stop_reading_)) continue;
+    if (!connection.open() || (!connection.blocked_ && !connection.is_paused())) continue;
     const size_t before = connection.receive_.size();
     connection.process();
     begun = begun || connection.receive_.size() != before;
@@ -106,8 +107,9 @@ void Connections::collect(Effects& effects) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
     if (connections_.find(connection.id_) == nullptr) continue;
-    if (!connection.has_failed_authentication_ || connection.closing_) connection.flush(effects);
-    if (connection.closing_) {
+    const bool is_closing = connection.state_ == Connection::State::closing;
+    if (connection.authentication_ != Connection::Authentication::failed || is_closing) connection.flush(effects);
+    if (is_closing) {
       effects.close.push_back(connection.id_);
       unsent_ -= std::exchange(connection.unsent_, 0);
       connections_.erase(connection.id_);
@@ -117,10 +119,7 @@ void Connections::collect(Effects& effects) {
     connection.receive_.rest();
     connection.count_receive_buffer();
     connection.update_reading();
-    if (connection.reading_ == connection.stop_reading_) {
-      connection.reading_ = !connection.stop_reading_;
-      effects.reading.emplace_back(connection.id_, connection.reading_ ? ReadingChange::resume : ReadingChange::stop);
-    }
+    connection.report_reading(effects);
   }
   touched_.clear();
 }
@@ -162,7 +161,7 @@ Instant Connections::next_deadline() const {
 }
 
 void Connections::mark_active(Connection& connection) {
-  if (!connection.open_) return;
+  if (!connection.open()) return;
   unlink(connection);
   append_newest(connection);
 }
@@ -191,9 +190,7 @@ void Connections::close_all(std::string_view reason) {
 void Connections::revoke_sessions(const std::function<bool(std::string_view user)>& matches) {
   for (Connection* next = oldest_; next != nullptr;) {
     Connection& one = *std::exchange(next, next->newer_);
-    if (one.authenticator_ != nullptr ? matches(one.authenticator_->user())
-                                      : one.has_logged_in_ && matches(one.principal_.name))
-      one.revoke_session();
+    if (const auto user = one.sasl_user(); user && matches(*user)) one.revoke_session();
   }
 }
 

@@ -102,8 +102,6 @@ class Connections {
   ResponseEncoder encoder_;
   HashMap<ConnectionId, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> touched_;
-  std::vector<std::shared_ptr<Connection>> runnable_;
-  std::vector<std::shared_ptr<Connection>> running_now_;
   std::vector<std::unique_ptr<Connection::Slot>> slots_;
   std::vector<Connection::Slot*> free_slots_;
   Connection* oldest_ = nullptr;
