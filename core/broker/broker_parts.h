@@ -55,14 +55,12 @@ struct Broker::Parts final : RequestSink {
   [[nodiscard]] const ServedApi* find(int16_t key) const override { return find_served(key); }
   void begin(const ServedApi& api, RequestContextPtr context) override { api.handle(services, std::move(context)); }
 
-  // broker_start.cc
   void open(OpenDirectories opened);
   void make_replicas();
   void make_registration(const Incarnation& incarnation);
   [[nodiscard]] ShutdownKind last_shutdown() const;
   void fill_services();
 
-  // broker.cc
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_notices();

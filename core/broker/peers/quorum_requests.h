@@ -61,7 +61,7 @@ class QuorumRequests final : public LocalController {
   // Each returns an answer, unless it has to wait.
   std::optional<ControllerResponse> handle(ControllerRequestId id, const ForwardedRequest& request);
   std::optional<ControllerResponse> advance(Change& change);
-  // describe_quorum.cc. What is told points into the arena and the controller's image.
+  // The result points into the arena and the controller's image.
   wire::DescribeQuorumResponse describe(const wire::DescribeQuorumRequest& body, wire::Arena& arena) const;
   std::span<const wire::DescribeQuorumResponse::Listener> listeners_of(const BrokerImage& broker,
                                                                        wire::Arena& arena) const;
