@@ -9,7 +9,7 @@ import sys
 import ottla
 import pytest
 from conftest import ROOT
-from ottla import sim_verb
+from ottla import _sim_command
 
 
 def begin(**writing):
@@ -28,20 +28,20 @@ def test_a_leader_dies_and_nothing_is_lost():
     assert "still counts as the leader of orders-0" in sim.explain("orders")
     sim.run(ms=200)
     assert sim.leader("orders") != old
-    assert "The high watermark stands at " in sim.explain("orders")
-    assert len(sim.lost()) == len(sim.twice()) == 0
+    assert "The high watermark is at " in sim.explain("orders")
+    assert len(sim.lost()) == len(sim.duplicates()) == 0
     deliveries = writer.deliveries
     assert deliveries["record"][:2] == ["order 1", "order 2"]
     assert 0 < deliveries["sent_ms"][0] < 1 < deliveries["sent_ms"][1] < 2 and deliveries["sent_ms"][0] < deliveries["acknowledged_ms"][0]
     history = sim.history("orders")
-    assert history.columns == ["ms", "node", "alive", "role", "epoch", "log_start", "log_end", "synced_end", "high_watermark", "in_sync"]
+    assert history.columns == ["ms", "node", "alive", "role", "epoch", "log_start", "log_end", "synced_end", "high_watermark", "in_isr"]
     now = {row.node: row for row in history}
     assert [now[node].ms for node in (1, 2, 3)] == [260.0] * 3
-    assert not now[old.number].alive and not now[old.number].in_sync
+    assert not now[old.number].alive and not now[old.number].in_isr
     assert sorted(row.role for row in now.values()) == ["follower", "leader", "none"]
 
 
-def test_one_goes_back_and_lives_on_without_the_kill():
+def test_one_goes_back_and_continues_without_the_kill():
     sim, _ = begin()
     sim.run(ms=60)
     before = sim.history("orders")
@@ -87,13 +87,13 @@ def test_a_cut_heals_at_the_end_of_its_block():
     with sim.cut(leader, other):
         sim.run(ms=50)
         stood = sim.explain("orders")
-        assert re.search(f"node {other}, which node {leader} cannot reach, is in sync and (cannot say that it )?has", stood), stood
+        assert re.search(f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood), stood
         assert "waits for" in sim.explain(writer)
     sim.run(ms=200)
     assert sim.explain("orders") != stood
 
 
-def test_a_group_shares_out_a_topic():
+def test_a_group_rebalances_when_a_member_joins_or_dies():
     sim = ottla.Simulation(seed=3)
     sim.create_topic("orders", partitions=2)
     sim.writer("orders", every_ms=2)
@@ -105,7 +105,7 @@ def test_a_group_shares_out_a_topic():
     assert sorted(members.values()) == ["billing-1", "billing-2"]
     first.kill()
     sim.run(ms=100)
-    assert "its session of 1000 ms is over" in sim.explain(group="billing")
+    assert "its session of 1000 ms times out" in sim.explain(group="billing")
     sim.run(ms=3_000)
     assert {row.partition: row.member for row in sim.history(group="billing")} == {0: "billing-2", 1: "billing-2"}
     assert second.handled["record"]
@@ -127,7 +127,7 @@ def test_tables_go_to_every_tool_that_reads_arrow():
     assert duckdb.sql("select max(log_end) from history where node = 1").fetchall() == [(max(history.where(node=1)["log_end"]),)]
 
 
-def test_what_is_wrong_says_what_would_be_right():
+def test_an_error_says_what_is_expected():
     sim, _ = begin()
     with pytest.raises(ottla.Error, match="there is no node 4; the nodes are 1 to 3"):
         sim.node(4)
@@ -135,7 +135,7 @@ def test_what_is_wrong_says_what_would_be_right():
         sim.explain("tea")
     with pytest.raises(ottla.Error, match="expects milliseconds from 0 on"):
         sim.run(ms=-1)
-    with pytest.raises(ottla.Error, match="only time that has passed comes back"):
+    with pytest.raises(ottla.Error, match="can only rewind to the past"):
         sim.at(ms=1_000)
     with pytest.raises(ValueError, match="topic: expects a word without blanks, not 'my orders'"):
         sim.create_topic("my orders")
@@ -154,7 +154,7 @@ def test_a_worker_makes_each_invoice_once_although_it_dies():
     sim.run(ms=500)
     worker.kill(before="commit")
     sim.run(ms=500)
-    assert "so readers of committed records stop at" in sim.explain(transaction="billing-1")
+    assert "so read_committed consumers stop at" in sim.explain(transaction="billing-1")
     worker.restart()
     writer.stop()
     sim.run(ms=5_000)
@@ -177,7 +177,7 @@ def test_a_new_group_never_falls_behind_its_first_transaction():
         sim.run(ms=100)
         worker.restart()
         sim.run(ms=1500)
-        assert sim.twice("invoices")["record"] == [], f"seed {seed}"
+        assert sim.duplicates("invoices")["record"] == [], f"seed {seed}"
 
 
 def test_events_give_no_length_for_a_pause_that_waits_for_resume():
@@ -187,16 +187,16 @@ def test_events_give_no_length_for_a_pause_that_waits_for_resume():
     sim.leader("orders").pause()
     reader.pause()
     sim.run(ms=10)
-    pauses = [what for what in sim.events()["what"] if what.startswith(("stands still", "sleeps"))]
-    assert pauses == ["stands still until it is resumed", "sleeps until it is resumed"]
+    pauses = [what for what in sim.events()["what"] if what.startswith("is paused")]
+    assert pauses == ["is paused until it is resumed"] * 2
 
 
-def test_a_life_of_the_simulators_tests_is_lived_again():
-    life = ottla.Simulation(life="records", nodes=1, seed=1)
-    assert life.explain().startswith("Every promise was kept: ")
-    assert life.events().columns == ["ms", "who", "what"]
-    with pytest.raises(ottla.Error, match="there is no life tea; there is records, groups, transactions and cluster"):
-        ottla.Simulation(life="tea")
+def test_a_run_of_the_simulators_tests_is_repeated():
+    run = ottla.Simulation(workload="records", nodes=1, seed=1)
+    assert run.explain().startswith("Every invariant held: ")
+    assert run.events().columns == ["ms", "who", "what"]
+    with pytest.raises(ottla.Error, match="there is no workload tea; there is records, groups, transactions and cluster"):
+        ottla.Simulation(workload="tea")
 
 
 # --- In a terminal
@@ -208,23 +208,23 @@ def shell(command, lines=None, code=0):
     return done.stderr if code else done.stdout
 
 
-def test_the_commands_of_the_verbs_docstring_tell_a_line_an_event():
-    dies, told, life = (shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", sim_verb.__doc__, re.M))
+def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
+    dies, explained, run = (shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", _sim_command.__doc__, re.M))
     assert re.search(r"^> kill leader=orders\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
-    assert "The high watermark stands at" in told
-    assert shell("ottla sim -", "topic orders\nwriter orders\n# a remark\nrun 60\nexplain orders\n") == told
-    # The guide for contributors has the same life as a line of Python.
-    events = eval(re.search(r"`(ottla.Simulation\(life=.*?)`", (ROOT / "CONTRIBUTING.md").read_text())[1])
-    *lines, verdict = life.splitlines()
-    assert verdict.startswith("Every promise was kept") and len(lines) == len(events) > 100
+    assert "The high watermark is at" in explained
+    assert shell("ottla sim -", "topic orders\nwriter orders\n# a remark\nrun 60\nexplain orders\n") == explained
+    # The guide for contributors has the same run as a line of Python.
+    events = eval(re.search(r"`(ottla.Simulation\(workload=.*?)`", (ROOT / "CONTRIBUTING.md").read_text())[1])
+    *lines, verdict = run.splitlines()
+    assert verdict.startswith("Every invariant held") and len(lines) == len(events) > 100
     assert all(line.endswith(event.what) for line, event in zip(lines, events))
 
 
-def test_the_verb_says_what_is_wrong():
+def test_the_command_says_what_is_wrong():
     assert "there is no node 4" in shell("ottla sim 'kill 4'", code=1)
     assert "--set: expects NAME=VALUE, not tea" in shell("ottla sim --set tea", code=2)
 
 
-def test_the_verb_ends_quietly_when_nobody_reads_on():
+def test_the_command_ends_quietly_when_its_pipe_is_closed():
     done = subprocess.run(f"{shlex.quote(sys.executable)} -m ottla sim --all | head -1", shell=True, capture_output=True, text=True, timeout=120)
     assert (done.stdout, done.stderr) == ("> topic orders\n", "")

@@ -28,7 +28,7 @@ struct ottla_simulation : ottla::capi::Handle {
 
   std::mutex mutex;  // guards everything below
   const std::unique_ptr<Lab> lab;
-  std::set<std::string> answers;  // that callers may still read
+  std::set<std::string> results;  // that callers may still read
 };
 
 namespace {
@@ -42,10 +42,10 @@ struct Stream {
 
 const char* format_of(Table::Kind kind) {
   switch (kind) {
-    case Table::Kind::whole: return "l";
+    case Table::Kind::integer: return "l";
     case Table::Kind::decimal: return "g";
     case Table::Kind::text: return ottla::capi::kArrowText;
-    case Table::Kind::yes_no: return "b";
+    case Table::Kind::boolean: return "b";
   }
   OTTLA_UNREACHABLE("a kind without a format");
 }
@@ -55,14 +55,14 @@ ArrowArray array_of(const std::shared_ptr<const Table>& table, const Table::Colu
   parts->owner = table;
   parts->buffers = {nullptr};
   switch (column.kind) {
-    case Table::Kind::whole: parts->buffers.push_back(column.wholes.data()); break;
+    case Table::Kind::integer: parts->buffers.push_back(column.integers.data()); break;
     case Table::Kind::decimal: parts->buffers.push_back(column.decimals.data()); break;
     case Table::Kind::text:
       parts->buffers.push_back(column.bounds.data());
       parts->buffers.push_back(column.text.data());
       break;
-    case Table::Kind::yes_no:
-      parts->bits = ottla::capi::packed(column.yes_nos);
+    case Table::Kind::boolean:
+      parts->bits = ottla::capi::packed(column.booleans);
       parts->buffers.push_back(parts->bits.data());
       break;
   }
@@ -115,15 +115,15 @@ ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
   return nullptr;
 }
 
-ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** answer) noexcept {
-  if (answer == nullptr) return missing(__func__, "the place for the answer");
-  *answer = nullptr;
+ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** result) noexcept {
+  if (result == nullptr) return missing(__func__, "the place for the result");
+  *result = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return missing(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
-  auto done = simulation->lab->act(line);
+  auto done = simulation->lab->execute(line);
   if (!done.ok()) return fail(done.error().code, done.error().text);
-  *answer = simulation->answers.insert(std::move(done).value()).first->c_str();
+  *result = simulation->results.insert(std::move(done).value()).first->c_str();
   return nullptr;
 }
 
@@ -134,13 +134,13 @@ ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* l
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return missing(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
-  auto told = simulation->lab->table(line);
-  if (!told.ok()) return fail(told.error().code, told.error().text);
+  auto table = simulation->lab->table(line);
+  if (!table.ok()) return fail(table.error().code, table.error().text);
   stream->get_schema = get_schema;
   stream->get_next = get_next;
   stream->get_last_error = get_last_error;
   stream->release = release_stream;
-  stream->private_data = new Stream{.table = std::make_shared<const Table>(std::move(told).value())};
+  stream->private_data = new Stream{.table = std::make_shared<const Table>(std::move(table).value())};
   return nullptr;
 }
 

@@ -1,4 +1,4 @@
-"""Pictures of a simulation's histories: `history.plot()`. They need matplotlib, which is loaded only here."""
+"""Plots of a simulation's histories: `history.plot()`. They need matplotlib, which is loaded only here."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from ottla.table import Table
+    from ottla._table import Table
 
 # These can be told apart by people who do not see all colours, and on paper.
 COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#D55E00", "#8C6D31", "#4B4B4B", "#999999")
@@ -16,9 +16,9 @@ RED, GREY = "#C4361E", "#CFCABD"
 
 def plot(table: Table, columns: Sequence[str], axes: Any) -> Any:
     """Draws a history, or these columns of it, and returns the axes, for those who want to add something."""
-    draw = next((draw for column, draw in _PICTURES.items() if column in table.columns), None)
+    draw = next((draw for column, draw in _PLOTS.items() if column in table.columns), None)
     if draw is None:
-        raise TypeError(f"there is no picture of a table with the columns {', '.join(table.columns)}; there is one of each history")
+        raise TypeError(f"there is no plot of a table with the columns {', '.join(table.columns)}; there is one of each history")
     if axes is None:
         _, axes = importlib.import_module("matplotlib.pyplot").subplots(figsize=(9, 4.8), layout="constrained")
     if columns:
@@ -45,7 +45,7 @@ def _steps(rows: list[Any], value: Callable[[Any], Any]) -> tuple[list[float], l
 
 
 def _topic(table: Table, axes: Any) -> None:
-    """The end of each copy as steps, with the high watermark beneath them. What a node had to cut off its log is hollow."""
+    """The log end offset of each replica as steps, with the high watermark beneath them. Records that a node truncated are a hollow box."""
     nodes = sorted(set(table["node"]))
     for node in nodes:
         rows = list(table.where(node=node))
@@ -56,18 +56,18 @@ def _topic(table: Table, axes: Any) -> None:
             if before.alive and not after.alive:
                 axes.axvline(after.ms, color=RED, linewidth=1.4, zorder=1)
                 axes.annotate(f" node {node} dies", (after.ms, 1), xycoords=("data", "axes fraction"), color=RED, va="top")
-        for start, end, low, high in _cut_tails(table, rows):
+        for start, end, low, high in _truncated_tails(table, rows):
             axes.fill_between([start, end], low, high, facecolor="none", edgecolor=colour, linestyle="--", linewidth=1.3, zorder=2)
             place = (start, (low + high) / 2)  # further to the right, the new leader's line crosses the box
-            axes.annotate(f"cut off: {high - low}", place, (6, 0), textcoords="offset points", color=colour, va="center", weight="bold", zorder=4)
+            axes.annotate(f"truncated: {high - low}", place, (6, 0), textcoords="offset points", color=colour, va="center", weight="bold", zorder=4)
     times, marks = _high_watermark(table)
     axes.step(times, marks, where="post", color=GREY, linewidth=2 * len(nodes) + 7, solid_capstyle="butt", label="high watermark", zorder=1)
     axes.set_ylabel("offset")
     axes.legend(frameon=False, loc="best")
 
 
-def _cut_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, float, int, int]]:
-    """What a node had from an old leadership, beyond the place where the next one began: from when to when, and which offsets."""
+def _truncated_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, float, int, int]]:
+    """What a node had from an old leader epoch, beyond the offset where the next one began: from when to when, and which offsets."""
     begins = {row.epoch: row for row in reversed(list(table)) if row.role == "leader"}
     ended = None
     for before, after in zip(rows, rows[1:]):
@@ -114,13 +114,13 @@ def _transaction(table: Table, axes: Any) -> None:
         rows = list(table.where(topic=topic, partition=partition))
         colour = COLOURS[place % len(COLOURS)]
         times, ends = _steps(rows, lambda row: row.log_end)
-        _, stable = _steps(rows, lambda row: row.stable_end)
+        _, stable = _steps(rows, lambda row: row.last_stable_offset)
         axes.step(times, ends, where="post", color=colour, linewidth=1.2)
         axes.step(times, stable, where="post", color=colour, linewidth=2.6, label=f"{topic}-{partition}")
         axes.fill_between(times, stable, ends, step="post", color=colour, alpha=0.25, linewidth=0)
     axes.set_ylabel("offset")
-    axes.legend(frameon=False, loc="upper left", title="stable up to")
+    axes.legend(frameon=False, loc="upper left", title="last stable offset")
 
 
 # By a column that only this kind of history has.
-_PICTURES: dict[str, Callable[[Any, Any], None]] = {"log_start": _topic, "member": _group, "stable_end": _transaction}
+_PLOTS: dict[str, Callable[[Any, Any], None]] = {"log_start": _topic, "member": _group, "last_stable_offset": _transaction}

@@ -7,15 +7,15 @@ from types import TracebackType
 from typing import Any, Literal, Optional, Union
 
 from ottla import _native
-from ottla.settings import SettingValue, pairs_of
-from ottla.table import Table
+from ottla._settings import SettingValue, pairs_of
+from ottla._table import Table
 
 Acks = Union[Literal["all"], int]
 
 
-def _line(verb: str, *words: object, **named: object) -> str:
+def _line(command: str, *words: object, **named: object) -> str:
     """A line as the library reads it: `writer orders acks=all`. Values that are None are left out."""
-    parts = [verb, *(_text(verb, word, " =") for word in words)]
+    parts = [command, *(_text(command, word, " =") for word in words)]
     parts += [f"{name}={_text(name, value)}" for name, value in named.items() if value is not None]
     return " ".join(parts)
 
@@ -31,9 +31,9 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
     return text
 
 
-def _subject(verb: str, about: object, group: str | None, transaction: str | None) -> list[object]:
+def _subject(command: str, about: object, group: str | None, transaction: str | None) -> list[object]:
     if sum(one is not None for one in (about, group, transaction)) != 1:
-        raise TypeError(f"{verb}: expects one of a topic{' or a client' if verb == 'explain' else ''}, group=... and transaction=...")
+        raise TypeError(f"{command}: expects one of a topic{' or a client' if command == 'explain' else ''}, group=... and transaction=...")
     return [] if about is None else [about]
 
 
@@ -46,13 +46,13 @@ class SimulatedNode:
 
     @property
     def state(self) -> str:
-        """"runs", "stands still", "was killed" or "lost power"."""
+        """"running", "paused", "killed" or "powered off"."""
         return self._simulation._do("state", self.number)
 
     @property
     def alive(self) -> bool:
-        """Whether its process is there, even if it stands still."""
-        return self.state in ("runs", "stands still")
+        """Whether its process is there, even if it is paused."""
+        return self.state in ("running", "paused")
 
     def kill(self) -> None:
         """Ends the process as `kill -9` does: what it had in memory is lost, and its files stay as they are."""
@@ -67,7 +67,7 @@ class SimulatedNode:
         self._simulation._do("restart", self.number)
 
     def pause(self) -> None:
-        """The process stands still until resume() and does not notice it. The other nodes do."""
+        """Pauses the process until resume(), as SIGSTOP does. The other nodes see it as unresponsive."""
         self._simulation._do("pause", self.number)
 
     def resume(self) -> None:
@@ -84,7 +84,7 @@ class SimulatedNode:
 
 
 class Writer:
-    """A client that writes while time runs."""
+    """A producer that writes while time runs."""
 
     def __init__(self, simulation: Simulation, name: str) -> None:
         self._simulation = simulation
@@ -97,7 +97,7 @@ class Writer:
 
     @property
     def request_count(self) -> int:
-        """How many requests with records it has sent."""
+        """How many Produce requests it has sent."""
         return int(self._simulation._do("requests", self.name))
 
     def stop(self) -> None:
@@ -105,7 +105,7 @@ class Writer:
         self._simulation._do("stop", self.name)
 
     def drop_connections(self) -> None:
-        """The network loses its connections, with the answers that are on their way."""
+        """The network loses its connections, with the responses that are in flight."""
         self._simulation._do("drop", self.name)
 
     def __str__(self) -> str:
@@ -116,7 +116,7 @@ class Writer:
 
 
 class Member:
-    """A client that reads as a member of a group while time runs."""
+    """A consumer that reads as a member of a group while time runs."""
 
     def __init__(self, simulation: Simulation, name: str) -> None:
         self._simulation = simulation
@@ -128,7 +128,7 @@ class Member:
         return self._simulation._table("handled", self.name)
 
     def close(self) -> None:
-        """It leaves the group, which shares out its partitions at once."""
+        """It leaves the group, which rebalances at once."""
         self._simulation._do("stop", self.name)
 
     def restart(self) -> None:
@@ -136,7 +136,7 @@ class Member:
         self._simulation._do("restart", self.name)
 
     def pause(self) -> None:
-        """It stands still until resume(), and does not notice it."""
+        """Pauses it until resume(). It sends no heartbeats meanwhile."""
         self._simulation._do("pause", self.name)
 
     def resume(self) -> None:
@@ -153,32 +153,32 @@ class Reader(Member):
     """A member of a group that only reads, and takes its time for each record."""
 
     def kill(self) -> None:
-        """Ends it without a word. The group misses it when its session is over."""
+        """Ends it without leaving the group. The group removes it when its session times out."""
         self._simulation._do("kill", self.name)
 
 
 class Worker(Member):
-    """A member of a group that writes "invoice for order 17" for each order that it reads, and then commits how far it is.
+    """A member of a group that writes "invoice for order 17" for each order that it reads, and then commits its offset.
 
     With `exactly_once` it does both in a transaction, whose id is its name.
     """
 
     def kill(self, *, before: Literal["read", "write", "commit"] | None = None) -> None:
-        """Ends it without a word: now, or when it comes to this step of its work next."""
+        """Ends it without leaving the group: now, or when it comes to this step of its work next."""
         self._simulation._do("kill", self.name, before=before)
 
     def restart(self) -> None:
-        """Starts a new process in its place, also while it stands still. resume() then wakes the former one, which does not know that."""
+        """Starts a new process in its place, also while it is paused. resume() then wakes the former one as a zombie."""
         super().restart()
 
     @property
     def error(self) -> str | None:
-        """How a process was refused that had been replaced, as Kafka names the error."""
-        return self._simulation._do("refusal", self.name) or None
+        """Kafka's name of the error that ended one of its processes, such as a fenced zombie."""
+        return self._simulation._do("error", self.name) or None
 
 
 class Cut:
-    """A link that carries nothing, until heal() or the end of the `with` block."""
+    """A network partition, which lasts until heal() or the end of the `with` block."""
 
     def __init__(self, simulation: Simulation, pairs: list[tuple[int, int]]) -> None:
         self._simulation = simulation
@@ -210,44 +210,44 @@ class Simulation:
         print(sim.explain("orders"))
 
     The same seed and the same steps give the same history, byte for byte. What you set up before the first `run` happens at
-    0 ms. Questions change nothing.
+    0 ms. Queries change nothing.
 
     seed       decides everything random: how long messages and disks take, and what a power cut takes
     nodes      from 1 to 9
     settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a SettingError
-    life       lives a life of the simulator's own tests again, with its faults; explain() says how it ended, and events() what happened.
-               `copies` is how many copies its partitions have
+    workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events() what
+               happened. `replication_factor` is that of its partitions
     """
 
-    _life: str | None  # how a life of the tests ended
+    _workload_result: str | None  # how the run of a workload ended
 
     def __init__(
         self,
         *,
         seed: int = 1,
         nodes: int = 3,
-        life: Literal["records", "groups", "transactions", "cluster"] | None = None,
-        copies: int | None = None,
+        workload: Literal["records", "groups", "transactions", "cluster"] | None = None,
+        replication_factor: int | None = None,
         settings: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
     ) -> None:
         pairs = list(pairs_of(None, settings, keywords))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
-        if life is not None:
-            self._life = self._do("life", life, copies=copies)
+        if workload is not None:
+            self._workload_result = self._do("workload", workload, replication_factor=replication_factor)
 
     def _set(self, native: _native.Simulation, seed: int, nodes: int) -> None:
         self._native = native
-        self._life = None
+        self._workload_result = None
         self.seed = seed
         self.nodes = [SimulatedNode(self, number) for number in range(1, nodes + 1)]
         """The nodes, those included that do not run."""
 
-    def _do(self, verb: str, *words: object, **named: object) -> str:
-        return self._native.call(_line(verb, *words, **named))
+    def _do(self, command: str, *words: object, **named: object) -> str:
+        return self._native.call(_line(command, *words, **named))
 
-    def _table(self, verb: str, *words: object, **named: object) -> Table:
-        return Table(self._native.table(_line(verb, *words, **named)))
+    def _table(self, command: str, *words: object, **named: object) -> Table:
+        return Table(self._native.table(_line(command, *words, **named)))
 
     @property
     def ms(self) -> float:
@@ -259,7 +259,7 @@ class Simulation:
         self._native.run(_line("run", ms))
 
     def at(self, ms: float) -> Simulation:
-        """Another simulation that lived through the same steps and stopped at this time. This one stays where it is.
+        """Another simulation that replayed the same steps and stopped at this time. This one stays where it is.
 
         A step that you took at exactly this time is not yet taken there. So `sim.at(ms=60)` is the moment before the kill at 60 ms.
         What nodes and clients did at this time has happened: `sim.at(ms=row.ms)` has that row of a history.
@@ -289,7 +289,7 @@ class Simulation:
     def create_topic(
         self, name: str, *, partitions: int = 1, replication_factor: int | None = None, settings: Mapping[str, SettingValue] | None = None, **keywords: SettingValue
     ) -> None:
-        """Creates a topic, and returns when all its copies are in sync. By default there are three copies, if there are as many nodes."""
+        """Creates a topic, and returns when all its replicas are in sync. The default replication factor is 3, if there are as many nodes."""
         named = dict(pairs_of(None, settings, keywords))
         self._do("topic", name, partitions=partitions, replication_factor=replication_factor, **named)
 
@@ -308,12 +308,12 @@ class Simulation:
     ) -> Writer:
         """A client that writes "order 1", "order 2" and so on, over all partitions in turn.
 
-        acks         "all": all copies in sync have the record; 1: the leader has it; 0: nobody says anything
+        acks         "all": all replicas in the ISR have the record; 1: the leader has it; 0: there is no response
         every_ms     how often it writes
         records      how many records each time
         linger_ms    how long it waits for more records before it sends a batch
         idempotent   a record that is sent again is stored once; by default with acks="all"
-        retries      it sends again what got no answer
+        retries      it sends again what got no response
         """
         named = {"acks": acks, "every_ms": every_ms, "records": records, "linger_ms": linger_ms, "idempotent": idempotent, "retries": retries}
         return Writer(self, self._do("writer", topic, **named))
@@ -323,13 +323,13 @@ class Simulation:
     ) -> Reader:
         """A member of a group.
 
-        protocol    "consumer", in which the coordinator shares out the partitions, or "classic", in which the members do
+        protocol    "consumer", in which the coordinator assigns the partitions, or "classic", in which the members do
         record_ms   how long it takes for each record
-        commit_ms   how often it commits how far it is
+        commit_ms   how often it commits its offsets
         poll_ms     how long it may take between two records; if it takes longer, it leaves the group
 
-        A member that says nothing is missed after the session of the group: 1 s, if the simulation's setting
-        group.consumer.session.timeout.ms says nothing else.
+        A member that sends no heartbeats is removed after the session timeout: 1 s, unless the simulation sets
+        group.consumer.session.timeout.ms.
         """
         named = {"group": group, "protocol": protocol, "record_ms": record_ms, "commit_ms": commit_ms, "poll_ms": poll_ms}
         return Reader(self, self._do("reader", topic, **named))
@@ -366,26 +366,26 @@ class Simulation:
     def writers(self) -> list[Writer]:
         return [Writer(self, name) for name in self._table("clients").where(kind="writer")["name"]]
 
-    # --- Questions
+    # --- Queries
 
     def explain(self, about: str | Writer | Member | None = None, *, partition: int | None = None, group: str | None = None, transaction: str | None = None) -> str:
-        """Says why: where the high watermark of a topic stands, why it has no leader, what a client waits for or does, who reads what in
-        a group, what holds back readers of a transaction. A life that was lived again says whether it kept its promises.
+        """Explains where the high watermark of a topic is, why it has no leader, what a client waits for or does, who reads what in
+        a group, what holds back readers of a transaction. For a workload it says whether every invariant held.
         """
-        if self._life is not None:
-            return self._life
+        if self._workload_result is not None:
+            return self._workload_result
         return self._do("explain", *_subject("explain", about, group, transaction), partition=partition, group=group, transaction=transaction)
 
     def history(self, topic: str | None = None, *, partition: int | None = None, group: str | None = None, transaction: str | None = None) -> Table:
         """What happened to a partition, a group or a producer's transactions. There is a row for each change, which holds until the next
         one, and last rows for now.
 
-        topic        a row for each node: ms, node, alive, role, epoch, log_start, log_end, synced_end, high_watermark, in_sync. A node
-                     that does not run keeps the offsets that it had last. `role` is what the node itself believes
+        topic        a row for each node: ms, node, alive, role, epoch, log_start, log_end, synced_end, high_watermark, in_isr. A node
+                     that does not run keeps the offsets that it had last. `role` is the node's own view
         group        a row for each partition: ms, topic, partition, member, committed, end, lag. `member` is None while nobody reads it
         transaction  a row for each partition to which the producer of that name writes: ms, state, topic, partition, first_offset, log_end,
-                     high_watermark, stable_end. `first_offset` is that of the transaction that is open there, and `stable_end` the last
-                     stable offset, at which readers of committed records stop
+                     high_watermark, last_stable_offset. `first_offset` is that of the transaction that is open there.
+                     read_committed consumers stop at `last_stable_offset`
         """
         return self._table("history", *_subject("history", topic, group, transaction), partition=partition, group=group, transaction=transaction)
 
@@ -397,9 +397,9 @@ class Simulation:
         """Records that were acknowledged and that no reader will get: record, topic, partition, offset, acknowledged_ms."""
         return self._table("lost", *([topic] if topic is not None else []))
 
-    def twice(self, topic: Optional[str] = None) -> Table:
+    def duplicates(self, topic: Optional[str] = None) -> Table:
         """Records that readers get again at a later offset: record, topic, partition, offset, first_offset."""
-        return self._table("twice", *([topic] if topic is not None else []))
+        return self._table("duplicates", *([topic] if topic is not None else []))
 
     def events(self, *, all: bool = False) -> Table:
         """What happened, line by line: ms, who, what. With `all` it has every message, too."""

@@ -24,7 +24,7 @@ std::string explain_no_leader(const LabWorld& world, const std::string& name, co
   electable.insert(electable.end(), image.elr().begin(), image.elr().end());
   std::ranges::sort(electable);
   const bool one_runs =
-      std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::runs; });
+      std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::running; });
   if (one_runs) return name + " has no leader at this moment: the controller is about to elect one.";
   return name + " has no leader: only " + listed_nodes(world, electable, "and") +
          (electable.size() == 1 ? ", is" : ", are") + " sure to have every acknowledged record.";
@@ -44,7 +44,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
   const bool persisted = leader.log().settings().persisted;
   std::vector<std::string> reasons;
   for (const BrokerId node : image.isr()) {
-    const bool runs = world.state(node) == NodeState::runs;
+    const bool runs = world.state(node) == NodeState::running;
     const bool is_cut = runs && world.is_cut(node, image.leader);
     std::string who = world.describe(node) + (runs ? "" : ",");
     if (is_cut) who += ", which " + node_name(image.leader) + " cannot reach,";
@@ -72,7 +72,7 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
   const std::string name = partition.text();
   if (image.leader == kNoBroker) return explain_no_leader(world, name, image);
   const NodeState state = world.state(image.leader);
-  if (state != NodeState::runs) {
+  if (state != NodeState::running) {
     return capitalized(world.describe(image.leader)) + ", still counts as the leader of " + name +
            ": the controller has not detected its failure yet.";
   }
@@ -97,7 +97,7 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
   const TopicImage* topic = world.image()->find_topic(waits->partition.topic);
   if (topic == nullptr) return text + "Its topic was deleted.";
   const PartitionImage& image = *topic->find(waits->partition.partition);
-  if (image.leader != kNoBroker && world.state(image.leader) == NodeState::runs) {
+  if (image.leader != kNoBroker && world.state(image.leader) == NodeState::running) {
     const auto stored = read_stored_log(world.machine(image.leader), waits->partition);
     const auto found = std::ranges::find(stored, value, &StoredRecord::value);
     if (found == stored.end()) {

@@ -354,7 +354,7 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
   const bool is_paused = member.state() == LabMember::State::paused;
   const bool replaces = step.command() == "restart" && (!is_paused || member.can_be_replaced());
   const bool wakes = step.command() == "resume" && (is_paused || member.has_zombie());
-  const bool fits = state == NodeState::runs     ? (replaces && !runs) || wakes
+  const bool fits = state == NodeState::running  ? (replaces && !runs) || wakes
                     : state == NodeState::paused ? runs
                                                  : runs || is_paused;
   const std::string before = state == NodeState::killed ? step.text("before", "") : "";
@@ -369,7 +369,7 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
                 ErrorCode::invalid_state);
   }
   OTTLA_TRY_DONE(take(step));
-  if (state == NodeState::runs) {
+  if (state == NodeState::running) {
     wakes ? member.resume() : member.begin();
   } else if (state == NodeState::paused) {
     member.pause();
@@ -392,8 +392,8 @@ LabResult<std::string> Lab::change(Step& step, LabWorld::NodeState state) {
   return std::string();
 }
 
-LabResult<std::string> Lab::restart(Step& step) { return change(step, LabWorld::NodeState::runs); }
-LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::NodeState::runs); }
+LabResult<std::string> Lab::restart(Step& step) { return change(step, LabWorld::NodeState::running); }
+LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::NodeState::running); }
 
 LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
   const BrokerId one = node(step);
@@ -476,7 +476,7 @@ LabResult<std::string> Lab::state(Step& step) {
   const BrokerId which = node(step);
   OTTLA_TRY_DONE(step.end());
   switch (world_.state(which)) {
-    case LabWorld::NodeState::runs: return std::string("running");
+    case LabWorld::NodeState::running: return std::string("running");
     case LabWorld::NodeState::paused: return std::string("paused");
     case LabWorld::NodeState::killed: return std::string("killed");
     case LabWorld::NodeState::lost_power: return std::string("powered off");

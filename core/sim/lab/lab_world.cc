@@ -83,8 +83,8 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
   };
   const bool is_dead = one.state == NodeState::killed || one.state == NodeState::lost_power;
   switch (next) {
-    case NodeState::runs:
-      if (one.state == NodeState::runs) return refuse("runs already");
+    case NodeState::running:
+      if (one.state == NodeState::running) return refuse("runs already");
       if (one.state == NodeState::paused) {
         its.resume();
       } else if (!its.start()) {
@@ -125,7 +125,7 @@ void LabWorld::cut(BrokerId one, BrokerId other, bool is_cut) {
 std::string LabWorld::describe(BrokerId node) const {
   std::string name = "node " + std::to_string(node.value());
   switch (state(node)) {
-    case NodeState::runs: return name;
+    case NodeState::running: return name;
     case NodeState::paused: return name + ", which is paused";
     case NodeState::killed: return name + ", which was killed";
     case NodeState::lost_power: return name + ", which has no power";

@@ -67,7 +67,7 @@ class LabWorld {
 
  private:
   struct Node {
-    NodeState state = NodeState::runs;
+    NodeState state = NodeState::running;
     Duration since{};
   };
   static size_t index(BrokerId node) { return static_cast<size_t>(node.value()) - 1; }

@@ -52,7 +52,7 @@ class Step {
 
   void refuse(std::string why, ErrorCode code = ErrorCode::invalid_argument);
   [[nodiscard]] bool is_refused() const { return error_.has_value(); }
-  // Everything must have been asked for by now.
+  // Everything must have been read by now.
   LabResult<> end();
 
   // Milliseconds with up to three digits behind the point. Nothing: it is no such number.
@@ -68,7 +68,7 @@ class Step {
   std::vector<std::string> words_;
   size_t next_word_ = 0;
   std::map<std::string, std::string> named_;
-  std::vector<std::string> known_;  // names that were asked for
+  std::vector<std::string> known_;  // names that the command has read
   std::optional<LabError> error_;
 };
 

@@ -25,7 +25,7 @@ const char* text(StoredRecord::Status status) {
     case StoredRecord::Status::committed: return "committed";
     case StoredRecord::Status::aborted: return "aborted";
   }
-  OTTLA_UNREACHABLE("a fate without a text");
+  OTTLA_UNREACHABLE("a status without a text");
 }
 
 }  // namespace

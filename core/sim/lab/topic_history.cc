@@ -21,12 +21,12 @@ const PartitionImage* TopicHistory::find() const {
 }
 
 void TopicHistory::trace_change(const PartitionImage& image) const {
-  std::vector<std::string> in_sync;
-  for (const BrokerId node : image.isr()) in_sync.push_back(std::to_string(node.value()));
+  std::vector<std::string> isr;
+  for (const BrokerId node : image.isr()) isr.push_back(std::to_string(node.value()));
   const std::string leader =
       image.leader == kNoBroker ? "has no leader" : "is led by node " + std::to_string(image.leader.value());
-  world_.world().trace().record(partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) +
-                                                       "; ISR: " + listed(in_sync));
+  world_.world().trace().record(
+      partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) + "; ISR: " + listed(isr));
 }
 
 void TopicHistory::sample(BrokerId node) {
@@ -51,7 +51,7 @@ void TopicHistory::note(BrokerId node) {
   const auto before = last_.find(node);
   if (before == last_.end() && (image == nullptr || !image->has_replica(node))) return;
   State now = before == last_.end() ? State() : before->second;
-  now.in_sync = image != nullptr && std::ranges::find(image->isr(), node) != image->isr().end();
+  now.in_isr = image != nullptr && std::ranges::find(image->isr(), node) != image->isr().end();
   now.alive = world_.machine(node).running();
   now.role = now.alive ? Role::starting : Role::none;
   const Replica* replica = now.alive ? BrokerView(world_.machine(node).broker()).replica(partition_) : nullptr;
@@ -63,7 +63,7 @@ void TopicHistory::note(BrokerId node) {
            .log_end = replica->log_end(),
            .synced_end = replica->log().synced_end(),
            .high_watermark = replica->high_watermark(),
-           .in_sync = now.in_sync};
+           .in_isr = now.in_isr};
   } else if (replica != nullptr && replica->state() == ReplicaState::failed) {
     now.role = Role::failed;
   }
@@ -75,7 +75,7 @@ void TopicHistory::note(BrokerId node) {
 void TopicHistory::add(Table& table, const Row& row) {
   const State& state = row.state;
   table.add(ms_of(row.at), row.node, state.alive, text(state.role), state.epoch, state.log_start, state.log_end,
-            state.synced_end, state.high_watermark, state.in_sync);
+            state.synced_end, state.high_watermark, state.in_isr);
 }
 
 Table TopicHistory::table() const {
@@ -89,7 +89,7 @@ Table TopicHistory::table() const {
                {"log_end", Kind::integer},
                {"synced_end", Kind::integer},
                {"high_watermark", Kind::integer},
-               {"in_sync", Kind::boolean}});
+               {"in_isr", Kind::boolean}});
   for (const Row& row : rows_) add(table, row);
   for (const auto& [node, state] : last_) add(table, {world_.now(), node, state});
   return table;

@@ -30,7 +30,7 @@ class TopicHistory {
     Offset log_end{0};
     Offset synced_end{0};
     Offset high_watermark{0};
-    bool in_sync = false;
+    bool in_isr = false;
     friend bool operator==(const State&, const State&) = default;
   };
   struct Row {

@@ -65,7 +65,7 @@ Table TransactionHistory::table() const {
                {"first_offset", Kind::integer},
                {"log_end", Kind::integer},
                {"high_watermark", Kind::integer},
-               {"stable_end", Kind::integer}});
+               {"last_stable_offset", Kind::integer}});
   for (const Row& row : rows_) add(table, row);
   for (const auto& [partition, state] : last_) add(table, {world_.now(), partition, state});
   return table;

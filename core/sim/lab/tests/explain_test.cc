@@ -16,7 +16,7 @@ class Explain : public LabTest {
     std::string role;
     int64_t end;  // that counts for the topic's durability
     int64_t high_watermark;
-    bool in_sync;
+    bool in_isr;
   };
   // The last row of each node.
   std::map<int64_t, Node> nodes() {
@@ -30,7 +30,7 @@ class Explain : public LabTest {
           .role = roles.text.substr(from, static_cast<size_t>(roles.bounds[i + 1]) - from),
           .end = column(history, is_persisted_ ? "synced_end" : "log_end").integers[i],
           .high_watermark = column(history, "high_watermark").integers[i],
-          .in_sync = column(history, "in_sync").booleans[i] != 0};
+          .in_isr = column(history, "in_isr").booleans[i] != 0};
     }
     return found;
   }
@@ -59,19 +59,19 @@ class Explain : public LabTest {
     const auto all = nodes();
     std::smatch found;
     if (std::regex_search(explanation, found, std::regex("^The high watermark is at ([0-9]+)(.*)$"))) {
-      const int64_t stands = std::stoll(found[1]);
+      const int64_t watermark = std::stoll(found[1]);
       const std::string why = found[2];
       const auto leader =
-          std::ranges::find_if(all, [](const auto& one) { return one.second.role == "leader" && one.second.in_sync; });
+          std::ranges::find_if(all, [](const auto& one) { return one.second.role == "leader" && one.second.in_isr; });
       EXPECT_TRUE(leader != all.end());
       EXPECT_TRUE(std::ranges::any_of(
-          all, [&](const auto& one) { return one.second.role == "leader" && one.second.high_watermark == stands; }));
+          all, [&](const auto& one) { return one.second.role == "leader" && one.second.high_watermark == watermark; }));
       if (why.starts_with(", the end of the log")) {
-        for (const auto& [id, node] : all) EXPECT_TRUE(!node.in_sync || node.end >= stands) << id;
+        for (const auto& [id, node] : all) EXPECT_TRUE(!node.in_isr || node.end >= watermark) << id;
         return "everything";
       }
       if (why.ends_with("(min.insync.replicas).")) {
-        for (const auto& [id, node] : all) EXPECT_EQ(node.in_sync, named_nodes(why).contains(id)) << id;
+        for (const auto& [id, node] : all) EXPECT_EQ(node.in_isr, named_nodes(why).contains(id)) << id;
         return "too few";
       }
       // Whoever is blamed has just that. Everybody else who is in sync has more.
@@ -83,10 +83,10 @@ class Explain : public LabTest {
       }
       EXPECT_EQ(blamed.empty(), why.starts_with(" and is about to rise"));
       for (const auto& [id, node] : all) {
-        if (!node.in_sync) {
+        if (!node.in_isr) {
           EXPECT_FALSE(blamed.contains(id));
         } else if (!blamed.contains(id)) {
-          EXPECT_GT(node.end, stands) << id;
+          EXPECT_GT(node.end, watermark) << id;
         } else if (blamed[id] >= 0) {
           EXPECT_EQ(node.end, blamed[id]) << id;
         }

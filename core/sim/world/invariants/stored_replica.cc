@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kFileSizeMax = size_t{1} << 30;
 
-// A file may go on behind its segment's end, which the base of the next one says.
+// A file may extend past its segment's end, which is the base offset of the next segment.
 void read_segment(BytesView bytes, Offset end, const std::function<void(const BatchView&)>& visit) {
   while (!bytes.empty()) {
     const auto batch = BatchView::first_of(bytes);

@@ -102,7 +102,7 @@ std::string text_of(const PeerMessage& message) {
   if (const auto* payload = std::get_if<ReplicationMessage>(&message.what)) {
     return std::visit([](const auto& one) { return text(one); }, *payload);
   }
-  const std::string number = "(" + std::to_string(message.question) + ") ";
+  const std::string number = "(" + std::to_string(message.correlation_id) + ") ";
   if (const auto* request = std::get_if<ControllerRequest>(&message.what)) return number + text(*request);
   if (const auto* response = std::get_if<ControllerResponse>(&message.what)) return number + text(*response);
   if (const auto* check = std::get_if<TransactionCheck>(&message.what)) return number + text(*check);

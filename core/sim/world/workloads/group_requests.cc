@@ -29,7 +29,7 @@ void describe_lookup(const std::string& group, const TopicPartition& partition, 
   request.require_stable = true;
 }
 
-std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& told) {
+std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& response) {
   const auto& group = response.groups[0];
   if (group.error_code != 0) return {error_from_wire(group.error_code), Offset(-1)};
   const auto& partition = group.topics[0].partitions[0];

@@ -33,6 +33,6 @@ void describe_commit(const MemberIdentity& as, const TopicPartition& partition, 
 void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
                      wire::Arena& arena);
 // The offset is -1 if none is committed.
-std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& told);
+std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& response);
 
 }  // namespace ottla::sim

@@ -1,12 +1,7 @@
 // A transactional producer that builds its own requests. It writes to several partitions, commits
 // or aborts, crashes at any moment and starts again. A producer with an input partition reads it, writes one record for
 // each record that it read, and commits its input offset in the same transaction.
-//
-//   raw_transactional_producer.cc   the process: how it starts, what it asks, how it crashes
-//   transaction_work.cc    what it does in a transaction
-//   transaction_ghost.cc   late requests of its former processes
-//
-// What every producer is promised: if it made no mistake, it never hears a fatal error. So it does all that a correct
+// The guarantee for every producer: if it made no mistake, it never gets a fatal error. So it does all that a correct
 // client may do. It begins the next transaction while markers of the last one are written, aborts an empty one, gives
 // up waiting for a response and aborts, and bumps its epoch afterwards. Any fatal error then violates the invariant,
 // unless the transaction had a short timeout.
@@ -91,7 +86,7 @@ class RawTransactionalProducer {
   void find_input();
   void ready();
 
-  // transaction_work.cc
+  // --- The work within a transaction
   void begin();
   void send_next();
   void join(const TopicPartition& partition, Then then);
@@ -105,7 +100,7 @@ class RawTransactionalProducer {
   [[nodiscard]] std::string batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
                                      uint32_t writer, const std::function<void(size_t, RecordNumber)>& written);
 
-  // transaction_ghost.cc
+  // --- Zombie requests
   void send_zombie_request();
   template <class Request, class Response>
   void send_late(const char* what, TransactionRequestFields fields, wire::Version highest, bool may_succeed = false);

@@ -79,7 +79,7 @@ class VerifiableConsumer {
  public:
   VerifiableConsumer(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
                      const FetcherOptions& options);
-  // Called with everything that was read, in addition to Promises.
+  // Called with everything that was read, in addition to Invariants.
   std::function<void(const TopicPartition&, const Invariants::Content&)> on_seen;
   void quiesce() { task_.stop(); }
   SimClient& client() { return client_; }
