@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/assert.h"
 #include "core/replica/replication_rules.h"
 
 namespace ottla {
@@ -34,6 +35,7 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
     retry_after(now, kErrorBackoff);
     return std::nullopt;
   }
+  OTTLA_ASSERT(number != StreamNumber() && number != stream_, number, stream_);
   stream_ = number;
   reported_.reset();
   check_ = reported_check_ = 0;
@@ -71,6 +73,7 @@ void PartitionFollower::truncate(const ReplicationResponse::Partition& response,
 
 bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now) {
   if (!is_open_ || data.stream.number != stream_) return false;
+  OTTLA_ASSERT(stream_ != StreamNumber());
   bool is_valid = data.start == next_offset(log);
   for (BytesView rest = data.batches; is_valid && !rest.empty();) {
     const auto batch = BatchView::first_of(rest);

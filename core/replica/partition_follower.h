@@ -20,6 +20,7 @@ class PartitionFollower {
       : leader_(leader), epoch_(epoch), topic_(topic), index_(index) {}
 
   [[nodiscard]] BrokerId leader() const { return leader_; }
+  [[nodiscard]] bool follows(BrokerId leader, LeaderEpoch epoch) const { return leader == leader_ && epoch == epoch_; }
 
   // The request that is due, which opens the stream `number`. The log is ready.
   std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
+
 namespace ottla {
 
 namespace {
@@ -30,6 +32,8 @@ std::optional<Offset> end_of(BytesView batches) {
 // --- The partition
 
 void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) {
+  OTTLA_ASSERT(image.leader == self_, image.leader, self_);
+  OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
   if (pending_isr_.has_value() && image.partition_epoch > pending_isr_->partition_epoch) clear_pending_isr();
   std::vector<Follower> followers;
@@ -59,6 +63,7 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
   replica_count_ = image.replicas().size();
   adding_count_ = image.adding().size();
   set_min_isr(min_isr);
+  check_invariants();
 }
 
 void PartitionLeader::set_min_isr(int64_t min_isr) {
@@ -66,17 +71,31 @@ void PartitionLeader::set_min_isr(int64_t min_isr) {
 }
 
 void PartitionLeader::begin_epoch(Offset start, const LocalState& local) {
+  OTTLA_ASSERT(!begun_, leader_epoch_);
   begun_ = true;
   epoch_start_ = start;
+  high_watermark_ = local.high_watermark;
   for (Follower& one : followers_) measure_lag(one, local);
 }
 
 Offset PartitionLeader::next_high_watermark(const LocalState& local) {
+  // The high watermark does not fall within a leader epoch.
+  OTTLA_ASSERT(!begun_ || local.high_watermark >= high_watermark_, local.high_watermark, high_watermark_);
+  high_watermark_ = local.high_watermark;
   known_.front().ends = local.ends;
   for (Follower& one : followers_) {
     if (one.behind_since == Instant::never()) measure_lag(one, local);
   }
-  return ottla::next_high_watermark(local.high_watermark, known_, min_isr_, local.persisted);
+  const Offset next = ottla::next_high_watermark(local.high_watermark, known_, min_isr_, local.persisted);
+  OTTLA_ASSERT(next >= local.high_watermark, next, local.high_watermark);
+  if (next == local.high_watermark) return next;
+  // A record is committed only with min ISR, and when the whole maximal ISR has it.
+  OTTLA_ASSERT(has_min_isr(), min_isr_);
+  for (const KnownReplica& one : known_) {
+    const Offset end = local.persisted ? one.ends.synced_end : one.ends.log_end;
+    OTTLA_ASSERT(end >= next || !(one.in_sync || one.in_pending_isr), end, next);
+  }
+  return next;
 }
 
 // --- Streams
@@ -272,6 +291,7 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max)
                   .partition_epoch = partition_epoch_,
                   .members = std::move(members),
                   .on_disk = on_disk};
+  check_invariants();
 }
 
 Instant PartitionLeader::next_deadline(Duration lag_max) const {
@@ -298,12 +318,14 @@ Instant PartitionLeader::resign(Instant now) {
   for (const Follower& one : followers_) {
     if (known(one).in_sync) pending_isr_->members.push_back({.id = one.id});
   }
+  check_invariants();
   return Instant::never();
 }
 
 std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {
   if (!pending_isr_.has_value() || in_flight_ || now < send_at_) return std::nullopt;
   in_flight_ = true;
+  check_invariants();
   return pending_isr_;
 }
 
@@ -320,6 +342,25 @@ void PartitionLeader::clear_pending_isr() {
   pending_isr_.reset();
   in_flight_ = false;
   for (KnownReplica& one : known_) one.in_pending_isr = false;
+}
+
+// That the leader is in the ISR is not among them: the image is input here. The controller asserts it (set_isr()).
+void PartitionLeader::check_invariants() const {
+  OTTLA_ASSERT(known_.size() == followers_.size() + 1, known_.size(), followers_.size());
+  OTTLA_ASSERT(min_isr_ >= 1);
+  // At most one ISR change is pending. It belongs to this leader epoch, and no image has settled it.
+  OTTLA_ASSERT(!in_flight_ || pending_isr_.has_value());
+  if (pending_isr_.has_value()) {
+    OTTLA_ASSERT(pending_isr_->leader_epoch == leader_epoch_, pending_isr_->leader_epoch, leader_epoch_);
+    OTTLA_ASSERT(pending_isr_->partition_epoch >= partition_epoch_, pending_isr_->partition_epoch, partition_epoch_);
+  }
+  for (size_t i = 0; i < followers_.size(); ++i) {
+    const Follower& follower = followers_[i];
+    OTTLA_ASSERT(follower.id != self_, self_);
+    OTTLA_ASSERT(!known_[i + 1].in_pending_isr || pending_isr_.has_value(), follower.id);
+    OTTLA_ASSERT(!known_[i + 1].in_sync || follower.in_isr_or_elr, follower.id);
+    OTTLA_ASSERT(follower.stream == StreamNumber() || begun_, follower.id);
+  }
 }
 
 }  // namespace ottla

@@ -176,6 +176,7 @@ class PartitionLeader {
   [[nodiscard]] bool all_on_disk(const LocalState& local) const;
   void measure_lag(Follower& follower, const LocalState& local);
   void clear_pending_isr();
+  void check_invariants() const;
 
   const BrokerId self_;
   const TopicId topic_;
@@ -188,6 +189,7 @@ class PartitionLeader {
   bool begun_ = false;
   bool on_disk_ = false;  // the controller has written that all_on_disk()
   Offset epoch_start_;
+  Offset high_watermark_;            // the latest that was seen in this epoch, for assertions
   std::vector<Follower> followers_;  // in the order of the replicas
   std::vector<KnownReplica> known_;  // this broker, and then the followers
   RecordsReader reader_;

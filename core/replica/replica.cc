@@ -47,6 +47,7 @@ bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->h
 
 LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   if (!leads() || !ready()) return Failure(LogError::not_ready);
+  OTTLA_ASSERT(as_follower_ == nullptr);
   append.epoch = leader_epoch_;
   OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
   if (!appended.duplicate) {
@@ -82,7 +83,10 @@ LogResult<size_t> Replica::retain(Timestamp wall, Instant now, Marks& marks) {
   // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
   // are gone, and they would be sent back and forth.
   if (!leads()) return log_.release_below_log_start(now);
+  const Offset start_before = log_.log_start();
   OTTLA_TRY(const size_t gone, apply_retention(log_, high_watermark_, wall, now, marks));
+  // Retention deletes only committed records.
+  OTTLA_ASSERT(log_.log_start() <= std::max(start_before, high_watermark_), log_.log_start(), high_watermark_);
   if (gone > 0) mark_changed();
   return gone;
 }
@@ -100,7 +104,6 @@ void Replica::apply_settings(const TopicSettings& settings) {
   advance();
 }
 
-// Images come in the order of the metadata log, so the epoch never goes back.
 void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings) {
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
@@ -155,9 +158,19 @@ void Replica::advance() {
   if (!leads() || !ready()) return;
   Offset least = log_.durable_end();
   if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(local_state());
-  if (least <= high_watermark_) return;
-  high_watermark_ = least;
-  log_.high_watermark_rose(least);
+  // The leader's own log bounds the high watermark through the ISR. If faulty metadata leave the leader out of that,
+  // only the followers' reports are left, and those are input.
+  if (!in_isr_) least = std::min(least, log_.log_end());
+  if (least > high_watermark_) raise_high_watermark(least);
+}
+
+// The high watermark falls in only two places, begin_epoch() and a follower's on_log_notice(), when the log has become
+// shorter. What a load finds comes from the disk, so nothing is asserted there.
+void Replica::raise_high_watermark(Offset offset) {
+  OTTLA_ASSERT(offset > high_watermark_, offset, high_watermark_);
+  OTTLA_ASSERT(offset <= log_.log_end(), offset, log_.log_end());
+  high_watermark_ = offset;
+  log_.high_watermark_rose(offset);
 }
 
 void Replica::mark_changed() {
@@ -180,6 +193,10 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   } else if (is_new_epoch || as_follower_ == nullptr) {
     as_follower_ = std::make_unique<PartitionFollower>(leader_, leader_epoch_, topic_id_, index);
   }
+  // At most one role, and it is the one that the image gives.
+  OTTLA_ASSERT(as_leader_ == nullptr || as_follower_ == nullptr);
+  OTTLA_ASSERT(as_leader_ == nullptr || leads(), leader_);
+  OTTLA_ASSERT(as_follower_ == nullptr || as_follower_->follows(leader_, leader_epoch_), leader_, leader_epoch_);
 }
 
 PartitionLeader::LocalState Replica::local_state() const {
@@ -236,6 +253,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
   if (!ready()) return as_follower_->on_disconnect(context_.now);
   mark_changed();
+  OTTLA_ASSERT(!leads());
   if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
   const Offset start = std::min(data.log_start, high_watermark_);
@@ -244,6 +262,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
+  OTTLA_ASSERT(!leads());  // a leader's log is never truncated
   as_follower_->on_response(response, log_, context_.now);
   mark_changed();
 }
@@ -257,9 +276,7 @@ void Replica::on_disconnect(BrokerId broker) {
 
 void Replica::follow_high_watermark(Offset leaders) {
   const Offset end = std::min(leaders, log_.log_end());
-  if (end <= high_watermark_) return;
-  high_watermark_ = end;
-  log_.high_watermark_rose(end);
+  if (end > high_watermark_) raise_high_watermark(end);
 }
 
 }  // namespace ottla

@@ -127,6 +127,7 @@ class Replica {
   friend class ReplicationTraffic;
 
   // --- Called by ReplicaManager and LogMaintenance
+  // The image's leader epoch must not be below leader_epoch().
   void apply_image(const PartitionImage& image, const TopicSettings& settings);
   void apply_settings(const TopicSettings& settings);
   // Its log has changed, perhaps because `job` ended.
@@ -153,6 +154,7 @@ class Replica {
   void begin_epoch();
   void advance();
   void follow_high_watermark(Offset leaders);
+  void raise_high_watermark(Offset offset);
   void mark_changed();
 
   ReplicaContext& context_;

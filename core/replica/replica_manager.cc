@@ -85,7 +85,7 @@ Replica* ReplicaManager::obtain(const TopicImage& topic, PartitionIndex partitio
   Replica* replica = made.get();
   by_partition_[{now->id, partition}] = replica;
   replicas_.emplace(replica->number(), std::move(made));
-  replica->apply_image(*image, *settings_of(*now));
+  apply_image(*replica, *now, *image);
   place.log->load();
   return replica;
 }
@@ -321,7 +321,7 @@ void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     leaderless_.erase({topic.id, index});
   }
   if (Replica** known = by_partition_.find({topic.id, index})) {
-    (*known)->apply_image(image, *settings_of(topic));
+    apply_image(**known, topic, image);
     return;
   }
   if (place_of(topic, index).log == nullptr) {
@@ -335,6 +335,14 @@ void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     if (image.replicas().size() == 1) (void)create_log(topic, index);
   }
   if (image.replicas().size() > 1) start_replication(topic, index);
+}
+
+// A sound controller never lowers a leader epoch, but a PartitionRecord can state any.
+void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image) {
+  if (image.leader_epoch >= replica.leader_epoch()) return replica.apply_image(image, *settings_of(topic));
+  sink_.error("ignored a partition change with an older leader epoch", {{"partition", replica.partition().text()},
+                                                                        {"leader_epoch", image.leader_epoch.value()},
+                                                                        {"current", replica.leader_epoch().value()}});
 }
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other

@@ -139,6 +139,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
   void warn_of_missing_directories(const MetadataDelta& delta);
   void apply_partition(const TopicImage& topic, PartitionIndex index);
+  void apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image);
   void remove(const TopicImage& topic, PartitionIndex index);
   void apply_settings(const MetadataDelta& delta);
   void apply_topic_settings(const TopicImage& topic);

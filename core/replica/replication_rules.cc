@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/assert.h"
+
 namespace ottla {
 
 namespace {
@@ -85,6 +87,9 @@ ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker) {
 }
 
 void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members) {
+  // The leader is in its ISR. One that wants to leave is replaced instead.
+  OTTLA_ASSERT(partition.leader == kNoBroker || std::ranges::find(members, partition.leader) != members.end(),
+               partition.leader);
   for (ReplicaStatus& replica : partition.replicas) {
     set_in_sync(replica, std::ranges::find(members, replica.broker) != members.end());
   }
@@ -129,8 +134,11 @@ BrokerId choose_leader(const LeaderAndIsr& partition) {
 void lead(LeaderAndIsr& partition, BrokerId broker) {
   partition.leader = broker;
   partition.new_epoch = true;
-  if (ReplicaStatus* replica = find_replica(partition, broker)) set_in_sync(*replica, true);
+  ReplicaStatus* replica = find_replica(partition, broker);
+  OTTLA_ASSERT(replica != nullptr, broker);
+  set_in_sync(*replica, true);
   update_elr(partition);
+  OTTLA_ASSERT(replica->in_sync && !replica->eligible, broker);
 }
 
 // A replica whose broker has started again may have lost its tail since its last report.

@@ -102,7 +102,7 @@ enum class ShutdownKind : uint8_t {
 };
 
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker);
-// Set the ISR or the effective min ISR, and update the ELR.
+// Set the ISR or the effective min ISR, and update the ELR. The leader must be among the `members`.
 void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members);
 void update_min_isr(LeaderAndIsr& partition, size_t needed);
 // The broker is fenced, shuts down, or has restarted.
@@ -111,6 +111,7 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last);
 // The replica that a clean election chooses; kNoBroker if there is none.
 BrokerId choose_leader(const LeaderAndIsr& partition);
+// `broker` must have a replica.
 void lead(LeaderAndIsr& partition, BrokerId broker);
 // Whether the leader's request may be granted for this replica: `opened` is the broker epoch that the leader knows of
 // it, and `now` the latest.

@@ -119,6 +119,16 @@ TEST(Replica, refuses_old_and_future_leader_epochs) {
   EXPECT_EQ(replica.check_leader(LeaderEpoch(3)), ErrorCode::unknown_leader_epoch);
 }
 
+TEST(Replica, ignores_metadata_that_lower_its_leader_epoch) {
+  ReplicaWorld world(7);
+  world.create_topic("t", 1);
+  const Replica& replica = *world.find("t");
+  world.next_epoch("t", 0);
+  world.add_partitions("t", 0, 1);  // states the partition again, in epoch 0
+  EXPECT_EQ(replica.leader_epoch(), LeaderEpoch(1));
+  EXPECT_EQ(world.lines.count_of("ignored a partition change with an older leader epoch"), 1U);
+}
+
 TEST(Replica, remembers_where_each_epoch_ended) {
   ReplicaWorld world(8);
   world.create_topic("t", 1);

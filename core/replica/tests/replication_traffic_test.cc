@@ -170,6 +170,17 @@ TEST_F(ReplicationTrafficTest, sends_a_new_log_start_together_with_the_next_lead
   EXPECT_EQ(messages_sent.front().log_start, Offset(1));
 }
 
+// The metadata leave the leader out of its ISR, and the follower reports records that do not exist.
+TEST_F(ReplicationTrafficTest, keeps_the_high_watermark_within_the_log_whatever_others_report) {
+  world.create_topic("t", 1, {{"min.insync.replicas", "1"}});
+  world.assign("t", 0, {1, 2}, {2});
+  ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
+  world.settle();
+  follow(1);
+  report_progress(0, {Offset(9), Offset(9)});
+  EXPECT_EQ(world.ready("t").high_watermark(), Offset(1));
+}
+
 // Another node may be broken, or of another version.
 TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
   world.create_topic("t", 1);
