@@ -18,43 +18,43 @@ struct Misuse : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Names the commands there are when one is missing or misspelt. The parser would only say that it did not expect the
+// Names the commands there are when one is missing or misspelt. The parser would only report that it did not expect the
 // word.
 void check_commands(const CLI::App& program, int argc, char** argv) {
   const CLI::App* at = &program;
-  std::string said = "ottla";
+  std::string path = "ottla";
   for (int i = 1; i == argc || argv[i][0] != '-'; ++i) {
     const CLI::App* next = nullptr;
     std::string there;
-    for (const CLI::App* verb : at->get_subcommands([](const CLI::App*) { return true; })) {
-      if (i < argc && verb->get_name() == argv[i]) next = verb;
-      if (verb->get_group().empty()) continue;  // not for people
-      there += (there.empty() ? "" : ", ") + verb->get_name();
+    for (const CLI::App* command : at->get_subcommands([](const CLI::App*) { return true; })) {
+      if (i < argc && command->get_name() == argv[i]) next = command;
+      if (command->get_group().empty()) continue;  // hidden
+      there += (there.empty() ? "" : ", ") + command->get_name();
     }
     if (there.empty() || (i == argc && at->get_require_subcommand_min() == 0)) return;
-    if (i == argc) throw Misuse(said.append(" needs a command: ").append(there).append("; --help says more"));
+    if (i == argc) throw Misuse(path.append(" needs a command: ").append(there).append("; --help says more"));
     if (i == 1 && std::string(argv[i]) == "sim") {
       throw Misuse("sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim");
     }
     if (next == nullptr) {
-      throw Misuse(said.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
+      throw Misuse(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
     }
     at = next;
-    said += " " + at->get_name();
+    path += " " + at->get_name();
   }
 }
 
 // `ottla group list` takes the options of `ottla group`, too. Its own help would not say so.
 void name_outer_options(CLI::App& program) {
   const auto all = [](const CLI::App*) { return true; };
-  for (CLI::App* verb : program.get_subcommands(all)) {
+  for (CLI::App* command : program.get_subcommands(all)) {
     std::string names;
-    for (const CLI::Option* option : verb->get_options()) {
-      if (option != verb->get_help_ptr()) names += (names.empty() ? "" : ", ") + option->get_name();
+    for (const CLI::Option* option : command->get_options()) {
+      if (option != command->get_help_ptr()) names += (names.empty() ? "" : ", ") + option->get_name();
     }
-    for (CLI::App* inner : verb->get_subcommands(all)) {
+    for (CLI::App* inner : command->get_subcommands(all)) {
       if (!inner->get_fallthrough() || names.empty()) continue;
-      inner->footer("Also takes " + names + "; `ottla " + verb->get_name() + " --help` explains them.");
+      inner->footer("Also takes " + names + "; `ottla " + command->get_name() + " --help` explains them.");
     }
   }
 }

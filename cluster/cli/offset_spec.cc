@@ -17,7 +17,7 @@ namespace {
 Timestamp since_1970(int64_t ms) { return Timestamp::from_ms(std::max<int64_t>(ms, 0)); }
 
 // "1h" and the like.
-std::optional<Duration> read_span(std::string text) {
+std::optional<Duration> parse_duration(std::string text) {
   constexpr std::string_view kUnits = "smhdw";
   constexpr int64_t kSeconds[] = {1, 60, 3600, 86'400, 604'800};
   const size_t unit = text.empty() ? kUnits.npos : kUnits.find(text.back());
@@ -28,11 +28,11 @@ std::optional<Duration> read_span(std::string text) {
   return Duration::from_s(*count) * kSeconds[unit];
 }
 
-std::optional<Timestamp> read_moment(const std::string& text) {
+std::optional<Timestamp> parse_timestamp(const std::string& text) {
   for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
     for (const char* zone : {"", "%z"}) {
       std::tm time{};
-      time.tm_isdst = -1;  // the system knows whether it is summer then
+      time.tm_isdst = -1;  // the system knows whether daylight saving time applies
       const char* end = ::strptime(text.c_str(), std::string(format).append(zone).c_str(), &time);
       if (end == nullptr || *end != '\0') continue;
       const long offset = time.tm_gmtoff;
@@ -45,16 +45,16 @@ std::optional<Timestamp> read_moment(const std::string& text) {
 
 }  // namespace
 
-Place read_place(const std::string& option, const std::string& text) {
-  if (text == "start") return kOffsetEarliest;
-  if (text == "end") return kOffsetLatest;
+OffsetSpec parse_offset_spec(const std::string& option, const std::string& text) {
+  if (text == "earliest") return kOffsetEarliest;
+  if (text == "latest") return kOffsetLatest;
   if (const auto offset = read_integer(text); offset && *offset >= 0) return Offset(*offset);
   if (text.starts_with('-')) {
-    if (const auto span = read_span(text.substr(1))) return since_1970(wall_now().ms() - span->ms());
-  } else if (const auto moment = read_moment(text)) {
+    if (const auto span = parse_duration(text.substr(1))) return since_1970(wall_now().ms() - span->ms());
+  } else if (const auto moment = parse_timestamp(text)) {
     return *moment;
   }
-  throw Complaint(option + " " + text + ": expects " + kPlaceHelp);
+  throw CommandError(option + " " + text + ": expects " + kOffsetSpecHelp);
 }
 
 }  // namespace ottla::cli

@@ -1,4 +1,4 @@
-// A place in a topic, as people write it on the command line.
+// A position in a partition, as given on the command line.
 #pragma once
 
 #include <string>
@@ -9,13 +9,14 @@
 
 namespace ottla::cli {
 
-// An offset, or a moment as ListOffsets takes it: the start and the end of a partition have negative ones.
-using Place = std::variant<Timestamp, Offset>;
+// An offset, or a timestamp as in ListOffsets, where earliest and latest are negative.
+using OffsetSpec = std::variant<Timestamp, Offset>;
 
-inline constexpr const char* kPlaceHelp =
-    "start, end, an offset, a time ago (-1h; also s, m, d, w) or a moment (2026-01-31T12:00, in local time or with Z).";
+inline constexpr const char* kOffsetSpecHelp =
+    "earliest, latest, an offset, a time ago (-1h; also s, m, d, w) or a date and time (2026-01-31T12:00, "
+    "in local time or with Z).";
 
-// Throws a Complaint that names the option if the text is no place.
-Place read_place(const std::string& option, const std::string& text);
+// Throws a CommandError that names the option if the text is not valid.
+OffsetSpec parse_offset_spec(const std::string& option, const std::string& text);
 
 }  // namespace ottla::cli

@@ -38,7 +38,9 @@ class ProgressBar {
     (void)std::fflush(out_);
   }
   // Prints a line of its own above the bar.
-  void say(const std::string& line) const { std::fprintf(out_, "%s%-78s\n", is_watched_ ? "\r" : "", line.c_str()); }
+  void print_line(const std::string& line) const {
+    std::fprintf(out_, "%s%-78s\n", is_watched_ ? "\r" : "", line.c_str());
+  }
 
  private:
   FILE* out_;

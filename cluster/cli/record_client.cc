@@ -13,24 +13,25 @@
 namespace ottla::cli {
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(10);
+constexpr Duration kConnectTimeout = Duration::from_s(10);
 volatile sig_atomic_t interrupted = 0;
 
 void check(const Result<void, SettingError>& result) {
-  if (!result.ok()) throw Complaint(result.error().text);
+  if (!result.ok()) throw CommandError(result.error().text);
 }
 
 }  // namespace
 
-void add_client_options(CLI::App& verb, ClientChoice& choice) {
+void add_client_options(CLI::App& command, RecordClientOptions& choice) {
   choice.bootstrap = kDefaultBootstrap;
-  verb.add_option("--bootstrap", choice.bootstrap, "addresses of some nodes, as host:port,...")->capture_default_str();
-  add_config_option(verb, choice.config);
-  verb.add_option("--set", choice.settings, "a setting of Kafka's producers or consumers, as name=value")
+  command.add_option(kBootstrapOption, choice.bootstrap, "addresses of some nodes, as host:port,...")
+      ->capture_default_str();
+  add_config_option(command, choice.config);
+  command.add_option("--set", choice.settings, "a setting of Kafka's producers or consumers, as name=value")
       ->allow_extra_args(false);
 }
 
-ClientSettings read_client_settings(const ClientChoice& choice) {
+ClientSettings read_client_settings(const RecordClientOptions& choice) {
   ClientSettings settings;
   std::string bootstrap = choice.bootstrap;
   if (const std::string file = client_file(choice.config, bootstrap); !file.empty())
@@ -38,7 +39,7 @@ ClientSettings read_client_settings(const ClientChoice& choice) {
   check(settings.set("bootstrap.servers", bootstrap));
   for (const std::string& one : choice.settings) {
     const size_t equals = one.find('=');
-    if (equals == one.npos) throw Complaint("--set: expects name=value, not \"" + one + "\"");
+    if (equals == one.npos) throw CommandError("--set: expects name=value, not \"" + one + "\"");
     check(settings.set(one.substr(0, equals), one.substr(equals + 1)));
   }
   check(settings.check());
@@ -48,9 +49,9 @@ ClientSettings read_client_settings(const ClientChoice& choice) {
 
 std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings) {
   auto client = SharedClient::start(settings.client());
-  if (!client.ok()) throw Complaint(client.error().text);
-  const auto connected = (*client)->connect(monotonic_now() + kPatience);
-  if (!connected.ok()) throw Complaint(connected.error().text + "; --bootstrap names other nodes");
+  if (!client.ok()) throw CommandError(client.error().text);
+  const auto connected = (*client)->connect(monotonic_now() + kConnectTimeout);
+  if (!connected.ok()) throw CommandError(connected.error().text + "; --bootstrap-server names other nodes");
   return std::move(client).value();
 }
 

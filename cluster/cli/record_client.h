@@ -11,16 +11,16 @@
 
 namespace ottla::cli {
 
-struct ClientChoice {
+struct RecordClientOptions {
   std::string bootstrap;
   std::string config;                 // a file of settings
   std::vector<std::string> settings;  // name=value
 };
-// The options --bootstrap, --config and --set.
-void add_client_options(CLI::App& verb, ClientChoice& choice);
+// The options --bootstrap-server, --command-config and --set.
+void add_client_options(CLI::App& command, RecordClientOptions& choice);
 
-// Both throw a Complaint that says what is wrong.
-ClientSettings read_client_settings(const ClientChoice& choice);
+// Both throw a CommandError that says what is wrong.
+ClientSettings read_client_settings(const RecordClientOptions& choice);
 std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings);
 
 // Whether the user wants the program to end: SIGINT or SIGTERM has come since the first call.

@@ -1,4 +1,4 @@
-// Text for people with a terminal of 80 columns.
+// Text output for a terminal of 80 columns.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace ottla::cli {
 
-// Columns as wide as their widest cell, with two spaces between them. Numbers stand at the right.
+// Columns as wide as their widest cell, with two spaces between them. Numbers are right-aligned.
 //
 //   TextTable table({"NODE", "ADDRESS"});
 //   table.add({"1", "127.0.0.1:9092"});
@@ -22,7 +22,7 @@ class TextTable {
   std::vector<std::vector<std::string>> rows_;
 };
 
-// Whether a cell stands at the right: digits, and what is said in their place.
+// Whether a cell is right-aligned: digits, or their placeholders - and ?.
 bool is_number(std::string_view cell);
 // The line, with dots at its end in place of what would not fit.
 std::string cut(std::string_view line, size_t width);

@@ -10,12 +10,12 @@ namespace {
 
 void check(int16_t error, const wire::Nullable<wire::String>& why) {
   if (error_from_wire(error) == ErrorCode::security_disabled) {
-    throw Complaint(
-        "the cluster keeps to no access rules. Start its nodes with "
+    throw CommandError(
+        "the cluster has no authorizer, so it has no ACLs. Start its nodes with "
         "--set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
         "--set super.users=User:NAME");
   }
-  if (error != 0) throw Complaint(refusal_text(error, why));
+  if (error != 0) throw CommandError(error_text(error, why));
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ std::string pattern_text(const ResourcePattern& pattern) {
   return pattern.name + (pattern.pattern == PatternType::prefixed ? "*" : "");
 }
 
-void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) {
+void create_acls(ClusterClient& client, const std::vector<StandardAcl>& rules) {
   using Request = wire::CreateAclsRequest;
   const auto creations = client.arena().array<Request::Creation>(rules.size());
   for (size_t i = 0; i < rules.size(); ++i) {
@@ -45,19 +45,19 @@ void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) 
   }
   Request request;
   request.creations = creations;
-  const auto told = client.send_to<wire::CreateAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
-  for (const auto& result : told.results) check(result.error_code, result.error_message);
+  const auto response = client.send_to<wire::CreateAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  for (const auto& result : response.results) check(result.error_code, result.error_message);
 }
 
-std::vector<StandardAcl> list_rules(ClusterClient& client) {
+std::vector<StandardAcl> list_acls(ClusterClient& client) {
   wire::DescribeAclsRequest request;
   request.resource_type_filter = request.pattern_type_filter = request.operation = request.permission_type = 1;  // any
   request.resource_name_filter = request.principal_filter = request.host_filter = wire::null;
-  const auto told = client.send_to<wire::DescribeAclsResponse>(
-      {}, request, [](const wire::DescribeAclsResponse& response) { return response.error_code; });
-  check(told.error_code, told.error_message);
+  const auto response = client.send_to<wire::DescribeAclsResponse>(
+      {}, request, [](const wire::DescribeAclsResponse& received) { return received.error_code; });
+  check(response.error_code, response.error_message);
   std::vector<StandardAcl> rules;
-  for (const auto& resource : told.resources) {
+  for (const auto& resource : response.resources) {
     for (const auto& acl : resource.acls) {
       rules.push_back(
           {.id = {},
@@ -72,7 +72,7 @@ std::vector<StandardAcl> list_rules(ClusterClient& client) {
   return rules;
 }
 
-size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules) {
+size_t delete_acls(ClusterClient& client, const std::vector<StandardAcl>& rules) {
   using Request = wire::DeleteAclsRequest;
   const auto filters = client.arena().array<Request::Filter>(rules.size());
   for (size_t i = 0; i < rules.size(); ++i) {
@@ -87,9 +87,9 @@ size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules
   }
   Request request;
   request.filters = filters;
-  const auto told = client.send_to<wire::DeleteAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
+  const auto response = client.send_to<wire::DeleteAclsResponse>({}, request, [](const auto&) { return int16_t{0}; });
   size_t count = 0;
-  for (const auto& result : told.filter_results) {
+  for (const auto& result : response.filter_results) {
     check(result.error_code, result.error_message);
     count += result.matching_acls.size();
   }

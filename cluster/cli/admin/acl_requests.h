@@ -1,4 +1,4 @@
-// Access rules (Kafka's ACLs) as the verbs `user` and `acl` change and read them.
+// Creates, lists and deletes ACLs for the commands `user` and `acl`.
 #pragma once
 
 #include <string>
@@ -13,10 +13,10 @@ namespace ottla::cli {
 ResourcePattern read_pattern(ResourceType type, const std::string& text);
 std::string pattern_text(const ResourcePattern& pattern);
 
-// Both throw a Complaint if the cluster refuses.
-void create_rules(ClusterClient& client, const std::vector<StandardAcl>& rules);
-std::vector<StandardAcl> list_rules(ClusterClient& client);
-// Deletes the rules that say the same as one of these, whatever their ids. Returns how many there were.
-size_t delete_rules(ClusterClient& client, const std::vector<StandardAcl>& rules);
+// Both throw a CommandError if the cluster refuses.
+void create_acls(ClusterClient& client, const std::vector<StandardAcl>& rules);
+std::vector<StandardAcl> list_acls(ClusterClient& client);
+// Deletes the ACLs that equal one of these, whatever their ids. Returns how many there were.
+size_t delete_acls(ClusterClient& client, const std::vector<StandardAcl>& rules);
 
 }  // namespace ottla::cli

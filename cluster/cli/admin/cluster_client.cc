@@ -28,13 +28,13 @@ constexpr Duration kProbe = Duration::from_s(1);
 // A change of voters may take the controller 30 s.
 constexpr Duration kRequestMax = Duration::from_s(60);
 
-Client::Options options_of(const ClusterChoice& choice, std::string& bootstrap) {
+Client::Options options_of(const ConnectionOptions& choice, std::string& bootstrap) {
   Client::Options options;
   if (const std::string file = client_file(choice.config, bootstrap); !file.empty()) {
     ClientSettings settings;
     load_client_file(settings, file, bootstrap);
-    if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw Complaint(set.error().text);
-    if (const auto checked = settings.check(); !checked.ok()) throw Complaint(file + ": " + checked.error().text);
+    if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw CommandError(set.error().text);
+    if (const auto checked = settings.check(); !checked.ok()) throw CommandError(file + ": " + checked.error().text);
     options = settings.client();
   }
   options.network.bootstrap = read_addresses(bootstrap);
@@ -74,13 +74,14 @@ std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* 
     addresses.push_back({std::string(endpoint->host), endpoint->port});
   }
   if (!addresses.empty()) return addresses;
-  throw Complaint(std::string(option) + " " + text + ": expects host:port, as 127.0.0.1:9092 or [::1]:9092");
+  throw CommandError(std::string(option) + " " + text + ": expects host:port, as 127.0.0.1:9092 or [::1]:9092");
 }
 
-void add_config_option(CLI::App& verb, std::string& file) {
-  verb.add_option("--config", file,
-                  "A file of client settings in Kafka's properties syntax, which say how to encrypt and who logs in. "
-                  "By default the admin's, if a secure node has its data in ./ottla-data.")
+void add_config_option(CLI::App& command, std::string& file) {
+  command
+      .add_option("--command-config", file,
+                  "A client configuration file in Kafka's properties syntax, with TLS and SASL settings. By default "
+                  "the admin's, if a secure node has its data in ./ottla-data.")
       ->type_name("FILE");
 }
 
@@ -92,28 +93,28 @@ std::string client_file(const std::string& config, const std::string& bootstrap)
 
 std::vector<Property> read_client_file(const std::string& file) {
   const auto text = read_named_file(file, limits::kPropertiesSizeMax);
-  if (!text.ok()) throw Complaint("--config: " + text.error());
+  if (!text.ok()) throw CommandError("--command-config: " + text.error());
   auto properties = parse_properties(*text);
   if (properties.ok()) return std::move(*properties);
-  throw Complaint(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
+  throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
 }
 
 void load_client_file(ClientSettings& settings, const std::string& file, std::string& bootstrap) {
   for (const Property& property : read_client_file(file)) {
     const auto set = settings.set(property.name, property.value);
-    if (!set.ok()) throw Complaint(file + ": line " + std::to_string(property.line) + ": " + set.error().text);
+    if (!set.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + set.error().text);
     if (property.name == "bootstrap.servers" && bootstrap == kDefaultBootstrap) bootstrap = property.value;
   }
 }
 
-void add_cluster_options(CLI::App& verb, ClusterChoice& choice) {
-  verb.add_option("--bootstrap", choice.bootstrap, "The addresses of some nodes, as host:port,...")
+void add_cluster_options(CLI::App& command, ConnectionOptions& choice) {
+  command.add_option(kBootstrapOption, choice.bootstrap, "The addresses of some nodes, as host:port,...")
       ->capture_default_str();
-  add_config_option(verb, choice.config);
-  verb.add_flag("--json", choice.json, "Print JSON, for programs: an object on each line.");
+  add_config_option(command, choice.config);
+  command.add_flag("--json", choice.json, "Print JSON, for programs: an object on each line.");
 }
 
-void print_message(const ClusterChoice& choice, const std::string& text) {
+void print_message(const ConnectionOptions& choice, const std::string& text) {
   std::string object;
   JsonWriter json(object);
   json.begin_object();
@@ -122,17 +123,17 @@ void print_message(const ClusterChoice& choice, const std::string& text) {
   std::puts((choice.json ? object : text).c_str());
 }
 
-std::string refusal_text(int16_t error, const wire::Nullable<wire::String>& why) {
+std::string error_text(int16_t error, const wire::Nullable<wire::String>& why) {
   const ErrorInfo& info = error_info(error_from_wire(error));
   const std::string_view text = why.or_empty().view();
   return std::string(info.name) + ": " + std::string(text.empty() ? info.meaning : text);
 }
 
-void complain_of_missing_topic(std::string_view topic) {
-  throw Complaint("there is no topic \"" + std::string(topic) + "\". `ottla topic list` shows all that there are");
+void throw_unknown_topic(std::string_view topic) {
+  throw CommandError("there is no topic \"" + std::string(topic) + "\". `ottla topic list` shows all that there are");
 }
 
-ClusterClient::ClusterClient(const ClusterChoice& choice)
+ClusterClient::ClusterClient(const ConnectionOptions& choice)
     : bootstrap_(choice.bootstrap), client_(options_of(choice, bootstrap_)), host_(client_) {
   const size_t count = read_addresses(bootstrap_).size();
   const auto is_ready = [&] {
@@ -144,27 +145,30 @@ ClusterClient::ClusterClient(const ClusterChoice& choice)
     }
     return false;
   };
-  // A refusal is certain. Whoever connects and hears nothing may have to wait for a node that is starting.
-  const auto is_refused = [&] { return !client_.network().refusal().empty() || host_.troubles().size() == count; };
-  host_.run_until([&] { return is_ready() || is_refused(); }, kPatience);
+  // A refused connection or failed authentication is final. A node that accepts and does not respond may be starting.
+  const auto is_refused = [&] {
+    return !client_.network().refusal().empty() || host_.connect_errors().size() == count;
+  };
+  host_.run_until([&] { return is_ready() || is_refused(); }, kTimeout);
   if (is_ready()) return;
   if (const std::string& refusal = client_.network().refusal(); !refusal.empty())
-    throw Complaint("the node at " + bootstrap_ + " refuses the login: " + refusal);
-  if (host_.trouble().starts_with("TLS: ") || host_.trouble().starts_with("ssl."))
-    throw Complaint("cannot connect to " + bootstrap_ + ": " + host_.trouble());
-  if (!host_.trouble().empty()) {
-    throw Complaint("no node answers at " + bootstrap_ + ": " + host_.trouble() +
-                    ". `ottla node` starts one, and --bootstrap says where one is");
+    throw CommandError("authentication failed at " + bootstrap_ + ": " + refusal);
+  if (host_.connect_error().starts_with("TLS: ") || host_.connect_error().starts_with("ssl."))
+    throw CommandError("cannot connect to " + bootstrap_ + ": " + host_.connect_error());
+  if (!host_.connect_error().empty()) {
+    throw CommandError("no node responds at " + bootstrap_ + ": " + host_.connect_error() +
+                       ". `ottla node` starts one, and --bootstrap-server names its address");
   }
-  throw Complaint("the node at " + bootstrap_ + " does not answer. " +
-                  (client_.network().encryption() ? "" : "If it is secure, --config must name a file with a login. ") +
-                  "If it is starting, its log says for whom it waits");
+  throw CommandError(
+      "the node at " + bootstrap_ + " does not respond. " +
+      (client_.network().encryption() ? "" : "If it is secure, --command-config must name a file with credentials. ") +
+      "If it is starting, its log shows what it waits for");
 }
 
 std::vector<BrokerId> ClusterClient::nodes() {
   const auto& known = client_.metadata().brokers();
-  if (!host_.run_until([&] { return !known.empty(); }, kPatience))
-    throw Complaint("the cluster does not tell its nodes");
+  if (!host_.run_until([&] { return !known.empty(); }, kTimeout))
+    throw CommandError("the cluster does not return its brokers");
   std::vector<BrokerId> ids;
   for (const auto& [id, endpoint] : known) ids.push_back(id);
   return ids;
@@ -182,28 +186,30 @@ std::set<int32_t> ClusterClient::find_reachable(const std::map<int32_t, ClientEn
 }
 
 ClientResponse ClusterClient::call(const ClientTarget& to, const wire::Message& request,
-                                 const ClientAdmin::Composer& build, wire::Version highest) {
-  const auto answer = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
-  const auto done = [answer](ErrorCode error, const ClientResponse& came) {
-    *answer = came;
-    (*answer)->error = error;
+                                   const ClientAdmin::Composer& build, wire::Version highest) {
+  const auto reply = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
+  const auto done = [reply](ErrorCode error, const ClientResponse& received) {
+    *reply = received;
+    (*reply)->error = error;
   };
-  client_.admin().call(request, kPatience, build, done, highest, to);
-  const bool came = host_.run_until([&] { return answer->has_value(); }, kPatience + kPatience);
-  const ErrorCode error = came ? (*answer)->error : ErrorCode::timed_out;
-  if (error == ErrorCode::none) return std::move(**answer);
-  if (error == ErrorCode::unsupported_version) complain_of_unknown(request.key);
+  client_.admin().call(request, kTimeout, build, done, highest, to);
+  const bool received = host_.run_until([&] { return reply->has_value(); }, kTimeout + kTimeout);
+  const ErrorCode error = received ? (*reply)->error : ErrorCode::timed_out;
+  if (error == ErrorCode::none) return std::move(**reply);
+  if (error == ErrorCode::unsupported_version) throw_unsupported_api(request.key);
   if (!is_local(error)) {
-    throw Complaint("cannot ask " + text_of(to) + ": " + refusal_text(static_cast<int16_t>(error), wire::null));
+    throw CommandError("cannot send a request to " + text_of(to) + ": " +
+                       error_text(static_cast<int16_t>(error), wire::null));
   }
-  const std::string why = host_.trouble().empty() ? "" : ": " + host_.trouble();
-  throw Complaint(text_of(to) + (error == ErrorCode::timed_out ? " does not answer" : " has ended the connection") +
-                  why + (is_change(request) ? ". It may still do what was asked" : ""));
+  const std::string why = host_.connect_error().empty() ? "" : ": " + host_.connect_error();
+  throw CommandError(text_of(to) +
+                     (error == ErrorCode::timed_out ? " does not respond" : " has closed the connection") + why +
+                     (is_change(request) ? ". The request may still take effect" : ""));
 }
 
 bool ClusterClient::should_retry(ErrorCode error) {
   if (!is_retriable(error)) return retry_deadline_ = Instant::never(), false;
-  retry_deadline_ = std::min(retry_deadline_, monotonic_now() + kPatience);
+  retry_deadline_ = std::min(retry_deadline_, monotonic_now() + kTimeout);
   if (monotonic_now() >= retry_deadline_) return retry_deadline_ = Instant::never(), false;
   client_.admin().refresh_metadata();
   host_.run_until([] { return false; }, kPause);
@@ -215,9 +221,9 @@ std::map<TopicPartition, Offset> ClusterClient::find_offsets(const std::vector<T
   const auto found = std::make_shared<std::map<TopicPartition, OffsetOutcome>>();
   for (const TopicPartition& partition : partitions) {
     const auto keep = [found, partition](const OffsetOutcome& outcome) { found->emplace(partition, outcome); };
-    client_.admin().list_offset(partition, at, kPatience, keep, true);
+    client_.admin().list_offset(partition, at, kTimeout, keep, true);
   }
-  host_.run_until([&] { return found->size() == partitions.size(); }, kPatience + kPatience);
+  host_.run_until([&] { return found->size() == partitions.size(); }, kTimeout + kTimeout);
   std::map<TopicPartition, Offset> offsets;
   for (const auto& [partition, outcome] : *found) {
     if (outcome.error == ErrorCode::none) offsets.emplace(partition, outcome.offset);
@@ -225,13 +231,14 @@ std::map<TopicPartition, Offset> ClusterClient::find_offsets(const std::vector<T
   return offsets;
 }
 
-void ClusterClient::complain_of(ErrorCode error) const {
-  throw Complaint("the node at " + bootstrap_ +
-                  (error == ErrorCode::none ? " sent an answer that cannot be read" : " has ended the connection"));
+void ClusterClient::throw_request_failed(ErrorCode error) const {
+  throw CommandError(
+      "the node at " + bootstrap_ +
+      (error == ErrorCode::none ? " sent a response that cannot be decoded" : " has closed the connection"));
 }
 
-void ClusterClient::complain_of_unknown(int16_t api_key) const {
-  throw Complaint("the node at " + bootstrap_ + " does not know the request " + wire::find_api(api_key)->name);
+void ClusterClient::throw_unsupported_api(int16_t api_key) const {
+  throw CommandError("the node at " + bootstrap_ + " does not support the request " + wire::find_api(api_key)->name);
 }
 
 }  // namespace ottla::cli

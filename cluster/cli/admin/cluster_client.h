@@ -1,9 +1,8 @@
-// A conversation with one node, for the verbs that tell people about its cluster or change it. ask() needs only the
-// node at the given address, so it works where the addresses of the others cannot be reached. send_to() needs these
-// addresses.
+// A blocking admin client for the commands that describe or change a cluster. send() needs only the bootstrap node, so
+// it works where the advertised addresses cannot be reached. send_to() needs these addresses.
 //
 //   ClusterClient client("127.0.0.1:9092");
-//   const auto told = client.ask<wire::DescribeClusterResponse>(wire::DescribeClusterRequest());
+//   const auto response = client.send<wire::DescribeClusterResponse>(wire::DescribeClusterRequest());
 #pragma once
 
 #include <CLI/App.hpp>
@@ -25,96 +24,97 @@ namespace ottla::cli {
 // Where `ottla node` listens by default.
 inline constexpr const char* kDefaultBootstrap = "127.0.0.1:9092";
 inline constexpr const char* kDefaultData = "ottla-data";
+inline constexpr const char* kBootstrapOption = "--bootstrap-server,--bootstrap";
 
-// Reads the addresses that an option has, with commas between them. Throws a Complaint if one is wrong.
-std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option = "--bootstrap");
+// Reads the addresses that an option has, with commas between them. Throws a CommandError if one is wrong.
+std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option = "--bootstrap-server");
 
-// What a node answers, for people: "UNKNOWN_MEMBER_ID: ...". `why` is the node's own text, if it has sent one.
-std::string refusal_text(int16_t error, const wire::Nullable<wire::String>& why = wire::null);
+// An error of a response, for messages: "UNKNOWN_MEMBER_ID: ...". `why` is the response's error message, if it has one.
+std::string error_text(int16_t error, const wire::Nullable<wire::String>& why = wire::null);
 
-// The options --bootstrap, --config and --json.
-struct ClusterChoice {
+// The options --bootstrap-server, --command-config and --json.
+struct ConnectionOptions {
   std::string bootstrap = kDefaultBootstrap;
-  std::string config;  // a file of client settings: how to encrypt, and who logs in
+  std::string config;  // a client configuration file, with TLS and SASL settings
   bool json = false;
 };
-void add_cluster_options(CLI::App& verb, ClusterChoice& choice);
-// Prints what a verb has done. With --json the text is the member "message" of an object.
-void print_message(const ClusterChoice& choice, const std::string& text);
-// Only --config, for verbs that have other options.
-void add_config_option(CLI::App& verb, std::string& file);
+void add_cluster_options(CLI::App& command, ConnectionOptions& choice);
+// Prints what a command has done. With --json the text is the member "message" of an object.
+void print_message(const ConnectionOptions& choice, const std::string& text);
+// Only --command-config, for commands that have other options.
+void add_config_option(CLI::App& command, std::string& file);
 
-// The file that --config names. Who names neither a file nor an address is the admin of a secure node in ./ottla-data,
-// if there is one. Otherwise this is empty.
+// The file that --command-config names. Without a file and an address, it is the admin's file of a secure node in
+// ./ottla-data, if there is one. Otherwise this is empty.
 std::string client_file(const std::string& config, const std::string& bootstrap);
 std::vector<Property> read_client_file(const std::string& file);
-// Takes the settings of such a file. Its addresses replace the default one, but none that the user has named.
+// Loads the settings of such a file. Its addresses replace the default one, but none that the user has named.
 void load_client_file(ClientSettings& settings, const std::string& file, std::string& bootstrap);
 
-[[noreturn]] void complain_of_missing_topic(std::string_view topic);
+[[noreturn]] void throw_unknown_topic(std::string_view topic);
 
 class ClusterClient {
  public:
-  static constexpr Duration kPatience = Duration::from_s(5);
+  static constexpr Duration kTimeout = Duration::from_s(5);
 
-  // Connects to one of these addresses. Throws a Complaint if no node answers there within some seconds.
-  explicit ClusterClient(const ClusterChoice& choice);
+  // Connects to one of these addresses. Throws a CommandError if no node responds there within some seconds.
+  explicit ClusterClient(const ConnectionOptions& choice);
 
-  // Sends a request, and waits for its answer. Nothing if that takes too long. What the answer points to lives as long
-  // as this object. Throws a Complaint if the node does not know the request, or ends the connection.
+  // Sends a request, and waits for its response. Returns nothing on a timeout. What the response points to lives as
+  // long as this object. Throws a CommandError if the node does not support the request, or closes the connection.
   template <wire::WireMessage Response, wire::WireMessage Request>
-  std::optional<Response> ask(const Request& request, Duration patience = kPatience) {
+  std::optional<Response> send(const Request& request, Duration timeout = kTimeout) {
     const auto version = client_.network().version_for<Request>(node_);
-    if (!version.has_value()) complain_of_unknown(Request::kApi.key);
-    const auto answer = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
-    client_.network().send(node_, request, *version, [answer](const ClientResponse& came) { *answer = came; });
-    if (!host_.run_until([&] { return answer->has_value(); }, patience)) return std::nullopt;
+    if (!version.has_value()) throw_unsupported_api(Request::kApi.key);
+    const auto reply = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
+    client_.network().send(node_, request, *version, [reply](const ClientResponse& received) { *reply = received; });
+    if (!host_.run_until([&] { return reply->has_value(); }, timeout)) return std::nullopt;
     Response response;
-    if (!answers_.emplace_back(std::move(**answer)).read(arena_, response)) complain_of(answers_.back().error);
+    if (!responses_.emplace_back(std::move(**reply)).read(arena_, response))
+      throw_request_failed(responses_.back().error);
     return response;
   }
 
-  // Asks the node that is responsible: a certain one, the leader of a partition, or the coordinator of a group or of a
-  // transactional id. Asks again while the answer's error, which error_of(response) finds, is one that passes. Throws a
-  // Complaint if nobody answers in time.
+  // Sends a request to the responsible node: a given one, the leader of a partition, or the coordinator of a group or
+  // of a transactional id. Retries while error_of(response) is retriable. Throws a CommandError on a timeout.
   template <wire::WireMessage Response, wire::WireMessage Request, class ErrorOf>
   Response send_to(const ClientTarget& to, const Request& request, ErrorOf error_of,
-                  wire::Version highest = wire::kVersionLast) {
+                   wire::Version highest = wire::kVersionLast) {
     const auto build = [request](wire::Version, wire::Arena& arena) { return arena.make<Request>(request); };
     while (true) {
-      answers_.push_back(call(to, wire::message_of<Request>(), build, highest));
+      responses_.push_back(call(to, wire::message_of<Request>(), build, highest));
       Response response;
-      if (!answers_.back().read(arena_, response)) complain_of(ErrorCode::none);
+      if (!responses_.back().read(arena_, response)) throw_request_failed(ErrorCode::none);
       if (!should_retry(error_from_wire(error_of(response)))) return response;
     }
   }
-  // The offsets of a moment (ListOffsets), as consumers of committed records see them. Partitions that nobody leads are
+  // The offsets for a timestamp (ListOffsets), with isolation level read_committed. Partitions without a leader are
   // missing.
   std::map<TopicPartition, Offset> find_offsets(const std::vector<TopicPartition>& partitions, Timestamp at);
 
   // All nodes that clients may use, in the order of their ids.
   std::vector<BrokerId> nodes();
 
-  // Which of these nodes take connections.
+  // Which of these nodes accept connections.
   std::set<int32_t> find_reachable(const std::map<int32_t, ClientEndpoint>& nodes);
 
-  // Asks several of the nodes that find_reachable() has found, each its own question. Those that do not answer in time
-  // are missing. What the answers point to lives as long as this object.
+  // Sends a request to each of several nodes that find_reachable() has found. Those that do not respond in time are
+  // missing. What the responses point to lives as long as this object.
   template <wire::WireMessage Response, wire::WireMessage Request>
   std::map<int32_t, Response> send_to_each(const std::map<int32_t, Request>& requests) {
-    const auto came = std::make_shared<std::map<int32_t, ClientResponse>>();
-    size_t asked = 0;
+    const auto received = std::make_shared<std::map<int32_t, ClientResponse>>();
+    size_t sent = 0;
     for (const auto& [id, request] : requests) {
       const auto version = client_.network().version_for<Request>(BrokerId(id));
       if (!version.has_value()) continue;
-      const auto keep = [came, id = id](const ClientResponse& answer) { came->emplace(id, answer); };
-      if (client_.network().send(BrokerId(id), request, *version, keep)) ++asked;
+      const auto keep = [received, id = id](const ClientResponse& reply) { received->emplace(id, reply); };
+      if (client_.network().send(BrokerId(id), request, *version, keep)) ++sent;
     }
-    host_.run_until([&] { return came->size() == asked; }, kPatience);
+    host_.run_until([&] { return received->size() == sent; }, kTimeout);
     std::map<int32_t, Response> responses;
-    for (auto& [id, answer] : *came) {
+    for (auto& [id, reply] : *received) {
       Response response;
-      if (answers_.emplace_back(std::move(answer)).read(arena_, response)) responses.emplace(id, response);
+      if (responses_.emplace_back(std::move(reply)).read(arena_, response)) responses.emplace(id, response);
     }
     return responses;
   }
@@ -123,20 +123,20 @@ class ClusterClient {
   [[nodiscard]] wire::Arena& arena() { return arena_; }
 
  private:
-  [[noreturn]] void complain_of(ErrorCode error) const;
-  [[noreturn]] void complain_of_unknown(int16_t api_key) const;
+  [[noreturn]] void throw_request_failed(ErrorCode error) const;
+  [[noreturn]] void throw_unsupported_api(int16_t api_key) const;
   ClientResponse call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::Composer& build,
-                    wire::Version highest);
-  // Waits a moment if the error is one that passes. False if it does not, or has not passed for a long time.
+                      wire::Version highest);
+  // Backs off and returns true if the error is retriable and the retry deadline has not passed.
   bool should_retry(ErrorCode error);
 
   std::string bootstrap_;
-  BrokerId node_{-2};  // the one that answers; -2 is the first address of a ClientNetwork's bootstrap list
-  Instant retry_deadline_ = Instant::never();  // when an error that passes has lasted too long
+  BrokerId node_{-2};  // the connected node; -2 is the first address of a ClientNetwork's bootstrap list
+  Instant retry_deadline_ = Instant::never();  // retries end at this time
   Client client_;
   ClientHost host_;
   wire::Arena arena_;
-  std::deque<ClientResponse> answers_;
+  std::deque<ClientResponse> responses_;
 };
 
 }  // namespace ottla::cli

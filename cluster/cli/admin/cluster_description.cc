@@ -15,12 +15,12 @@
 namespace ottla::cli {
 namespace {
 
-// Followers speak several times a second.
-constexpr int64_t kSilenceMaxMs = 3000;
-constexpr const char* kTooSlow = "the node does not answer in time";
+// Followers fetch several times a second.
+constexpr int64_t kLastFetchMaxMs = 3000;
+constexpr const char* kTooSlow = "the node does not respond in time";
 
-void throw_refusal(int16_t error, const wire::Nullable<wire::String>& why) {
-  throw Complaint("the node answers " + refusal_text(error, why));
+void throw_error_response(int16_t error, const wire::Nullable<wire::String>& why) {
+  throw CommandError("the node responds with " + error_text(error, why));
 }
 
 QuorumMember read_member(const wire::DescribeQuorumResponse& response,
@@ -29,7 +29,7 @@ QuorumMember read_member(const wire::DescribeQuorumResponse& response,
                       .directory = state.replica_directory_id,
                       .votes = votes,
                       .log_end = state.log_end_offset,
-                      .heard_ms = state.last_fetch_timestamp,
+                      .last_fetch_ms = state.last_fetch_timestamp,
                       .caught_up_ms = state.last_caught_up_timestamp,
                       .listeners = {}};
   for (const auto& node : response.nodes) {
@@ -48,26 +48,26 @@ wire::MetadataResponse fetch_metadata(ClusterClient& client, const std::vector<s
   } else {
     request.topics = wanted;
   }
-  const auto metadata = client.ask<wire::MetadataResponse>(request);
-  if (!metadata.has_value()) throw Complaint(kTooSlow);
+  const auto metadata = client.send<wire::MetadataResponse>(request);
+  if (!metadata.has_value()) throw CommandError(kTooSlow);
   for (const auto& topic : metadata->topics) {
     const ErrorCode error = error_from_wire(topic.error_code);
     if (error == ErrorCode::topic_authorization_failed) {
-      throw Complaint("topic " + std::string(topic.name.or_empty().view()) + ": " +
-                      refusal_text(topic.error_code, wire::null));
+      throw CommandError("topic " + std::string(topic.name.or_empty().view()) + ": " +
+                         error_text(topic.error_code, wire::null));
     }
     if (error != ErrorCode::unknown_topic_or_partition && error != ErrorCode::invalid_topic_exception) continue;
-    complain_of_missing_topic(topic.name.or_empty().view());
+    throw_unknown_topic(topic.name.or_empty().view());
   }
   return *metadata;
 }
 
-// Where a copy is missing, it matters how many the topic needs.
-void fetch_min_isr(ClusterClient& client, ClusterDescription& facts) {
+// Fetches min.insync.replicas for the topics with under-replicated partitions.
+void fetch_min_isr(ClusterClient& client, ClusterDescription& info) {
   constexpr int8_t kTopic = 2;
   std::map<std::string_view, size_t> needed;
-  for (const PartitionInfo& partition : facts.partitions) {
-    if (partition.in_sync.size() < partition.replicas.size()) needed[partition.topic] = 0;
+  for (const PartitionInfo& partition : info.partitions) {
+    if (partition.isr.size() < partition.replicas.size()) needed[partition.topic] = 0;
   }
   if (needed.empty()) return;
   const auto keys = client.arena().array<wire::String>(1);
@@ -79,17 +79,17 @@ void fetch_min_isr(ClusterClient& client, ClusterDescription& facts) {
   }
   wire::DescribeConfigsRequest request;
   request.resources = resources;
-  const auto told = client.ask<wire::DescribeConfigsResponse>(request);
-  if (!told.has_value()) return;
-  for (const auto& result : told->results) {
+  const auto response = client.send<wire::DescribeConfigsResponse>(request);
+  if (!response.has_value()) return;
+  for (const auto& result : response->results) {
     for (const auto& config : result.configs) {
       const std::string_view value = config.value.or_empty().view();
       std::from_chars(value.data(), value.data() + value.size(), needed[result.resource_name.view()]);
     }
   }
-  for (PartitionInfo& partition : facts.partitions) {
+  for (PartitionInfo& partition : info.partitions) {
     const auto at = needed.find(partition.topic);
-    if (at != needed.end()) partition.min_in_sync = at->second;
+    if (at != needed.end()) partition.min_isr = at->second;
   }
 }
 
@@ -103,19 +103,19 @@ const QuorumMember* QuorumInfo::find(int32_t id, bool votes) const {
 
 int64_t QuorumInfo::lag_of(const QuorumMember& member) const {
   const QuorumMember* first = find(leader, true);
-  const int64_t end = first == nullptr ? committed_end : first->log_end;
+  const int64_t end = first == nullptr ? high_watermark : first->log_end;
   return member.log_end < 0 || end < 0 ? -1 : std::max<int64_t>(end - member.log_end, 0);
 }
 
-bool QuorumInfo::is_heard(const QuorumMember& member) const {
-  return member.id == leader || (member.heard_ms >= 0 && now_ms - member.heard_ms < kSilenceMaxMs);
+bool QuorumInfo::is_responsive(const QuorumMember& member) const {
+  return member.id == leader || (member.last_fetch_ms >= 0 && now_ms - member.last_fetch_ms < kLastFetchMaxMs);
 }
 
 int64_t PartitionInfo::lag_of(int32_t id) const {
-  const auto leads = log_ends.find(leader);
-  const auto follows = log_ends.find(id);
-  if (leads == log_ends.end() || follows == log_ends.end()) return -1;
-  return std::max<int64_t>(leads->second - follows->second, 0);
+  const auto leader_end = log_ends.find(leader);
+  const auto follower_end = log_ends.find(id);
+  if (leader_end == log_ends.end() || follower_end == log_ends.end()) return -1;
+  return std::max<int64_t>(leader_end->second - follower_end->second, 0);
 }
 
 std::optional<QuorumInfo> fetch_quorum(ClusterClient& client, bool* is_hidden) {
@@ -125,41 +125,42 @@ std::optional<QuorumInfo> fetch_quorum(ClusterClient& client, bool* is_hidden) {
   topics[0].partitions = client.arena().array<Request::Partition>(1);
   Request request;
   request.topics = topics;
-  const auto told = client.ask<wire::DescribeQuorumResponse>(request);
-  if (!told.has_value()) return std::nullopt;
-  const ErrorCode error = error_from_wire(told->error_code);
+  const auto response = client.send<wire::DescribeQuorumResponse>(request);
+  if (!response.has_value()) return std::nullopt;
+  const ErrorCode error = error_from_wire(response->error_code);
   if (error == ErrorCode::request_timed_out || error == ErrorCode::not_controller) return std::nullopt;
   if (error == ErrorCode::cluster_authorization_failed && is_hidden != nullptr) {
     *is_hidden = true;
     return std::nullopt;
   }
-  if (error != ErrorCode::none) throw_refusal(told->error_code, told->error_message);
-  if (told->topics.size() != 1 || told->topics[0].partitions.size() != 1) {
-    throw Complaint("the node says nothing of the metadata quorum");
+  if (error != ErrorCode::none) throw_error_response(response->error_code, response->error_message);
+  if (response->topics.size() != 1 || response->topics[0].partitions.size() != 1) {
+    throw CommandError("the response has no result for the metadata quorum");
   }
-  const auto& partition = told->topics[0].partitions[0];
-  if (partition.error_code != 0) throw_refusal(partition.error_code, partition.error_message);
-  QuorumInfo facts;
-  facts.leader = partition.leader_id;
-  facts.epoch = partition.leader_epoch;
-  facts.committed_end = partition.high_watermark;
-  for (const auto& state : partition.current_voters) facts.members.push_back(read_member(*told, state, true));
-  for (const auto& state : partition.observers) facts.members.push_back(read_member(*told, state, false));
-  std::sort(facts.members.begin(), facts.members.end(), [](const QuorumMember& a, const QuorumMember& b) {
+  const auto& partition = response->topics[0].partitions[0];
+  if (partition.error_code != 0) throw_error_response(partition.error_code, partition.error_message);
+  QuorumInfo info;
+  info.leader = partition.leader_id;
+  info.epoch = partition.leader_epoch;
+  info.high_watermark = partition.high_watermark;
+  for (const auto& state : partition.current_voters) info.members.push_back(read_member(*response, state, true));
+  for (const auto& state : partition.observers) info.members.push_back(read_member(*response, state, false));
+  std::sort(info.members.begin(), info.members.end(), [](const QuorumMember& a, const QuorumMember& b) {
     return std::tuple(a.id, !a.votes) < std::tuple(b.id, !b.votes);
   });
-  const QuorumMember* leader = facts.find(facts.leader, true);
-  facts.now_ms = leader == nullptr || leader->caught_up_ms < 0 ? wall_now().ms() : leader->caught_up_ms;
-  return facts;
+  const QuorumMember* leader = info.find(info.leader, true);
+  info.now_ms = leader == nullptr || leader->caught_up_ms < 0 ? wall_now().ms() : leader->caught_up_ms;
+  return info;
 }
 
 void MissingNodes::report() const {
   std::fflush(stdout);
-  if (!is_complete) throw Complaint("the list may be incomplete: " + text);
+  if (!is_complete) throw CommandError("the list may be incomplete: " + text);
   if (!text.empty()) std::fprintf(stderr, "ottla: %s\n", text.c_str());
 }
 
-MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic, const std::function<void(BrokerId)>& ask) {
+MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
+                                  const std::function<void(BrokerId)>& send) {
   MissingNodes missing;
   const auto add = [&](const std::string& reason) { missing.text += (missing.text.empty() ? "" : "; ") + reason; };
   // Metadata lists a fenced node for a while, so its partitions have to show that it is down.
@@ -177,9 +178,9 @@ MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
   if (!missing.is_complete) add("a partition of " + std::string(topic) + " has no leader");
   for (const BrokerId node : client.nodes()) {
     try {
-      if (!down.contains(node.value())) ask(node);
-    } catch (const Complaint& complaint) {
-      add(complaint.what());
+      if (!down.contains(node.value())) send(node);
+    } catch (const CommandError& error) {
+      add(error.what());
       missing.is_complete = false;
     }
   }
@@ -188,43 +189,43 @@ MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
 
 ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::string>& topics) {
   const auto described =
-      client.ask<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
-  if (!described.has_value()) throw Complaint(kTooSlow);
-  if (described->error_code != 0) throw_refusal(described->error_code, described->error_message);
+      client.send<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
+  if (!described.has_value()) throw CommandError(kTooSlow);
+  if (described->error_code != 0) throw_error_response(described->error_code, described->error_message);
   const wire::MetadataResponse metadata = fetch_metadata(client, topics);
-  ClusterDescription facts;
-  facts.id = described->cluster_id.view();
+  ClusterDescription info;
+  info.id = described->cluster_id.view();
   for (const auto& broker : described->brokers) {
-    facts.brokers[broker.broker_id] = {
-        .endpoint = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)}, .is_up = !broker.is_fenced};
+    info.brokers[broker.broker_id] = {.endpoint = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)},
+                                      .is_up = !broker.is_fenced};
   }
-  facts.topic_count = metadata.topics.size();
+  info.topic_count = metadata.topics.size();
   for (const auto& topic : metadata.topics) {
-    for (const auto& told : topic.partitions) {
-      facts.partitions.push_back({.topic = std::string(topic.name.or_empty().view()),
-                                  .index = told.partition_index,
-                                  .leader = told.leader_id,
-                                  .leader_epoch = told.leader_epoch,
-                                  .replicas = {told.replica_nodes.begin(), told.replica_nodes.end()},
-                                  .in_sync = {told.isr_nodes.begin(), told.isr_nodes.end()},
-                                  .log_ends = {}});
-      if (told.leader_id >= 0) ++facts.brokers[told.leader_id].leads;
-      for (const int32_t id : told.replica_nodes) ++facts.brokers[id].copies;
+    for (const auto& partition : topic.partitions) {
+      info.partitions.push_back({.topic = std::string(topic.name.or_empty().view()),
+                                 .index = partition.partition_index,
+                                 .leader = partition.leader_id,
+                                 .leader_epoch = partition.leader_epoch,
+                                 .replicas = {partition.replica_nodes.begin(), partition.replica_nodes.end()},
+                                 .isr = {partition.isr_nodes.begin(), partition.isr_nodes.end()},
+                                 .log_ends = {}});
+      if (partition.leader_id >= 0) ++info.brokers[partition.leader_id].leader_count;
+      for (const int32_t id : partition.replica_nodes) ++info.brokers[id].replica_count;
     }
   }
-  std::sort(facts.partitions.begin(), facts.partitions.end(), [](const PartitionInfo& a, const PartitionInfo& b) {
+  std::sort(info.partitions.begin(), info.partitions.end(), [](const PartitionInfo& a, const PartitionInfo& b) {
     return std::tie(a.topic, a.index) < std::tie(b.topic, b.index);
   });
-  fetch_min_isr(client, facts);
-  facts.quorum = fetch_quorum(client, &facts.hides_quorum);
-  if (facts.quorum.has_value() || facts.hides_quorum) return facts;
+  fetch_min_isr(client, info);
+  info.quorum = fetch_quorum(client, &info.hides_quorum);
+  if (info.quorum.has_value() || info.hides_quorum) return info;
   std::map<int32_t, ClientEndpoint> endpoints;
-  for (const auto& [id, broker] : facts.brokers) endpoints[id] = broker.endpoint;
+  for (const auto& [id, broker] : info.brokers) endpoints[id] = broker.endpoint;
   const std::set<int32_t> reachable = client.find_reachable(endpoints);
   for (const auto& [id, endpoint] : endpoints) {
-    if (!reachable.contains(id)) facts.silent.push_back(id);
+    if (!reachable.contains(id)) info.unreachable.push_back(id);
   }
-  return facts;
+  return info;
 }
 
 }  // namespace ottla::cli

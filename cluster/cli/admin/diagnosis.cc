@@ -44,7 +44,7 @@ using Nodes = std::set<int32_t>;
 using ByNodes = std::map<Nodes, std::vector<const PartitionInfo*>>;
 
 // Sorts partitions that have no leader by the nodes that have their records. The node may be down. Or it is up, but the
-// copy was in a directory that it does not have any more.
+// replica was in a directory that it does not have any more.
 void sort_offline(const ClusterDescription& cluster, ByNodes& by_down, ByNodes& by_diskless) {
   for (const PartitionInfo& partition : cluster.partitions) {
     if (partition.leader >= 0) continue;
@@ -57,10 +57,10 @@ void sort_offline(const ClusterDescription& cluster, ByNodes& by_down, ByNodes& 
   }
 }
 
-// The node follows the metadata log with another directory than the one that votes.
+// The node follows the metadata log with another directory than the one in the voter set.
 bool has_new_disk(const QuorumInfo& quorum, int32_t id) {
   const QuorumMember* observer = quorum.find(id, false);
-  return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_heard(*observer);
+  return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_responsive(*observer);
 }
 
 void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Diagnosis>& found) {
@@ -70,35 +70,34 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
   }
   if (down.empty()) return;
   const bool one = down.size() == 1;
-  std::string what = capital(nodes_text(down)) + (one ? " is" : " are") + " down: the controller does not hear " +
-                     (one ? "it." : "them.");
+  std::string what = capital(nodes_text(down)) + (one ? " is" : " are") +
+                     " down: the controller gets no heartbeats from " + (one ? "it." : "them.");
   for (const auto& [nodes, partitions] : offline) {
     what += " " + partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
             nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
   }
   const int32_t first = *down.begin();
-  const std::string gone = cluster.brokers.at(first).copies > 0
+  const std::string gone = cluster.brokers.at(first).replica_count > 0
                                ? replacement_text(first)
-                               : "If node " + std::to_string(first) + " is gone for good, `ottla cluster remove " +
-                                     std::to_string(first) + "` forgets it.";
-  found.push_back({what, "Start " + nodes_text(down) + " again. " +
-                             (one ? "If it runs, its log says what is in the way. "
-                                  : "If they run, their logs say what is in the way. ") +
-                             gone});
+                               : "If node " + std::to_string(first) + " is permanently gone, `ottla cluster remove " +
+                                     std::to_string(first) + "` unregisters it.";
+  found.push_back(
+      {what, "Start " + nodes_text(down) + " again. " +
+                 (one ? "If it runs, its log shows the cause. " : "If they run, their logs show the cause. ") + gone});
 }
 
-// A node that has lost its directory has forgotten its id, too. If it joins again, it gets a new one.
+// A node that has lost its directory has lost its id, too. If it joins again, it gets a new one.
 void find_renumbered(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
-    if (broker.is_up || broker.copies == 0) continue;
+    if (broker.is_up || broker.replica_count == 0) continue;
     for (const auto& [new_id, other] : cluster.brokers) {
       if (!other.is_up || new_id < id || other.endpoint.host != broker.endpoint.host ||
-          other.endpoint.port != broker.endpoint.port || other.copies > 0)
+          other.endpoint.port != broker.endpoint.port || other.replica_count > 0)
         continue;
       const std::string was = std::to_string(id);
       const std::string is = std::to_string(new_id);
-      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no copies.",
-                       "If it is node " + was + " with an empty directory, stop it, say `ottla cluster remove " + is +
+      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no replicas.",
+                       "If it is node " + was + " with an empty directory, stop it, run `ottla cluster remove " + is +
                            "`, delete its directory, and start it with `--set node.id=" + was + "`."});
     }
   }
@@ -113,7 +112,7 @@ void find_diskless(const ByNodes& offline, std::vector<Diagnosis>& found) {
          "Start " + nodes_text(nodes) + " with the old directories in log.dirs. If they are lost, " +
              (nodes.size() == 1
                   ? "read what you need from the topic's other partitions, then delete the topic and create it again."
-                  : "`kafka-leader-election.sh --election-type unclean` makes another copy the "
+                  : "`kafka-leader-election.sh --election-type unclean` makes another replica the "
                     "leader.")});
   }
 }
@@ -122,57 +121,59 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
   ByNodes refusing;
   ByNodes writable;
   for (const PartitionInfo& partition : cluster.partitions) {
-    if (partition.leader < 0 || partition.in_sync.size() >= partition.replicas.size()) continue;
+    if (partition.leader < 0 || partition.isr.size() >= partition.replicas.size()) continue;
     Nodes behind(partition.replicas.begin(), partition.replicas.end());
-    for (const int32_t id : partition.in_sync) behind.erase(id);
-    (partition.in_sync.size() < partition.min_in_sync ? refusing : writable)[behind].push_back(&partition);
+    for (const int32_t id : partition.isr) behind.erase(id);
+    (partition.isr.size() < partition.min_isr ? refusing : writable)[behind].push_back(&partition);
   }
-  const std::string remedy = "Copies catch up by themselves while their node runs.";
+  const std::string remedy = "Replicas catch up by themselves while their node runs.";
   for (const auto& [nodes, partitions] : refusing) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
-                         " writes with acks=all, because fewer copies are in sync than min.insync.replicas says. " +
-                         capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " behind.",
+                         " writes with acks=all, because the ISR is smaller than min.insync.replicas. " +
+                         capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " out of sync.",
                      remedy});
   }
   for (const auto& [nodes, partitions] : writable) {
-    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " has" : " have") +
-                         " a copy that is behind, on " + nodes_text(nodes) + ".",
+    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
+                         " under-replicated: the ISR lacks " + nodes_text(nodes) + ".",
                      remedy});
   }
 }
 
 void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   size_t voter_count = 0;
-  Nodes silent;
+  Nodes unreachable;
   for (const QuorumMember& member : quorum.members) {
     if (!member.votes) continue;
     ++voter_count;
     if (has_new_disk(quorum, member.id)) {
-      found.push_back({"Node " + std::to_string(member.id) + " runs with a new disk, and does not vote yet.",
-                       "It votes again as soon as it has caught up, if its process.roles has controller. Do not stop "
-                       "another node until then."});
-    } else if (!quorum.is_heard(member)) {
-      silent.insert(member.id);
+      found.push_back(
+          {"Node " + std::to_string(member.id) + " runs with a new disk, and is not a voter yet.",
+           "It rejoins the voters as soon as it has caught up, if its process.roles has controller. Do not stop "
+           "another node until then."});
+    } else if (!quorum.is_responsive(member)) {
+      unreachable.insert(member.id);
     }
   }
-  if (silent.empty()) return;
-  const bool one = silent.size() == 1;
-  const size_t spare = (voter_count - 1) / 2 - std::min(silent.size(), (voter_count - 1) / 2);
-  found.push_back({capital(nodes_text(silent)) + (one ? " votes, and is" : " vote, and are") + " not heard. " +
+  if (unreachable.empty()) return;
+  const bool one = unreachable.size() == 1;
+  const size_t spare = (voter_count - 1) / 2 - std::min(unreachable.size(), (voter_count - 1) / 2);
+  found.push_back({capital(nodes_text(unreachable)) + (one ? " is a voter, and does" : " are voters, and do") +
+                       " not fetch from the leader. " +
                        (spare == 0 ? "If one more voter stops, " + std::string(kFrozen) + "."
                                    : "Another voter may stop without harm."),
-                   "Start " + nodes_text(silent) + " again. If " + (one ? "it is" : "one is") +
-                       " gone for good, take its vote away: `ottla quorum remove " + std::to_string(*silent.begin()) +
-                       "`."});
+                   "Start " + nodes_text(unreachable) + " again. If " + (one ? "it is" : "one is") +
+                       " permanently gone, remove it from the voters: `ottla quorum remove " +
+                       std::to_string(*unreachable.begin()) + "`."});
 }
 
 void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   for (const QuorumMember& member : quorum.members) {
     const bool keeps_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
-    if (!member.votes || keeps_up || !quorum.is_heard(member)) continue;
-    found.push_back({"Node " + std::to_string(member.id) + " votes, and is " + std::to_string(quorum.lag_of(member)) +
-                         " records behind the leader.",
-                     "Its log may say why. A slow disk is the usual reason."});
+    if (!member.votes || keeps_up || !quorum.is_responsive(member)) continue;
+    found.push_back({"Node " + std::to_string(member.id) + " is a voter, and lags the leader by " +
+                         std::to_string(quorum.lag_of(member)) + " records.",
+                     "Its log may show why. A slow disk is the usual reason."});
   }
 }
 
@@ -180,13 +181,13 @@ void find_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   std::vector<int32_t> voters;
   std::vector<int32_t> others;
   for (const QuorumMember& member : quorum.members) {
-    if (member.votes || quorum.is_heard(member)) (member.votes ? voters : others).push_back(member.id);
+    if (member.votes || quorum.is_responsive(member)) (member.votes ? voters : others).push_back(member.id);
   }
   const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
   if (voters.size() == 2) {
-    found.push_back({"Two nodes vote: while either of them is down, " + std::string(kFrozen) + ".",
-                     others.empty() ? "Start a third node, which gets a vote as soon as it has caught up."
-                                    : add + " gives a third node a vote."});
+    found.push_back({"There are two voters: while either of them is down, " + std::string(kFrozen) + ".",
+                     others.empty() ? "Start a third node, which becomes a voter as soon as it has caught up."
+                                    : add + " makes a third node a voter."});
   }
   if (voters.size() != 1 || others.empty()) return;
   const std::string first = nodes_text(voters);
@@ -195,17 +196,17 @@ void find_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
                      "Start a third node. Once it is up, any one of the three may stop."});
   } else {
     found.push_back(
-        {"Only " + first + " votes: without it, " + kFrozen + ".",
-         "Others get a vote when they have caught up. " + add + " asks for one, and says what is in the way."});
+        {"Only " + first + " is a voter: without it, " + kFrozen + ".",
+         "Others become voters when they have caught up. " + add + " requests that, and reports what prevents it."});
   }
 }
 
-// A node with a misspelt name can still call the others. It looks well until somebody has to call it.
+// A node with a misspelt name can still connect to the others. It looks healthy until somebody has to connect to it.
 void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
       continue;
-    found.push_back({"Node " + std::to_string(id) + " calls itself " + broker.endpoint.host +
+    found.push_back({"Node " + std::to_string(id) + " advertises the host " + broker.endpoint.host +
                          ", and this machine cannot resolve that name.",
                      "Clients and other nodes must know it. If it is wrong, start the node again with another --name "
                      "or advertised.listeners."});
@@ -216,10 +217,11 @@ void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis
 
 std::string replacement_text(int32_t node) {
   return "If node " + std::to_string(node) +
-         " is gone for good, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
+         " is permanently gone, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
          "node.id=" +
          std::to_string(node) +
-         "`. It gets back the records that other nodes have. A secure cluster takes it with a token of `ottla invite`.";
+         "`. It gets back the records that other nodes have. A secure cluster admits it with a token of `ottla "
+         "invite`.";
 }
 
 void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
@@ -230,12 +232,12 @@ void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
 
 void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
-    found.push_back(
-        {"No node leads the cluster: " + std::string(kFrozen) + ", and failures go unnoticed.",
-         "More than half of the voters must run, and reach each other. " +
-             (cluster.silent.empty() ? "The nodes' logs say what is in the way."
-                                     : capital(nodes_text(cluster.silent)) + " cannot be reached from here.")});
-    return;  // what the metadata says of nodes and partitions is out of date, and advice from it could do harm
+    found.push_back({"The metadata quorum has no leader: " + std::string(kFrozen) + ", and failures go unnoticed.",
+                     "A majority of the voters must run, and reach each other. " +
+                         (cluster.unreachable.empty()
+                              ? "The nodes' logs show the cause."
+                              : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
+    return;  // the metadata of nodes and partitions is stale, and advice from it could do harm
   }
   ByNodes by_down;
   ByNodes by_diskless;
@@ -255,7 +257,8 @@ void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found) 
 
 std::string describe(const std::vector<Diagnosis>& diagnoses) {
   std::string text;
-  for (const Diagnosis& diagnosis : diagnoses) text += '\n' + wrapped("! ", diagnosis.what) + wrapped("  ", diagnosis.remedy);
+  for (const Diagnosis& diagnosis : diagnoses)
+    text += '\n' + wrapped("! ", diagnosis.what) + wrapped("  ", diagnosis.remedy);
   return text;
 }
 

@@ -1,5 +1,5 @@
-// What a cluster tells of consumer groups: members, committed offsets, and how far a group is behind. All of this comes
-// by Kafka's requests, so it can be asked of Kafka's brokers, too.
+// Descriptions of consumer groups: members, committed offsets and lag. They are built from Kafka's requests only, so
+// they work with Kafka's brokers, too.
 #pragma once
 
 #include <algorithm>
@@ -21,9 +21,9 @@ struct MemberDescription {
 
 struct GroupPartitionInfo {
   std::optional<Offset> committed;
-  std::optional<Offset> first;  // of the log; nothing if nobody leads the partition
-  std::optional<Offset> end;    // of its committed records
-  size_t member = 0;            // its number, counted from 1; 0: nobody reads the partition
+  std::optional<Offset> first;  // of the log; nothing if the partition has no leader
+  std::optional<Offset> end;    // the last stable offset
+  size_t member = 0;            // its number, counted from 1; 0: the partition is not assigned
 
   // How many offsets the group has not read yet; -1: unknown.
   [[nodiscard]] int64_t lag() const {
@@ -52,11 +52,11 @@ struct GroupList {
 };
 GroupList fetch_groups(ClusterClient& client);
 
-// Members, and the partitions that they read. Nothing if there is no such group.
+// The members and their assignments. Nothing if there is no such group.
 std::optional<GroupDescription> fetch_members(ClusterClient& client, const std::string& group);
-// The same with committed offsets and lags. Throws a Complaint if there is no such group.
+// The same with committed offsets and lags. Throws a CommandError if there is no such group.
 GroupDescription fetch_group(ClusterClient& client, const std::string& group);
-// The partitions of a topic. Throws a Complaint if it does not exist.
+// The partitions of a topic. Throws a CommandError if it does not exist.
 std::vector<TopicPartition> fetch_partitions(ClusterClient& client, const std::string& topic);
 
 }  // namespace ottla::cli

@@ -5,8 +5,8 @@
 #include <tuple>
 
 #include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/61_describe_producers.h"
 #include "core/wire/messages/65_describe_transactions.h"
@@ -15,27 +15,27 @@
 namespace ottla::cli {
 namespace {
 
-TransactionDescription read(const wire::DescribeTransactionsResponse::TransactionState& told) {
-  TransactionDescription facts{.id = std::string(told.transactional_id.view()),
-                         .state = lower_case(told.transaction_state.view()),
-                         .producer = told.producer_id,
-                         .epoch = told.producer_epoch,
-                         .timeout_ms = told.transaction_timeout_ms,
-                         .began_ms = told.transaction_start_time_ms,
-                         .partitions = {}};
-  for (const auto& topic : told.topics) {
+TransactionDescription read_description(const wire::DescribeTransactionsResponse::TransactionState& state) {
+  TransactionDescription info{.id = std::string(state.transactional_id.view()),
+                              .state = lower_case(state.transaction_state.view()),
+                              .producer = state.producer_id,
+                              .epoch = state.producer_epoch,
+                              .timeout_ms = state.transaction_timeout_ms,
+                              .began_ms = state.transaction_start_time_ms,
+                              .partitions = {}};
+  for (const auto& topic : state.topics) {
     for (const int32_t index : topic.partitions) {
-      facts.partitions.push_back({std::string(topic.topic.view()), PartitionIndex(index)});
+      info.partitions.push_back({std::string(topic.topic.view()), PartitionIndex(index)});
     }
   }
-  std::sort(facts.partitions.begin(), facts.partitions.end());
-  if (!facts.is_open()) facts.began_ms = -1;  // older brokers tell when the last one began
-  return facts;
+  std::sort(info.partitions.begin(), info.partitions.end());
+  if (!info.is_open()) info.began_ms = -1;  // older brokers report when the last one began
+  return info;
 }
 
 // The ids must all have this coordinator. Those that have expired meanwhile are missing.
-std::vector<TransactionDescription> ask_coordinator(ClusterClient& client, const ClientTarget& coordinator,
-                                              std::span<const wire::String> ids) {
+std::vector<TransactionDescription> describe_transactions(ClusterClient& client, const ClientTarget& coordinator,
+                                                          std::span<const wire::String> ids) {
   using Response = wire::DescribeTransactionsResponse;
   wire::DescribeTransactionsRequest request;
   request.transactional_ids = ids;
@@ -48,10 +48,10 @@ std::vector<TransactionDescription> ask_coordinator(ClusterClient& client, const
   std::vector<TransactionDescription> found;
   for (const auto& state : client.send_to<Response>(coordinator, request, error_of).transaction_states) {
     if (state.error_code == 0) {
-      found.push_back(read(state));
+      found.push_back(read_description(state));
     } else if (error_from_wire(state.error_code) != ErrorCode::transactional_id_not_found) {
-      throw Complaint("transactional id " + std::string(state.transactional_id.view()) + ": " +
-                      refusal_text(state.error_code));
+      throw CommandError("transactional id " + std::string(state.transactional_id.view()) + ": " +
+                         error_text(state.error_code));
     }
   }
   return found;
@@ -63,15 +63,15 @@ TransactionList fetch_transactions(ClusterClient& client) {
   using Response = wire::ListTransactionsResponse;
   std::vector<TransactionDescription> all;
   MissingNodes missing = for_each_coordinator(client, kTransactionsTopic, [&](BrokerId node) {
-    const auto told = client.send_to<Response>(node, wire::ListTransactionsRequest(),
-                                              [](const Response& response) { return response.error_code; });
-    if (told.error_code != 0) {
-      throw Complaint("node " + std::to_string(node.value()) + ": " + refusal_text(told.error_code));
+    const auto response = client.send_to<Response>(node, wire::ListTransactionsRequest(),
+                                                   [](const Response& received) { return received.error_code; });
+    if (response.error_code != 0) {
+      throw CommandError("node " + std::to_string(node.value()) + ": " + error_text(response.error_code));
     }
-    if (told.transaction_states.empty()) return;
-    const auto ids = client.arena().array<wire::String>(told.transaction_states.size());
-    for (size_t i = 0; i < ids.size(); ++i) ids[i] = told.transaction_states[i].transactional_id;
-    std::ranges::move(ask_coordinator(client, node, ids), std::back_inserter(all));
+    if (response.transaction_states.empty()) return;
+    const auto ids = client.arena().array<wire::String>(response.transaction_states.size());
+    for (size_t i = 0; i < ids.size(); ++i) ids[i] = response.transaction_states[i].transactional_id;
+    std::ranges::move(describe_transactions(client, node, ids), std::back_inserter(all));
   });
   std::ranges::sort(all, {}, &TransactionDescription::id);
   return {std::move(all), std::move(missing)};
@@ -80,9 +80,9 @@ TransactionList fetch_transactions(ClusterClient& client) {
 TransactionDescription fetch_transaction(ClusterClient& client, const std::string& id) {
   const auto ids = client.arena().array<wire::String>(1);
   ids[0] = std::string_view(id);
-  std::vector<TransactionDescription> found = ask_coordinator(client, CoordinatorKey::of_transactions(id), ids);
+  std::vector<TransactionDescription> found = describe_transactions(client, CoordinatorKey::of_transactions(id), ids);
   if (found.size() == 1) return std::move(found.front());
-  throw Complaint("there is no transactional id \"" + id + "\". `ottla transaction list` shows all that there are");
+  throw CommandError("there is no transactional id \"" + id + "\". `ottla transaction list` shows all that there are");
 }
 
 std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std::vector<TopicPartition>& partitions) {
@@ -107,8 +107,9 @@ std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std:
     }
     Request request;
     request.topics = topics;
-    const auto told = client.send_to<Response>(BrokerId(leader), request, [](const Response&) { return int16_t{0}; });
-    for (const auto& topic : told.topics) {
+    const auto response =
+        client.send_to<Response>(BrokerId(leader), request, [](const Response&) { return int16_t{0}; });
+    for (const auto& topic : response.topics) {
       for (const auto& partition : topic.partitions) {
         for (const auto& producer : partition.active_producers) {
           if (producer.current_txn_start_offset < 0) continue;
@@ -126,13 +127,13 @@ std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std:
 }
 
 std::vector<OpenProducer> find_hanging(ClusterClient& client) {
-  // The partitions are asked first. A coordinator knows a partition before it gets records, and until it has its
+  // The partitions are queried first. A coordinator knows a partition before it gets records, and until it has its
   // marker.
   std::vector<OpenProducer> open = fetch_open_producers(client, {});
   if (open.empty()) return {};
   std::set<std::pair<int64_t, TopicPartition>> known;
   const auto [transactions, missing] = fetch_transactions(client);
-  if (!missing.is_complete) throw Complaint("cannot tell which transactions hang: " + missing.text);
+  if (!missing.is_complete) throw CommandError("cannot tell which transactions hang: " + missing.text);
   for (const TransactionDescription& transaction : transactions) {
     for (const TopicPartition& partition : transaction.partitions) known.emplace(transaction.producer, partition);
   }
@@ -142,7 +143,8 @@ std::vector<OpenProducer> find_hanging(ClusterClient& client) {
   std::vector<TopicPartition> suspects;
   for (const OpenProducer& one : open) suspects.push_back(one.partition);
   std::set<std::tuple<TopicPartition, int64_t, Offset>> still;
-  for (const OpenProducer& one : fetch_open_producers(client, suspects)) still.emplace(one.partition, one.producer, one.first);
+  for (const OpenProducer& one : fetch_open_producers(client, suspects))
+    still.emplace(one.partition, one.producer, one.first);
   std::erase_if(open, [&](const OpenProducer& one) {
     return !still.contains({one.partition, one.producer, one.first});
   });

@@ -1,5 +1,5 @@
-// What a cluster tells of transactions: those that coordinators know, and those that only partitions know. All of this
-// comes by Kafka's requests, so it can be asked of Kafka's brokers, too.
+// Descriptions of transactions: those that coordinators know, and hanging ones that only partitions know. They are
+// built from Kafka's requests only, so they work with Kafka's brokers, too.
 #pragma once
 
 #include <map>
@@ -24,7 +24,7 @@ struct TransactionDescription {
   [[nodiscard]] bool is_open() const { return !partitions.empty(); }
 };
 
-// A producer that has a transaction open in a partition, as the partition's leader tells it.
+// A producer that has a transaction open in a partition, as the partition's leader reports it.
 struct OpenProducer {
   TopicPartition partition;
   int64_t producer = -1;
@@ -39,13 +39,13 @@ struct TransactionList {
   MissingNodes missing;
 };
 TransactionList fetch_transactions(ClusterClient& client);
-// Throws a Complaint if there is no such id.
+// Throws a CommandError if there is no such id.
 TransactionDescription fetch_transaction(ClusterClient& client, const std::string& id);
 
-// What is open in these partitions. Those that nobody leads are left out.
+// The producers with open transactions in these partitions. Partitions without a leader are left out.
 std::vector<OpenProducer> fetch_open_producers(ClusterClient& client, const std::vector<TopicPartition>& partitions);
-// Open transactions that no coordinator knows, so that nobody will end them. Readers of committed records wait there
-// for ever. Throws a Complaint if a coordinator cannot be asked.
+// Open transactions that no coordinator knows, so that nobody will end them. Consumers with read_committed wait there
+// for ever. Throws a CommandError if a coordinator cannot be reached.
 std::vector<OpenProducer> find_hanging(ClusterClient& client);
 
 }  // namespace ottla::cli

@@ -1,21 +1,21 @@
-// ottla acl: who may do what.
+// ottla acl: lists, adds and removes ACLs.
 //
 //   ottla acl allow billing read topic 'orders.*'
-//   ottla acl why billing write orders.eu            which rule decides, and what would allow it
+//   ottla acl why billing write orders.eu            the ACL that decides, or one that would allow it
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
 
 #include "cluster/cli/admin/acl_requests.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "core/access/credentials.h"
 #include "core/base/json_writer.h"
 
 namespace ottla::cli {
 namespace {
 
-struct AclOptions : ClusterChoice {
+struct AclOptions : ConnectionOptions {
   std::string user;
   std::string operation;
   std::string type;
@@ -43,18 +43,19 @@ Enum read_word(const char* what, const std::string& text, int last, std::string_
   std::string all;
   for (int number = kFirstWord; number <= last; ++number)
     all += (all.empty() ? "" : ", ") + lower_case(name_of(static_cast<Enum>(number)));
-  throw Complaint(std::string(what) + " " + text + ": expects one of " + all);
+  throw CommandError(std::string(what) + " " + text + ": expects one of " + all);
 }
 
-StandardAcl read_rule(const AclOptions& options, AclPermission permission) {
+StandardAcl read_acl(const AclOptions& options, AclPermission permission) {
   const auto type = read_word<ResourceType>("the type", options.type, kLastType, &resource_type_name);
   const std::string user = options.user.find(':') == std::string::npos ? "User:" + options.user : options.user;
   const auto principal = Principal::parse(user);
-  if (!principal) throw Complaint("the user " + options.user + ": expects a name, as alice");
+  if (!principal) throw CommandError("the user " + options.user + ": expects a name, as alice");
   const bool is_cluster = type == ResourceType::cluster;
   if (is_cluster != options.name.empty())
-    throw Complaint(is_cluster ? "a cluster has no name"
-                               : "say which " + lower_case(resource_type_name(type)) + "; * means all");
+    throw CommandError(is_cluster
+                           ? "a cluster has no name"
+                           : "expects the name of the " + lower_case(resource_type_name(type)) + "; * means all");
   return {.id = {},
           .resource = read_pattern(type, is_cluster ? std::string(kClusterResourceName) : options.name),
           .principal = *principal,
@@ -63,36 +64,36 @@ StandardAcl read_rule(const AclOptions& options, AclPermission permission) {
           .permission = permission};
 }
 
-std::string rule_text(const StandardAcl& rule) {
+std::string acl_text(const StandardAcl& rule) {
   const bool allows = rule.permission == AclPermission::allow;
   return rule.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(rule.operation)) + " " +
          lower_case(resource_type_name(rule.resource.type)) + " " + pattern_text(rule.resource) +
          (rule.host == "*" ? "" : " from " + rule.host);
 }
 
-void add(const AclOptions& options, AclPermission permission) {
+void add_acl(const AclOptions& options, AclPermission permission) {
   ClusterClient client(options);
-  const StandardAcl rule = read_rule(options, permission);
-  create_rules(client, {rule});
-  print_message(options, rule_text(rule) + ".");
+  const StandardAcl rule = read_acl(options, permission);
+  create_acls(client, {rule});
+  print_message(options, acl_text(rule) + ".");
 }
 
-void remove(const AclOptions& options) {
+void remove_acl(const AclOptions& options) {
   ClusterClient client(options);
   const size_t count =
-      delete_rules(client, {read_rule(options, AclPermission::allow), read_rule(options, AclPermission::deny)});
-  if (count == 0) throw Complaint("there is no such rule. `ottla acl list` shows all that there are");
-  print_message(options, "The rule is gone.");
+      delete_acls(client, {read_acl(options, AclPermission::allow), read_acl(options, AclPermission::deny)});
+  if (count == 0) throw CommandError("there is no such ACL. `ottla acl list` shows all that there are");
+  print_message(options, "The ACL is removed.");
 }
 
-void list(const AclOptions& options) {
+void print_acls(const AclOptions& options) {
   ClusterClient client(options);
-  TextTable table({"USER", "", "OPERATION", "ON", "NAME", "FROM"});
-  for (const StandardAcl& rule : list_rules(client)) {
+  TextTable table({"USER", "PERMISSION", "OPERATION", "RESOURCE-TYPE", "NAME", "HOST"});
+  for (const StandardAcl& rule : list_acls(client)) {
     const bool allows = rule.permission == AclPermission::allow;
     if (!options.json) {
-      table.add({rule.principal.name, allows ? "may" : "may not", lower_case(acl_operation_name(rule.operation)),
-                 lower_case(resource_type_name(rule.resource.type)), pattern_text(rule.resource), rule.host});
+      table.add_acl({rule.principal.name, allows ? "allow" : "deny", lower_case(acl_operation_name(rule.operation)),
+                     lower_case(resource_type_name(rule.resource.type)), pattern_text(rule.resource), rule.host});
       continue;
     }
     std::string text;
@@ -111,61 +112,62 @@ void list(const AclOptions& options) {
   if (!options.json) std::printf("%s", table.text().c_str());
 }
 
-// Judges as a node does (core/access/authorizer.h). It cannot see the nodes' super users.
+// Authorizes as a node does (core/access/authorizer.h). It cannot see the nodes' super users.
 void explain(AclOptions options) {
   const bool names_only_topic =
       options.name.empty() && !find_word<ResourceType>(options.type, kLastType, &resource_type_name);
   if (names_only_topic) options.name = std::exchange(options.type, "topic");
-  const StandardAcl wanted = read_rule(options, AclPermission::allow);
+  const StandardAcl wanted = read_acl(options, AclPermission::allow);
   ClusterClient client(options);
-  const std::vector<StandardAcl> rules = list_rules(client);
-  const Authorizer judge(rules);
-  const auto verdict =
-      judge.judge({wanted.principal, options.host}, wanted.operation, wanted.resource.type, wanted.resource.name);
+  const std::vector<StandardAcl> rules = list_acls(client);
+  const Authorizer authorizer(rules);
+  const auto verdict = authorizer.authorize({wanted.principal, options.host}, wanted.operation, wanted.resource.type,
+                                            wanted.resource.name);
   if (options.json) {
     std::string text;
     JsonWriter json(text);
     json.begin_object();
     json.key("allowed"), json.boolean(verdict.allowed);
-    json.key("rule"), verdict.by == nullptr ? json.null() : json.string(rule_text(*verdict.by));
+    json.key("acl"), verdict.by == nullptr ? json.null() : json.string(acl_text(*verdict.by));
     json.end_object();
     return void(std::puts(text.c_str()));
   }
   if (verdict.by != nullptr) {
-    std::printf("%s, because of the rule \"%s\".\n", verdict.allowed ? "Yes" : "No", rule_text(*verdict.by).c_str());
-    if (!verdict.allowed) std::puts("A rule that denies wins over all that allow. `ottla acl remove` takes it away.");
+    std::printf("%s, because of the ACL \"%s\".\n", verdict.allowed ? "Yes" : "No", acl_text(*verdict.by).c_str());
+    if (!verdict.allowed) std::puts("A deny ACL takes precedence over every allow ACL. `ottla acl remove` removes it.");
     return;
   }
-  std::printf("No: no rule allows it. This one would: ottla acl allow %s %s %s %s\n", options.user.c_str(),
+  std::printf("No: no ACL allows it. This one would: ottla acl allow %s %s %s %s\n", options.user.c_str(),
               options.operation.c_str(), options.type.c_str(), options.name.c_str());
-  if (wanted.principal.name == kAdmin) std::puts("But in a secure cluster admin is the super user, and needs no rule.");
+  if (wanted.principal.name == kAdmin) std::puts("But in a secure cluster admin is the super user, and needs no ACL.");
 }
 
 }  // namespace
 
 void add_acl_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand("acl", "Says who may do what, and why.");
+  CLI::App* command = program.add_subcommand("acl", "Lists, adds and removes ACLs, and explains their decisions.");
   const auto options = std::make_shared<AclOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(1);
-  CLI::App* list_command = verb->add_subcommand("list", "Lists all access rules.");
+  add_cluster_options(*command, *options);
+  command->require_subcommand(1);
+  CLI::App* list_command = command->add_subcommand("list", "Lists all ACLs.");
   list_command->fallthrough();
-  list_command->callback([options] { list(*options); });
+  list_command->callback([options] { print_acls(*options); });
   const auto add_one = [&](const char* name, const char* what, std::function<void(const AclOptions&)> act) {
-    CLI::App* sub = verb->add_subcommand(name, what);
+    CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
     sub->add_option("USER", options->user, "The user; * means everybody.")->required();
     sub->add_option("OPERATION", options->operation, "read, write, create, delete, alter, describe, all, ...")
         ->required();
     sub->add_option("TYPE", options->type, "topic, group, cluster or transactional_id")->required();
     sub->add_option("NAME", options->name, "The resource; orders.* means all that begin so, and * all.");
-    sub->add_option("--from", options->host, "Only from this address.")->capture_default_str();
+    sub->add_option("--host", options->host, "Only for clients at this address.")->capture_default_str();
     sub->callback([options, act = std::move(act)] { act(*options); });
   };
-  add_one("allow", "Lets a user do something.", [](const auto& o) { add(o, AclPermission::allow); });
-  add_one("deny", "Forbids it, whatever other rules allow.", [](const auto& o) { add(o, AclPermission::deny); });
-  add_one("remove", "Removes such a rule.", &remove);
-  add_one("why", "Tells which rule decides, and what would allow it.", &explain);
+  add_one("allow", "Adds an ACL that allows an operation.", [](const auto& o) { add_acl(o, AclPermission::allow); });
+  add_one("deny", "Adds an ACL that denies an operation, whatever other ACLs allow.",
+          [](const auto& o) { add_acl(o, AclPermission::deny); });
+  add_one("remove", "Removes an ACL.", &remove_acl);
+  add_one("why", "Shows the ACL that decides, or one that would allow the operation.", &explain);
 }
 
 }  // namespace ottla::cli

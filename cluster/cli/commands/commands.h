@@ -1,5 +1,5 @@
 // The commands of the `ottla` program, one file each. Each adds its subcommand, whose callback does the work and throws
-// a Complaint when it fails.
+// a CommandError when it fails.
 #pragma once
 
 #include <CLI/App.hpp>
@@ -9,7 +9,7 @@
 namespace ottla::cli {
 
 // An error for the user. The program prints it as "ottla: ..." and ends with exit code 1.
-class Complaint : public std::runtime_error {
+class CommandError : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
 };

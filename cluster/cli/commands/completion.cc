@@ -4,8 +4,8 @@
 //   source <(ottla completion zsh)           in ~/.zshrc, after compinit
 //   ottla completion fish | source           in ~/.config/fish/config.fish
 //
-// The scripts know no verbs. They hand over what stands on the line, and `ottla completion words` answers what may come
-// next, by the same table of verbs and options that reads command lines.
+// The scripts know no commands. They pass on the words of the line, and `ottla completion words` prints the candidates,
+// from the same table of commands and options that parses command lines.
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -66,9 +66,9 @@ end
 complete -c ottla -f -a '(__ottla_words)'
 )";
 
-// What stands on the line, as far as it says what may come next.
-struct Line {
-  const CLI::App* verb;                       // the innermost
+// The parts of the command line that determine the candidates.
+struct CommandLine {
+  const CLI::App* command;                    // the innermost
   std::vector<std::string> given;             // its arguments without the options
   std::set<const CLI::Option*> used;          // options
   const CLI::Option* option = nullptr;        // wants the last word as its value
@@ -76,34 +76,34 @@ struct Line {
   std::string config{};
 };
 
-// The verb whose options may also stand here; null if there is none.
-const CLI::App* outer(const CLI::App* verb) { return verb->get_fallthrough() ? verb->get_parent() : nullptr; }
+// The outer command whose options are also valid here; null if there is none.
+const CLI::App* outer(const CLI::App* command) { return command->get_fallthrough() ? command->get_parent() : nullptr; }
 
-const CLI::Option* find_option(const CLI::App* verb, const std::string& name) {
-  for (; verb != nullptr; verb = outer(verb)) {
-    for (const CLI::Option* option : verb->get_options()) {
+const CLI::Option* find_option(const CLI::App* command, const std::string& name) {
+  for (; command != nullptr; command = outer(command)) {
+    for (const CLI::Option* option : command->get_options()) {
       if (!option->get_positional() && option->check_name(name)) return option;
     }
   }
   return nullptr;
 }
 
-Line read_line(const CLI::App& program, const std::vector<std::string>& words) {
-  Line line{.verb = &program, .given = {}, .used = {}};
+CommandLine read_line(const CLI::App& program, const std::vector<std::string>& words) {
+  CommandLine line{.command = &program, .given = {}, .used = {}};
   for (size_t i = 0; i + 1 < words.size(); ++i) {
     const std::string& word = words[i];
-    if (const CLI::Option* option = word.starts_with('-') ? find_option(line.verb, word) : nullptr) {
+    if (const CLI::Option* option = word.starts_with('-') ? find_option(line.command, word) : nullptr) {
       line.used.insert(option);
       if (option->get_items_expected_max() == 0) continue;  // a flag
       if (i + 2 == words.size()) line.option = option;
       ++i;
-      if (option->check_name("--bootstrap")) line.bootstrap = words[i];
-      if (option->check_name("--config")) line.config = words[i];
+      if (option->check_name("--bootstrap-server")) line.bootstrap = words[i];
+      if (option->check_name("--command-config")) line.config = words[i];
       continue;
     }
-    const auto verbs = line.verb->get_subcommands([&](const CLI::App* each) { return each->get_name() == word; });
-    if (!verbs.empty()) {
-      line.verb = verbs.front();
+    const auto commands = line.command->get_subcommands([&](const CLI::App* each) { return each->get_name() == word; });
+    if (!commands.empty()) {
+      line.command = commands.front();
     } else if (!word.starts_with('-')) {
       line.given.push_back(word);
     }
@@ -124,8 +124,8 @@ void add_settings(SettingScope scope, Candidates& candidates) {
   }
 }
 
-// What the cluster knows. Without a cluster there is nothing to choose from.
-void add_names(const Line& line, bool of_groups, Candidates& candidates) {
+// The names of the cluster's topics or groups. Without a cluster there is nothing to choose from.
+void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) {
   try {
     ClusterClient client({.bootstrap = line.bootstrap, .config = line.config});
     if (of_groups) {
@@ -135,21 +135,21 @@ void add_names(const Line& line, bool of_groups, Candidates& candidates) {
     std::set<std::string> topics;
     for (const PartitionInfo& partition : fetch_cluster(client).partitions) topics.insert(partition.topic);
     for (const std::string& topic : topics) candidates.push_back({topic, ""});
-  } catch (const Complaint&) {
+  } catch (const CommandError&) {
   }
 }
 
-SettingScope scope_of(const Line& line) {
-  const std::string& verb = line.verb->get_name();
-  if (verb == "produce") return SettingScope::producer;
-  if (verb == "consume") return SettingScope::consumer;
-  if (verb == "create") return SettingScope::topic;
+SettingScope scope_of(const CommandLine& line) {
+  const std::string& command = line.command->get_name();
+  if (command == "produce") return SettingScope::producer;
+  if (command == "consume") return SettingScope::consumer;
+  if (command == "create") return SettingScope::topic;
   if (line.given.empty() || line.given[0] == "node") return SettingScope::node;
   return line.given[0] == "group" ? SettingScope::group : SettingScope::topic;
 }
 
 // What an option or an argument may be, by its name in the help.
-void add_values(const Line& line, const CLI::Option& option, Candidates& candidates) {
+void add_values(const CommandLine& line, const CLI::Option& option, Candidates& candidates) {
   const std::string type = option.get_type_name();
   const std::string name = option.get_positional() ? option.get_name() : type;
   if (const size_t open = type.find('{'); open != type.npos) {  // "TEXT:{topic,node,group}"
@@ -165,35 +165,35 @@ void add_values(const Line& line, const CLI::Option& option, Candidates& candida
     add_settings(scope_of(line), candidates);
   } else if (name == "TOPIC" || name == "GROUP") {
     add_names(line, name == "GROUP", candidates);
-  } else if (name == "NAME" && !line.given.empty() && line.given[0] != "node") {  // of what has settings
+  } else if (name == "NAME" && !line.given.empty() && line.given[0] != "node") {  // of a topic or group
     add_names(line, line.given[0] == "group", candidates);
   }
 }
 
-Candidates find_candidates(const Line& line, const std::string& last) {
+Candidates find_candidates(const CommandLine& line, const std::string& last) {
   Candidates candidates;
   if (line.option != nullptr) {
     add_values(line, *line.option, candidates);
     return candidates;
   }
   if (last.starts_with('-')) {
-    for (const CLI::App* verb = line.verb; verb != nullptr; verb = outer(verb)) {
-      for (const CLI::Option* option : verb->get_options()) {
+    for (const CLI::App* command = line.command; command != nullptr; command = outer(command)) {
+      for (const CLI::Option* option : command->get_options()) {
         if (option->get_positional() || line.used.contains(option)) continue;
-        if (verb != line.verb && option->check_name("--help")) continue;
+        if (command != line.command && option->check_name("--help")) continue;
         for (const std::string& name : option->get_lnames())
           candidates.push_back({"--" + name, option->get_description()});
       }
     }
     return candidates;
   }
-  for (const CLI::App* verb :
-       line.verb->get_subcommands([](const CLI::App* each) { return !each->get_group().empty(); })) {
-    candidates.push_back({verb->get_name(), verb->get_description()});
+  for (const CLI::App* command :
+       line.command->get_subcommands([](const CLI::App* each) { return !each->get_group().empty(); })) {
+    candidates.push_back({command->get_name(), command->get_description()});
   }
   size_t left = line.given.size();
   for (const CLI::Option* option :
-       line.verb->get_options([](const CLI::Option* each) { return each->get_positional(); })) {
+       line.command->get_options([](const CLI::Option* each) { return each->get_positional(); })) {
     const auto most = static_cast<size_t>(option->get_items_expected_max());
     if (left < most) {
       add_values(line, *option, candidates);
@@ -216,19 +216,19 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
 }  // namespace
 
 void add_completion_command(CLI::App& program) {
-  CLI::App* verb =
+  CLI::App* command =
       program.add_subcommand("completion", "Prints the script that has a shell complete ottla's command line.");
-  verb->require_subcommand(1);
+  command->require_subcommand(1);
   const auto add = [&](const char* shell, const char* what, const char* script) {
-    verb->add_subcommand(shell, what)->callback([script] { std::printf("%s", script); });
+    command->add_subcommand(shell, what)->callback([script] { std::printf("%s", script); });
   };
   add("bash", "For ~/.bashrc: source <(ottla completion bash)", kBash);
   add("zsh", "For ~/.zshrc, after compinit: source <(ottla completion zsh)", kZsh);
   add("fish", "For ~/.config/fish/config.fish: ottla completion fish | source", kFish);
   const auto words = std::make_shared<std::vector<std::string>>();
-  CLI::App* answer = verb->add_subcommand("words", "Prints what may come next; the scripts ask for it.")->group("");
-  answer->add_option("WORD", *words, "What stands on the line after ottla, up to the word that is not complete.");
-  answer->callback([&program, words] { print_words(program, *words); });
+  CLI::App* query = command->add_subcommand("words", "Prints what may come next; the scripts call it.")->group("");
+  query->add_option("WORD", *words, "The words after ottla, up to the word that is not complete.");
+  query->callback([&program, words] { print_words(program, *words); });
 }
 
 }  // namespace ottla::cli

@@ -12,8 +12,8 @@
 #include <memory>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "core/base/json_writer.h"
 #include "core/model/settings.h"
 #include "core/wire/messages/32_describe_configs.h"
@@ -24,18 +24,18 @@ namespace {
 
 constexpr const char* kAllNodes = "all";
 
-struct ConfigOptions : ClusterChoice {
+struct ConfigOptions : ConnectionOptions {
   std::string kind;
   std::string name;
   std::vector<std::string> settings;
   bool all = false;
 };
 
-// What has the settings, as the protocol says it.
+// A config resource of Kafka's protocol.
 struct Resource {
   int8_t type;
   std::string name;
-  ClientTarget to;  // who answers for it
+  ClientTarget to;  // the node to send the request to
 };
 
 Resource read_resource(const ConfigOptions& options) {
@@ -44,8 +44,8 @@ Resource read_resource(const ConfigOptions& options) {
   if (options.name == kAllNodes) return {4, "", {}};
   const auto id = read_integer(options.name);
   if (!id || *id < 0 || *id > INT32_MAX) {
-    throw Complaint("there is no node \"" + options.name +
-                    "\". Expects the id of a node, as `ottla cluster` shows it, or all");
+    throw CommandError("there is no node \"" + options.name +
+                       "\". Expects the id of a node, as `ottla cluster` shows it, or all");
   }
   return {4, options.name, BrokerId(static_cast<int32_t>(*id))};
 }
@@ -54,13 +54,13 @@ std::string text_of(const ConfigOptions& options) {
   return options.kind == "node" && options.name == kAllNodes ? "all nodes" : options.kind + " " + options.name;
 }
 
-// Complains if the answer is an error; `told` is what the node says of the resource.
-template <class Told>
-void check(const ConfigOptions& options, const Told& told) {
-  const ErrorCode error = error_from_wire(told.error_code);
+// Throws a CommandError if the response's result for the resource is an error.
+template <class Outcome>
+void check(const ConfigOptions& options, const Outcome& outcome) {
+  const ErrorCode error = error_from_wire(outcome.error_code);
   if (error == ErrorCode::none) return;
-  if (error == ErrorCode::unknown_topic_or_partition) complain_of_missing_topic(options.name);
-  throw Complaint(text_of(options) + ": " + refusal_text(told.error_code, told.error_message));
+  if (error == ErrorCode::unknown_topic_or_partition) throw_unknown_topic(options.name);
+  throw CommandError(text_of(options) + ": " + error_text(outcome.error_code, outcome.error_message));
 }
 
 // A topic that does not exist will not exist in a moment either.
@@ -75,7 +75,7 @@ const char* source_text(int8_t source) {
     case 1: return "topic";
     case 2: return "node";
     case 3: return "all nodes";
-    case 4: return "start of the node";
+    case 4: return "static";
     case 5: return "default";
     case 8: return "group";
     default: return "?";
@@ -99,22 +99,22 @@ void show(const ConfigOptions& options) {
   }
   Request request;
   request.resources = resources;
-  const auto told = client.send_to<Response>(resource.to, request, [](const Response& response) {
-    return response.results.size() == 1 ? retriable_error(response.results[0].error_code) : int16_t{0};
+  const auto response = client.send_to<Response>(resource.to, request, [](const Response& received) {
+    return received.results.size() == 1 ? retriable_error(received.results[0].error_code) : int16_t{0};
   });
-  if (told.results.size() != 1) throw Complaint("the node says nothing of " + text_of(options));
-  check(options, told.results[0]);
-  TextTable table({"SETTING", "FROM", "VALUE"});
+  if (response.results.size() != 1) throw CommandError("the response has no result for " + text_of(options));
+  check(options, response.results[0]);
+  TextTable table({"SETTING", "SOURCE", "VALUE"});
   size_t shown = 0;
   for (const std::string& name : options.settings) {
-    const auto& configs = told.results[0].configs;
+    const auto& configs = response.results[0].configs;
     const auto is_it = [&](const auto& config) { return config.name.view() == name; };
     if (std::none_of(configs.begin(), configs.end(), is_it)) {
-      throw Complaint(text_of(options) + " has no setting \"" + name + "\". `ottla config show " + options.kind + " " +
-                      options.name + " --all` shows all that there are");
+      throw CommandError(text_of(options) + " has no setting \"" + name + "\". `ottla config show " + options.kind +
+                         " " + options.name + " --all` shows all that there are");
     }
   }
-  for (const auto& config : told.results[0].configs) {
+  for (const auto& config : response.results[0].configs) {
     if (config.config_source == kDefault && !options.all && names.empty()) continue;
     ++shown;
     const std::string value(config.value.or_empty().view());
@@ -151,11 +151,11 @@ void alter(const ConfigOptions& options, ClusterClient& client, std::span<Change
   resources[0] = {.resource_type = resource.type, .resource_name = std::string_view(resource.name), .configs = changes};
   Request request;
   request.resources = resources;
-  const auto told = client.send_to<Response>(resource.to, request, [](const Response& response) {
-    return response.responses.size() == 1 ? retriable_error(response.responses[0].error_code) : int16_t{0};
+  const auto response = client.send_to<Response>(resource.to, request, [](const Response& received) {
+    return received.responses.size() == 1 ? retriable_error(received.responses[0].error_code) : int16_t{0};
   });
-  if (told.responses.size() != 1) throw Complaint("the node says nothing of " + text_of(options));
-  check(options, told.responses[0]);
+  if (response.responses.size() != 1) throw CommandError("the response has no result for " + text_of(options));
+  check(options, response.responses[0]);
   for (const Change& change : changes) {
     if (options.json) {
       std::string text;
@@ -176,7 +176,8 @@ void alter(const ConfigOptions& options, ClusterClient& client, std::span<Change
 
 void set(const ConfigOptions& options) {
   for (const std::string& setting : options.settings) {
-    if (setting.find('=') == setting.npos) throw Complaint("expects a setting as name=value, not \"" + setting + "\"");
+    if (setting.find('=') == setting.npos)
+      throw CommandError("expects a setting as name=value, not \"" + setting + "\"");
   }
   ClusterClient client(options);
   const auto changes = client.arena().array<Change>(options.settings.size());
@@ -200,15 +201,15 @@ void unset(const ConfigOptions& options) {
 }  // namespace
 
 void add_config_command(CLI::App& program) {
-  CLI::App* verb =
+  CLI::App* command =
       program.add_subcommand("config", "Shows and changes settings of topics, nodes and groups while they run.");
   auto options = std::make_shared<ConfigOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(1);
+  add_cluster_options(*command, *options);
+  command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, const char* settings, void (*run)(const ConfigOptions&)) {
-    CLI::App* sub = verb->add_subcommand(name, what);
+    CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
-    sub->add_option("KIND", options->kind, "What has the settings.")
+    sub->add_option("KIND", options->kind, "The type of the resource.")
         ->required()
         ->check(CLI::IsMember({"topic", "node", "group"}));
     sub->add_option("NAME", options->name, "The topic, the group, the id of the node, or all for all nodes.")
@@ -218,10 +219,10 @@ void add_config_command(CLI::App& program) {
     return std::pair(sub, list);
   };
   const auto [show_command, shown] = add("show", "Shows settings that differ from their defaults.",
-                                      "Only these settings, and also if they have defaults.", show);
+                                         "Only these settings, and also if they have defaults.", show);
   show_command->add_flag("--all", options->all, "Show all settings.");
   add("set", "Changes settings.", "The settings, as name=value.", set).second->required();
-  add("unset", "Gives settings their defaults again.", "The settings.", unset).second->required();
+  add("unset", "Resets settings to their defaults.", "The settings.", unset).second->required();
 }
 
 }  // namespace ottla::cli

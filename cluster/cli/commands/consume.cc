@@ -1,10 +1,10 @@
 // ottla consume: prints the records of a topic.
 //
 //   ottla consume orders              all that are there now, a line for each
-//   ottla consume orders -f           and those that come
+//   ottla consume orders -f           and new ones as they arrive
 //   ottla consume orders -n 10        the last ten
 //   ottla consume orders --start -1h  those of the last hour
-//   ottla consume orders --group g    what group g has not read yet; it will not read them again
+//   ottla consume orders --group g    from the committed offsets of group g, and commits
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -16,9 +16,9 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/cli/commands/commands.h"
 #include "cluster/cli/offset_spec.h"
 #include "cluster/cli/record_client.h"
-#include "cluster/cli/commands/commands.h"
 #include "cluster/client/group_reader.h"
 #include "cluster/client/record_reader.h"
 #include "core/base/json_writer.h"
@@ -28,18 +28,18 @@
 namespace ottla::cli {
 namespace {
 
-constexpr Duration kPatience = Duration::from_s(30);
+constexpr Duration kRequestTimeout = Duration::from_s(30);
 constexpr Duration kElectionMax = Duration::from_s(5);
-constexpr Duration kLook = Duration::from_ms(100);  // how long it may take until an interruption is noticed
+constexpr Duration kPollInterval = Duration::from_ms(100);  // how long it may take until an interruption is noticed
 
 struct ConsumeOptions {
-  ClientChoice client;
+  RecordClientOptions client;
   std::string topic;
   std::string group;
   std::optional<int32_t> partition;
   size_t last = 0;
-  std::string start = "start";
-  std::string end = "end";
+  std::string start = "earliest";
+  std::string end = "latest";
   bool follow = false;
   bool keys = false;
   bool json = false;
@@ -82,7 +82,7 @@ std::string text_of(const ConsumeOptions& options, const RecordColumns& records,
 
 void print(const ConsumeOptions& options, const RecordColumns& records) {
   for (size_t i = 0; i < records.size(); ++i) std::puts(text_of(options, records, i).c_str());
-  if (std::fflush(stdout) != 0) throw Complaint("cannot write the output");
+  if (std::fflush(stdout) != 0) throw CommandError("cannot write the output");
 }
 
 // --- Ranges
@@ -94,32 +94,34 @@ struct Bounds {
 using Partitions = std::map<TopicPartition, Bounds>;
 
 Offset find_offset(SharedClient& client, const TopicPartition& partition, Timestamp at) {
-  const auto found = ottla::find_offset(client, partition, at, monotonic_now() + kPatience);
-  if (!found.ok()) throw Complaint(found.error().text);
+  const auto found = ottla::find_offset(client, partition, at, monotonic_now() + kRequestTimeout);
+  if (!found.ok()) throw CommandError(found.error().text);
   return *found;
 }
 
-// The offset of a place within these bounds.
-Offset find_place(SharedClient& client, const TopicPartition& partition, const Place& place, const Bounds& bounds) {
-  const auto* offset = std::get_if<Offset>(&place);
-  const Offset found = offset != nullptr ? *offset : find_offset(client, partition, std::get<Timestamp>(place));
-  return found < Offset(0) ? bounds.end : std::clamp(found, bounds.first, bounds.end);  // -1: no record is so young
+// Resolves the spec to an offset within these bounds.
+Offset resolve_offset(SharedClient& client, const TopicPartition& partition, const OffsetSpec& spec,
+                      const Bounds& bounds) {
+  const auto* offset = std::get_if<Offset>(&spec);
+  const Offset found = offset != nullptr ? *offset : find_offset(client, partition, std::get<Timestamp>(spec));
+  return found < Offset(0) ? bounds.end
+                           : std::clamp(found, bounds.first, bounds.end);  // -1: no record has such a late timestamp
 }
 
 size_t count_partitions(SharedClient& shared, const std::string& topic) {
   SharedClient::Locked client = shared.lock();
   client->metadata().want(topic);
-  const Instant deadline = monotonic_now() + kPatience;
+  const Instant deadline = monotonic_now() + kRequestTimeout;
   while (true) {
     const ClientTopic* known = client->metadata().find(topic);
     if (known != nullptr && !known->partitions.empty()) return known->partitions.size();
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
-      throw Complaint("there is no topic " + topic);
+      throw CommandError("there is no topic " + topic);
     }
     if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
-      throw Complaint("topic " + topic + ": " + std::string(error_info(known->error).meaning));
+      throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).meaning));
     }
-    if (!client.await_turn(deadline)) throw Complaint("the cluster does not tell who leads topic " + topic);
+    if (!client.await_turn(deadline)) throw CommandError("the cluster does not return the leaders of topic " + topic);
   }
 }
 
@@ -131,19 +133,19 @@ void await_leader(SharedClient& shared, const TopicPartition& partition) {
     const ClientPartition* known = client->metadata().find(partition);
     if (known != nullptr && known->leader != kNoBroker) return;
     if (client.await_turn(deadline)) continue;
-    throw Complaint("nobody leads partition " + partition.text() + "; `ottla topic describe " + partition.topic +
-                    "` says why, and --partition reads one that has a leader");
+    throw CommandError("partition " + partition.text() + " has no leader; `ottla topic describe " + partition.topic +
+                       "` says why, and --partition reads one that has a leader");
   }
 }
 
 Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) {
   const size_t count = count_partitions(client, options.topic);
   if (options.partition && (*options.partition < 0 || static_cast<size_t>(*options.partition) >= count)) {
-    throw Complaint("topic " + options.topic + " has no partition " + std::to_string(*options.partition) + "; it has " +
-                    std::to_string(count) + ", counted from 0");
+    throw CommandError("topic " + options.topic + " has no partition " + std::to_string(*options.partition) +
+                       "; it has " + std::to_string(count) + ", counted from 0");
   }
-  const Place start = read_place("--start", options.start);
-  const Place end = read_place("--end", options.end);
+  const OffsetSpec start = parse_offset_spec("--start", options.start);
+  const OffsetSpec end = parse_offset_spec("--end", options.end);
   Partitions found;
   for (size_t i = 0; i < count; ++i) {
     const TopicPartition partition{options.topic, PartitionIndex(static_cast<int32_t>(i))};
@@ -151,8 +153,8 @@ Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) 
     await_leader(client, partition);
     Bounds& bounds = found[partition];
     bounds = {find_offset(client, partition, kOffsetEarliest), find_offset(client, partition, kOffsetLatest)};
-    bounds.end = find_place(client, partition, end, bounds);
-    bounds.first = find_place(client, partition, start, bounds);
+    bounds.end = resolve_offset(client, partition, end, bounds);
+    bounds.first = resolve_offset(client, partition, start, bounds);
   }
   return found;
 }
@@ -161,19 +163,19 @@ template <class Reader, class Take>
 void read_all(Reader& reader, Take take) {
   RecordColumns records;
   while (!is_interrupted()) {
-    const auto outcome = reader.take(records, monotonic_now() + kLook);
-    if (!outcome.ok()) throw Complaint(outcome.error().text);
+    const auto outcome = reader.take(records, monotonic_now() + kPollInterval);
+    if (!outcome.ok()) throw CommandError(outcome.error().text);
     if (*outcome == RecordReader::Outcome::end) return;
     if (*outcome == RecordReader::Outcome::records) take(records);
   }
 }
 
-struct Line {
+struct OutputLine {
   int64_t timestamp;
   TopicPartition partition;
   int64_t offset;
   std::string text;
-  friend bool operator<(const Line& a, const Line& b) {
+  friend bool operator<(const OutputLine& a, const OutputLine& b) {
     return std::tie(a.timestamp, a.partition, a.offset) < std::tie(b.timestamp, b.partition, b.offset);
   }
 };
@@ -181,7 +183,7 @@ struct Line {
 // Prints the last records. It begins near the end, and earlier if too many of the offsets there have no record.
 void print_last(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                 const ConsumeOptions& options, const Partitions& partitions) {
-  std::vector<Line> lines;
+  std::vector<OutputLine> lines;
   bool is_all = false;
   for (int64_t window = static_cast<int64_t>(options.last); lines.size() < options.last && !is_all; window *= 8) {
     lines.clear();
@@ -205,14 +207,14 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
 
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                       const ConsumeOptions& options) {
-  (void)count_partitions(*client, options.topic);  // complains if there is no such topic
+  (void)count_partitions(*client, options.topic);  // throws if there is no such topic
   GroupReader reader(client, settings, {.group = options.group, .topics = {options.topic}, .follows = options.follow});
   read_all(reader, [&](const RecordColumns& records) {
     print(options, records);
     reader.done(records.partition, Offset(records.offsets.back() + 1));
   });
-  const auto closed = reader.close(monotonic_now() + kPatience);
-  if (!closed.ok()) throw Complaint(closed.error().text);
+  const auto closed = reader.close(monotonic_now() + kRequestTimeout);
+  if (!closed.ok()) throw CommandError(closed.error().text);
 }
 
 void consume(const ConsumeOptions& options) {
@@ -235,24 +237,25 @@ void consume(const ConsumeOptions& options) {
 }  // namespace
 
 void add_consume_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
+  CLI::App* command = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
   const auto options = std::make_shared<ConsumeOptions>();
-  verb->add_option("TOPIC", options->topic, "the topic")->required();
-  CLI::Option* follow = verb->add_flag("-f,--follow", options->follow, "go on with records that come");
-  CLI::Option* last = verb->add_option("-n,--last", options->last, "only so many records, the newest ones");
-  CLI::Option* partition = verb->add_option("--partition", options->partition, "only this partition");
+  command->add_option("TOPIC", options->topic, "the topic")->required();
+  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new records");
+  CLI::Option* last = command->add_option("-n,--last", options->last, "only this number of records, the newest ones");
+  CLI::Option* partition = command->add_option("--partition", options->partition, "only this partition");
   CLI::Option* start =
-      verb->add_option("--start", options->start, std::string("where to begin: ") + kPlaceHelp)->excludes(last);
-  CLI::Option* end = verb->add_option("--end", options->end, "where to stop, in the same words")->excludes(follow);
-  verb->add_option("--group", options->group, "read as a member of this group, which remembers how far it has read")
+      command->add_option("--start", options->start, std::string("where to begin: ") + kOffsetSpecHelp)->excludes(last);
+  CLI::Option* end = command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
+  command->add_option("--group", options->group, "read as a member of this group, and commit its offsets")
       ->excludes(last)
       ->excludes(partition)
       ->excludes(start)
       ->excludes(end);
-  verb->add_flag("--keys", options->keys, "print the key and a tab before each value");
-  verb->add_flag("--json", options->json, "print an object for each record, with partition, offset, key and the rest");
-  add_client_options(*verb, options->client);
-  verb->callback([options] { consume(*options); });
+  command->add_flag("--keys", options->keys, "print the key and a tab before each value");
+  command->add_flag("--json", options->json,
+                    "print an object for each record, with partition, offset, key and the rest");
+  add_client_options(*command, options->client);
+  command->callback([options] { consume(*options); });
 }
 
 }  // namespace ottla::cli

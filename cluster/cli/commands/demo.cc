@@ -1,8 +1,8 @@
 // ottla demo: shows in a minute what a cluster does. It starts three nodes in this process, creates a topic, writes
-// records, kills a node half-way, reads everything back, and says what was lost and how fast it was.
+// records, kills a node half-way, reads everything back, and reports what was lost and how fast it was.
 //
 //   ottla demo
-//   ottla demo --bootstrap 127.0.0.1:9092      uses a cluster that runs, and kills nobody
+//   ottla demo --bootstrap-server 127.0.0.1:9092      uses a running cluster, and kills no node
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "cluster/cli/progress_bar.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/progress_bar.h"
 #include "cluster/embedded/embedded_cluster.h"
 #include "cluster/net/client_host.h"
 #include "core/model/settings.h"
@@ -25,9 +25,9 @@
 namespace ottla::cli {
 namespace {
 
-constexpr Duration kStall = Duration::from_s(30);       // give up when nothing has moved for this long
-constexpr Duration kAnswer = Duration::from_s(10);      // for a node that should be there
-constexpr Duration kRefusalsMax = Duration::from_s(1);  // for one that refuses connections
+constexpr Duration kStall = Duration::from_s(30);            // give up when nothing has moved for this long
+constexpr Duration kResponseTimeout = Duration::from_s(10);  // for a node that should be there
+constexpr Duration kRefusalsMax = Duration::from_s(1);       // for one that refuses connections
 constexpr int32_t kNodes = 3;
 
 struct DemoOptions {
@@ -42,7 +42,7 @@ double seconds_between(Instant begin, Instant end) { return static_cast<double>(
 
 std::unique_ptr<EmbeddedCluster> open_cluster() {
   auto opened = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes});
-  if (!opened.ok()) throw Complaint("cannot start three nodes: " + opened.error().text);
+  if (!opened.ok()) throw CommandError("cannot start three nodes: " + opened.error().text);
   std::printf("three nodes run in this process: %s\n", (*opened)->bootstrap_servers().c_str());
   return std::move(*opened);
 }
@@ -51,7 +51,7 @@ Client::Options client_options(const std::string& servers) {
   return {.network = {.bootstrap = read_addresses(servers),
                       .backoff_min = Duration::from_ms(10),
                       .backoff_max = Duration::from_ms(200)},
-          .metadata = {.pause = Duration::from_ms(10)}};
+          .metadata = {.retry_backoff = Duration::from_ms(10)}};
 }
 
 class Demo {
@@ -67,7 +67,7 @@ class Demo {
 
   void run() {
     if (options_.size < std::to_string(options_.records).size()) {
-      throw Complaint("--size " + std::to_string(options_.size) + " has no room for the number of each record");
+      throw CommandError("--size " + std::to_string(options_.size) + " is too small for the number of each record");
     }
     create();
     write();
@@ -78,23 +78,25 @@ class Demo {
  private:
   void create() {
     std::optional<TopicOutcome> outcome;
-    client_.admin().create_topic({.name = options_.topic, .partition_count = options_.partitions}, kAnswer,
+    client_.admin().create_topic({.name = options_.topic, .partition_count = options_.partitions}, kResponseTimeout,
                                  [&](const TopicOutcome& done) { outcome = done; });
     const Instant began = monotonic_now();
-    const auto nobody_is_there = [&] { return !host_.trouble().empty() && monotonic_now() - began > kRefusalsMax; };
-    host_.run_until([&] { return outcome.has_value() || nobody_is_there(); }, kAnswer * 2);
+    const auto is_unreachable = [&] {
+      return !host_.connect_error().empty() && monotonic_now() - began > kRefusalsMax;
+    };
+    host_.run_until([&] { return outcome.has_value() || is_unreachable(); }, kResponseTimeout * 2);
     if (!outcome || outcome->error == ErrorCode::timed_out) {
-      throw Complaint("no broker answered at " + options_.bootstrap +
-                      (host_.trouble().empty() ? "" : " (" + host_.trouble() + ")") +
-                      "; without --bootstrap, the demo starts nodes of its own");
+      throw CommandError("no broker responded at " + options_.bootstrap +
+                         (host_.connect_error().empty() ? "" : " (" + host_.connect_error() + ")") +
+                         "; without --bootstrap-server, the demo starts nodes of its own");
     }
     if (outcome->error != ErrorCode::none) {
       const ErrorInfo& error = error_info(outcome->error);
-      throw Complaint("cannot create topic " + options_.topic + ": " + std::string(error.name) + ": " +
-                      (outcome->message.empty() ? std::string(error.meaning) : outcome->message));
+      throw CommandError("cannot create topic " + options_.topic + ": " + std::string(error.name) + ": " +
+                         (outcome->message.empty() ? std::string(error.meaning) : outcome->message));
     }
     std::printf("topic %s has %d partitions%s\n", options_.topic.c_str(), options_.partitions,
-                cluster_ == nullptr ? "" : ", each on all three");
+                cluster_ == nullptr ? "" : ", with replication factor 3");
   }
 
   [[nodiscard]] size_t partition_index(uint64_t record) const {
@@ -112,7 +114,8 @@ class Demo {
   }
 
   void write() {
-    Producer& producer = client_.add_producer({.batch_size = size_t{256} * 1024, .pause = Duration::from_ms(10)});
+    Producer& producer =
+        client_.add_producer({.batch_size = size_t{256} * 1024, .retry_backoff = Duration::from_ms(10)});
     ProgressBar bar(stdout, "written", options_.records);
     const Instant began = monotonic_now();
     uint64_t appended = 0;
@@ -132,7 +135,7 @@ class Demo {
             return !deliveries.empty();
           },
           kStall);
-      if (!moved) throw Complaint("the brokers acknowledged nothing for 30 s");
+      if (!moved) throw CommandError("the brokers acknowledged nothing for 30 s");
       for (const Delivery& delivery : deliveries) stored(delivery);
       delivered += deliveries.size();
       if (cluster_ != nullptr && killed_at_ == Instant() && delivered > options_.records / 2) kill_a_leader(bar);
@@ -143,8 +146,8 @@ class Demo {
 
   void stored(const Delivery& delivery) {
     if (delivery.error != ErrorCode::none) {
-      throw Complaint("record " + std::to_string(delivery.token) +
-                      " was refused: " + std::string(error_name(delivery.error)));
+      throw CommandError("record " + std::to_string(delivery.token) +
+                         " was refused: " + std::string(error_name(delivery.error)));
     }
     Instant& last = last_stored_[partition_index(delivery.token)];
     const Instant now = monotonic_now();
@@ -157,7 +160,7 @@ class Demo {
     const auto killed = cluster_->kill_node(leader);
     OTTLA_ASSERT(killed.ok(), leader);
     killed_at_ = monotonic_now();
-    bar.say("node " + std::to_string(leader) + " is killed, and the others take over");
+    bar.print_line("node " + std::to_string(leader) + " is killed, and the others take over");
   }
 
   // Two readers have half of the partitions each.
@@ -171,15 +174,15 @@ class Demo {
     Fetched fetched;
     const auto take_any = [&] { return readers[0]->take(fetched) || readers[1]->take(fetched); };
     while (count < options_.records) {
-      if (!host_.run_until(take_any, kStall)) break;  // the report says what is missing
+      if (!host_.run_until(take_any, kStall)) break;  // the report shows what is missing
       if (fetched.error != ErrorCode::none) {
-        throw Complaint("cannot read " + fetched.partition.text() + ": " + std::string(error_name(fetched.error)));
+        throw CommandError("cannot read " + fetched.partition.text() + ": " + std::string(error_name(fetched.error)));
       }
       const auto visited = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
         check(record.value().value_or(BytesView()));
         ++count;
       });
-      if (!visited.ok()) throw Complaint("the records from " + fetched.partition.text() + " are damaged");
+      if (!visited.ok()) throw CommandError("the records from " + fetched.partition.text() + " are damaged");
       bar.show(std::min(count, options_.records), count, count * options_.size);
     }
   }
@@ -189,22 +192,22 @@ class Demo {
     uint64_t record = 0;
     const auto read = std::from_chars(text.data(), text.data() + text.size(), record);
     if (read.ec != std::errc() || record >= seen_.size() || value != value_of(record)) {
-      throw Complaint("a record has another value than was written");
+      throw CommandError("a record has another value than was written");
     }
-    twice_ += seen_[record] ? 1 : 0;
+    duplicates_ += seen_[record] ? 1 : 0;
     seen_[record] = true;
   }
 
   void report() {
     const auto lost = static_cast<uint64_t>(std::ranges::count(seen_, false));
-    std::printf("\nlost                  %8llu\ntwice                 %8llu\n", static_cast<unsigned long long>(lost),
-                static_cast<unsigned long long>(twice_));
+    std::printf("\nlost                  %8llu\nduplicates            %8llu\n", static_cast<unsigned long long>(lost),
+                static_cast<unsigned long long>(duplicates_));
     if (killed_at_ != Instant()) {
-      std::printf("time without a leader %8.3f s\n", static_cast<double>(longest_wait_.ns()) * 1e-9);
+      std::printf("failover time         %8.3f s\n", static_cast<double>(longest_wait_.ns()) * 1e-9);
     }
     std::printf("written               %8.2f M records/s\n",
                 static_cast<double>(options_.records) * 1e-6 / std::max(write_seconds_, 1e-9));
-    if (lost + twice_ > 0) throw Complaint("not every record came back once");
+    if (lost + duplicates_ > 0) throw CommandError("not every record came back once");
   }
 
   const DemoOptions& options_;
@@ -214,7 +217,7 @@ class Demo {
   std::string value_;
   std::vector<Instant> last_stored_;  // by partition
   std::vector<bool> seen_;
-  uint64_t twice_ = 0;
+  uint64_t duplicates_ = 0;
   Instant killed_at_;
   Duration longest_wait_{};  // of a partition, after the kill
   double write_seconds_ = 0;
@@ -223,21 +226,21 @@ class Demo {
 }  // namespace
 
 void add_demo_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand(
-      "demo", "Writes records to three nodes while one is killed, reads them back, and says what was lost.");
+  CLI::App* command = program.add_subcommand(
+      "demo", "Writes records to three nodes while one is killed, reads them back, and reports what was lost.");
   auto options = std::make_shared<DemoOptions>();
-  verb->add_option("--bootstrap", options->bootstrap,
-                   "A running cluster to use, as host:port. Default: three nodes in this process.");
-  verb->add_option("--topic", options->topic, "The name of the new topic, which must not exist yet.")
+  command->add_option(kBootstrapOption, options->bootstrap,
+                      "A running cluster to use, as host:port. Default: three nodes in this process.");
+  command->add_option("--topic", options->topic, "The name of the new topic, which must not exist yet.")
       ->capture_default_str();
-  verb->add_option("--records", options->records, "The number of records.")->capture_default_str();
-  verb->add_option("--size", options->size, "The size of each record in bytes.")
+  command->add_option("--records", options->records, "The number of records.")->capture_default_str();
+  command->add_option("--size", options->size, "The size of each record in bytes.")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
-  verb->add_option("--partitions", options->partitions, "The number of partitions.")
+  command->add_option("--partitions", options->partitions, "The number of partitions.")
       ->capture_default_str()
       ->check(CLI::Range(1, 1000));
-  verb->callback([options] { Demo(*options).run(); });
+  command->callback([options] { Demo(*options).run(); });
 }
 
 }  // namespace ottla::cli

@@ -1,7 +1,7 @@
-// ottla group: the consumer groups of a cluster, how far they have read, and where they go on.
+// ottla group: lists, describes and deletes consumer groups, and resets their offsets.
 //
 //   ottla group list
-//   ottla group describe billing                  its members, and how far it is behind
+//   ottla group describe billing                  its members, offsets and lag
 //   ottla group reset billing orders --to -1h     reads the last hour again
 //   ottla group delete billing
 #include <CLI/App.hpp>
@@ -12,9 +12,9 @@
 #include <set>
 
 #include "cluster/cli/admin/group_description.h"
+#include "cluster/cli/commands/commands.h"
 #include "cluster/cli/offset_spec.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/cli/commands/commands.h"
 #include "core/base/json_writer.h"
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/wire/messages/42_delete_groups.h"
@@ -24,7 +24,7 @@ namespace {
 
 constexpr wire::Version kOffsetCommitByName = 9;  // later ones name topics by their ids
 
-struct GroupOptions : ClusterChoice {
+struct GroupOptions : ConnectionOptions {
   std::vector<std::string> groups;
   std::string group;
   std::string topic;
@@ -66,7 +66,7 @@ void print_groups(const GroupOptions& options, const std::map<std::string, Group
   std::printf("%s", table.text().c_str());
 }
 
-void list(const GroupOptions& options) {
+void list_groups(const GroupOptions& options) {
   ClusterClient client(options);
   const auto [groups, missing] = fetch_groups(client);
   if (!groups.empty() || missing.is_complete) print_groups(options, groups);
@@ -75,39 +75,38 @@ void list(const GroupOptions& options) {
 
 // ---- describe
 
-void print_for_people(const GroupDescription& facts) {
+void print_text(const GroupDescription& info) {
   int64_t lag = 0;
-  for (const auto& [name, partition] : facts.partitions) lag += std::max<int64_t>(0, partition.lag());
-  std::printf("Group %s is %s, with %zu member%s. It is %lld record%s behind.\n", facts.name.c_str(),
-              facts.state.c_str(), facts.members.size(), facts.members.size() == 1 ? "" : "s",
-              static_cast<long long>(lag), lag == 1 ? "" : "s");
-  if (!facts.partitions.empty()) {
-    TextTable table({"PARTITION", "COMMITTED", "END", "LAG", "MEMBER"});
-    for (const auto& [name, partition] : facts.partitions) {
+  for (const auto& [name, partition] : info.partitions) lag += std::max<int64_t>(0, partition.lag());
+  std::printf("Group %s is %s, with %zu member%s. Its total lag is %lld.\n", info.name.c_str(), info.state.c_str(),
+              info.members.size(), info.members.size() == 1 ? "" : "s", static_cast<long long>(lag));
+  if (!info.partitions.empty()) {
+    TextTable table({"PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "MEMBER"});
+    for (const auto& [name, partition] : info.partitions) {
       table.add({name.text(), offset_text(partition.committed), offset_text(partition.end),
                  partition.lag() < 0 ? "?" : std::to_string(partition.lag()),
                  partition.member == 0 ? "-" : std::to_string(partition.member)});
     }
     std::printf("\n%s", table.text().c_str());
   }
-  if (facts.members.empty()) return;
-  TextTable table({"MEMBER", "CLIENT", "HOST", "ID"});
-  for (size_t i = 0; i < facts.members.size(); ++i) {
-    const MemberDescription& member = facts.members[i];
+  if (info.members.empty()) return;
+  TextTable table({"MEMBER", "CLIENT-ID", "HOST", "CONSUMER-ID"});
+  for (size_t i = 0; i < info.members.size(); ++i) {
+    const MemberDescription& member = info.members[i];
     table.add({std::to_string(i + 1), member.client, member.host, member.id});
   }
   std::printf("\n%s", table.text().c_str());
 }
 
-// A line for each partition, and one for each member that reads none.
-void print_for_programs(const GroupDescription& facts) {
+// A line for each partition, and one for each member without an assignment.
+void print_json(const GroupDescription& info) {
   const auto print = [&](const TopicPartition* name, const GroupPartitionInfo& partition,
                          const MemberDescription* member) {
     std::string text;
     JsonWriter json(text);
     json.begin_object();
-    json.key("group"), json.string(facts.name);
-    json.key("state"), json.string(facts.state);
+    json.key("group"), json.string(info.name);
+    json.key("state"), json.string(info.state);
     json.key("topic"), name == nullptr ? json.null() : json.string(name->topic);
     json.key("partition"), name == nullptr ? json.null() : json.number(name->partition.value());
     write_offset(json, "offset", partition.committed);
@@ -120,19 +119,19 @@ void print_for_programs(const GroupDescription& facts) {
     std::puts(text.c_str());
   };
   std::set<size_t> busy;
-  for (const auto& [name, partition] : facts.partitions) {
+  for (const auto& [name, partition] : info.partitions) {
     busy.insert(partition.member);
-    print(&name, partition, partition.member == 0 ? nullptr : &facts.members[partition.member - 1]);
+    print(&name, partition, partition.member == 0 ? nullptr : &info.members[partition.member - 1]);
   }
-  for (size_t i = 0; i < facts.members.size(); ++i) {
-    if (!busy.contains(i + 1)) print(nullptr, {}, &facts.members[i]);
+  for (size_t i = 0; i < info.members.size(); ++i) {
+    if (!busy.contains(i + 1)) print(nullptr, {}, &info.members[i]);
   }
 }
 
 void describe_group(const GroupOptions& options) {
   ClusterClient client(options);
-  const GroupDescription facts = fetch_group(client, options.group);
-  options.json ? print_for_programs(facts) : print_for_people(facts);
+  const GroupDescription info = fetch_group(client, options.group);
+  options.json ? print_json(info) : print_text(info);
 }
 
 // ---- reset
@@ -141,52 +140,53 @@ void describe_group(const GroupOptions& options) {
 std::map<TopicPartition, GroupPartitionInfo> choose_partitions(ClusterClient& client, const GroupOptions& options) {
   const std::optional<GroupDescription> members = fetch_members(client, options.group);
   if (members.has_value() && !members->members.empty()) {
-    throw Complaint("group " + options.group +
-                    " has members, which would go on where they are. Stop them first; `ottla group "
-                    "describe " +
-                    options.group + "` shows them");
+    throw CommandError("group " + options.group +
+                       " has active members, which would ignore the reset. Stop them first; `ottla group "
+                       "describe " +
+                       options.group + "` shows them");
   }
   std::map<TopicPartition, GroupPartitionInfo> chosen;
   if (members.has_value()) chosen = fetch_group(client, options.group).partitions;
   if (!options.topic.empty()) {
     std::map<TopicPartition, GroupPartitionInfo> wanted;
-    for (const TopicPartition& partition : fetch_partitions(client, options.topic)) wanted[partition] = chosen[partition];
+    for (const TopicPartition& partition : fetch_partitions(client, options.topic))
+      wanted[partition] = chosen[partition];
     chosen = std::move(wanted);
   }
   if (chosen.empty()) {
-    throw Complaint("group " + options.group + " has committed nothing yet. Name the topic that it shall read, too");
+    throw CommandError("group " + options.group + " has committed nothing yet. Name the topic that it shall read, too");
   }
   if (!options.partition.has_value()) return chosen;
   const TopicPartition one{options.topic, PartitionIndex(*options.partition)};
   if (!chosen.contains(one)) {
-    throw Complaint("topic " + options.topic + " has no partition " + std::to_string(*options.partition) + "; it has " +
-                    std::to_string(chosen.size()) + ", counted from 0");
+    throw CommandError("topic " + options.topic + " has no partition " + std::to_string(*options.partition) +
+                       "; it has " + std::to_string(chosen.size()) + ", counted from 0");
   }
   return {{one, chosen[one]}};
 }
 
-// Where each partition goes on. Throws a Complaint if one has no such place.
-std::map<TopicPartition, Offset> find_places(ClusterClient& client, const std::string& to,
-                                             const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
+// The new offset of each partition. Throws a CommandError if one has no such offset.
+std::map<TopicPartition, Offset> resolve_offsets(ClusterClient& client, const std::string& to,
+                                                 const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
   std::vector<TopicPartition> names;
   for (const auto& [name, partition] : partitions) names.push_back(name);
-  const Place place = read_place("--to", to);
+  const OffsetSpec spec = parse_offset_spec("--to", to);
   const auto ends = client.find_offsets(names, kOffsetLatest);
   const auto starts = client.find_offsets(names, kOffsetEarliest);
   std::map<TopicPartition, Offset> found;
-  if (const auto* at = std::get_if<Timestamp>(&place)) found = client.find_offsets(names, *at);
+  if (const auto* at = std::get_if<Timestamp>(&spec)) found = client.find_offsets(names, *at);
   for (const TopicPartition& name : names) {
     const auto start = starts.find(name);
     const auto end = ends.find(name);
-    if (start == starts.end() || end == ends.end()) throw Complaint("nobody leads partition " + name.text() + " now");
-    if (const auto* offset = std::get_if<Offset>(&place)) {
+    if (start == starts.end() || end == ends.end()) throw CommandError("partition " + name.text() + " has no leader");
+    if (const auto* offset = std::get_if<Offset>(&spec)) {
       if (*offset < start->second || *offset > end->second) {
-        throw Complaint("--to " + to + ": partition " + name.text() + " has the offsets " +
-                        std::to_string(start->second.value()) + " to " + std::to_string(end->second.value()));
+        throw CommandError("--to " + to + ": partition " + name.text() + " has the offsets " +
+                           std::to_string(start->second.value()) + " to " + std::to_string(end->second.value()));
       }
       found[name] = *offset;
     } else if (const auto at = found.find(name); at == found.end() || at->second < Offset(0)) {
-      found[name] = end->second;  // no record is so young
+      found[name] = end->second;  // no record has such a late timestamp
     }
   }
   return found;
@@ -215,19 +215,20 @@ void commit(ClusterClient& client, const std::string& group, const std::map<Topi
     }
     return int16_t{0};
   };
-  const auto told = client.send_to<Response>(CoordinatorKey::of_group(group), request, error_of, kOffsetCommitByName);
-  if (const int16_t error = error_of(told)) throw Complaint("group " + group + ": " + refusal_text(error));
+  const auto response =
+      client.send_to<Response>(CoordinatorKey::of_group(group), request, error_of, kOffsetCommitByName);
+  if (const int16_t error = error_of(response)) throw CommandError("group " + group + ": " + error_text(error));
 }
 
 void reset(const GroupOptions& options) {
   if (options.partition.has_value() && options.topic.empty())
-    throw Complaint("--partition needs the name of the topic, too");
+    throw CommandError("--partition needs the name of the topic, too");
   ClusterClient client(options);
   const auto partitions = choose_partitions(client, options);
-  const auto places = find_places(client, options.to, partitions);
-  if (!options.dry_run) commit(client, options.group, places);
-  TextTable table({"PARTITION", "WAS AT", options.dry_run ? "WOULD GO TO" : "GOES ON AT"});
-  for (const auto& [name, offset] : places) {
+  const auto offsets = resolve_offsets(client, options.to, partitions);
+  if (!options.dry_run) commit(client, options.group, offsets);
+  TextTable table({"PARTITION", options.dry_run ? "CURRENT-OFFSET" : "PREVIOUS-OFFSET", "NEW-OFFSET"});
+  for (const auto& [name, offset] : offsets) {
     const std::optional<Offset> before = partitions.at(name).committed;
     table.add({name.text(), offset_text(before), std::to_string(offset.value())});
     if (!options.json) continue;
@@ -247,7 +248,7 @@ void reset(const GroupOptions& options) {
 
 // ---- delete
 
-void remove(const GroupOptions& options) {
+void delete_groups(const GroupOptions& options) {
   using Response = wire::DeleteGroupsResponse;
   ClusterClient client(options);
   for (const std::string& group : options.groups) {
@@ -261,13 +262,13 @@ void remove(const GroupOptions& options) {
     const int16_t number = error_of(client.send_to<Response>(CoordinatorKey::of_group(group), request, error_of));
     const ErrorCode error = error_from_wire(number);
     if (error == ErrorCode::group_id_not_found) {
-      throw Complaint("there is no group \"" + group + "\". `ottla group list` shows all that there are");
+      throw CommandError("there is no group \"" + group + "\". `ottla group list` shows all that there are");
     }
     if (error == ErrorCode::non_empty_group) {
-      throw Complaint("group " + group + " has members. Stop them first; `ottla group describe " + group +
-                      "` shows them");
+      throw CommandError("group " + group + " has members. Stop them first; `ottla group describe " + group +
+                         "` shows them");
     }
-    if (error != ErrorCode::none) throw Complaint("group " + group + ": " + refusal_text(number));
+    if (error != ErrorCode::none) throw CommandError("group " + group + ": " + error_text(number));
     if (!options.json) {
       std::printf("Group %s is deleted.\n", group.c_str());
       continue;
@@ -284,28 +285,28 @@ void remove(const GroupOptions& options) {
 }  // namespace
 
 void add_group_command(CLI::App& program) {
-  CLI::App* verb =
-      program.add_subcommand("group", "Shows consumer groups and how far they have read, and moves or deletes them.");
+  CLI::App* command =
+      program.add_subcommand("group", "Lists, describes and deletes consumer groups, and resets their offsets.");
   auto options = std::make_shared<GroupOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(1);
+  add_cluster_options(*command, *options);
+  command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, void (*run)(const GroupOptions&)) {
-    CLI::App* sub = verb->add_subcommand(name, what);
+    CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
     sub->callback([options, run] { run(*options); });
     return sub;
   };
-  add("list", "Lists all groups.", list);
-  add("describe", "Shows the members of a group, what it has committed, and how far it is behind.", describe_group)
+  add("list", "Lists all groups.", list_groups);
+  add("describe", "Shows the members of a group, its committed offsets and its lag.", describe_group)
       ->add_option("GROUP", options->group, "The group.")
       ->required();
-  CLI::App* reset_command = add("reset", "Moves a group without members to another place in its topics.", reset);
+  CLI::App* reset_command = add("reset", "Resets the committed offsets of a group that has no members.", reset);
   reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
   reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
   reset_command->add_option("--partition", options->partition, "Only this partition of the topic.");
-  reset_command->add_option("--to", options->to, kPlaceHelp)->required();
+  reset_command->add_option("--to", options->to, kOffsetSpecHelp)->required();
   reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
-  add("delete", "Deletes groups that have no members, with all that they have committed.", remove)
+  add("delete", "Deletes groups that have no members, with their committed offsets.", delete_groups)
       ->add_option("GROUP", options->groups, "The groups.")
       ->required();
 }

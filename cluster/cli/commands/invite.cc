@@ -4,8 +4,8 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/node/security/invitation.h"
 #include "cluster/node/security/client_config_file.h"
+#include "cluster/node/security/invitation.h"
 #include "core/os/posix_entropy.h"
 
 namespace ottla::cli {
@@ -19,24 +19,26 @@ struct InviteOptions {
 void print_invitation(const InviteOptions& options) {
   const SecureFolder folder(options.data);
   if (!folder.exists()) {
-    throw Complaint(options.data +
-                    " has no secure node's data; --data names the first directory of log.dirs. A cluster that is not "
-                    "secure needs no invitation: ottla node --join HOST:PORT");
+    throw CommandError(
+        options.data +
+        " has no secure node's data; --data names the first directory of log.dirs. A cluster that is not "
+        "secure needs no invitation: ottla node --join HOST:PORT");
   }
   PosixEntropy entropy;
   const auto made = invite(folder, entropy);
-  if (!made.ok()) throw Complaint(made.error());
+  if (!made.ok()) throw CommandError(made.error());
   std::string command = "ottla node --join " + made->address;
   if (options.file.empty()) {
     command = "OTTLA_TOKEN=" + made->token + " " + command;
   } else {
     if (const auto written = write_secret(options.file, made->token + "\n"); !written.ok())
-      throw Complaint(written.error());
+      throw CommandError(written.error());
     command += " --token-file " + options.file;
   }
   std::fputs(
-      "This works once, within 30 minutes. Add --name HOST if the others call the new\nmachine by another name than it "
-      "calls itself.\n\n",
+      "This works once, within 30 minutes. Add --name HOST if the others reach the new\nmachine by another name than "
+      "its "
+      "host name.\n\n",
       stderr);
   std::puts(command.c_str());
 }
@@ -44,13 +46,13 @@ void print_invitation(const InviteOptions& options) {
 }  // namespace
 
 void add_invite_command(CLI::App& program) {
-  CLI::App* verb =
+  CLI::App* command =
       program.add_subcommand("invite", "Prints the command with which one more node joins a secure cluster.");
   const auto options = std::make_shared<InviteOptions>();
-  verb->add_option("--data", options->data, "The first data directory of a node that runs on this machine.")
+  command->add_option("--data", options->data, "The first data directory of a node that runs on this machine.")
       ->capture_default_str();
-  verb->add_option("--file", options->file, "Writes the token to this file instead of printing it.");
-  verb->callback([options] { print_invitation(*options); });
+  command->add_option("--file", options->file, "Writes the token to this file instead of printing it.");
+  command->callback([options] { print_invitation(*options); });
 }
 
 }  // namespace ottla::cli

@@ -4,7 +4,7 @@
 //   ottla log dump --records t-0/00000000000000000000.log    and their records
 //   ottla log dump --json t-0/* | jq ...                     one JSON object per line, which has more than the tables
 //
-// A file's name tells what it is. Files are only read, so a running node may have them open.
+// A file's name determines its type. Files are only read, so a running node may have them open.
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/cli/dump/dump_files.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/dump/dump_files.h"
 #include "core/io/whole_file.h"
 #include "core/model/limits.h"
 #include "core/os/posix_disk.h"
@@ -35,7 +35,7 @@ constexpr NamedFile kNamedFiles[] = {
     {kRecoveryPointFile, dump_offset_checkpoint},
     {kLogStartFile, dump_offset_checkpoint},
     {kCleanerFile, dump_offset_checkpoint},
-    {"replication-offset-checkpoint", dump_offset_checkpoint},
+    {kHighWatermarkFile, dump_offset_checkpoint},
     {kPartitionMetadataFile, dump_partition_metadata},
     {kCleanShutdownFile, dump_clean_shutdown},
     {kDirectoryCheckpointFile, dump_directory_checkpoint},
@@ -81,7 +81,7 @@ void dump_cleaner_sum_file(Disk& disk, std::string_view name, FileDump& dump) {
   dump_cleaner_sum(*bytes, checkpoint.ok() ? &*checkpoint : nullptr, dump);
 }
 
-// Returns whether the file is sound.
+// Returns whether the file is intact.
 bool dump_file(const std::string& path, DumpOptions options) {
   FileDump dump(path, options);
   const size_t slash = path.rfind('/');
@@ -112,8 +112,8 @@ void run_dump(const LogOptions& options) {
   size_t bad = 0;
   for (const std::string& file : options.files) bad += dump_file(file, options.dump) ? 0 : 1;
   if (bad > 0) {
-    throw Complaint(std::to_string(bad) + " of " + std::to_string(options.files.size()) +
-                    (options.files.size() == 1 ? " file is" : " files are") + " damaged or unreadable");
+    throw CommandError(std::to_string(bad) + " of " + std::to_string(options.files.size()) +
+                       (options.files.size() == 1 ? " file is" : " files are") + " damaged or unreadable");
   }
 }
 
@@ -121,9 +121,9 @@ void run_dump(const LogOptions& options) {
 
 void add_log_command(CLI::App& program) {
   auto options = std::make_shared<LogOptions>();
-  CLI::App* verb = program.add_subcommand("log", "Shows what is in a log's files.");
-  verb->require_subcommand(1);
-  CLI::App* dump = verb->add_subcommand("dump", "Prints what segments, indexes, snapshots and checkpoints contain.");
+  CLI::App* command = program.add_subcommand("log", "Shows what is in a log's files.");
+  command->require_subcommand(1);
+  CLI::App* dump = command->add_subcommand("dump", "Prints what segments, indexes, snapshots and checkpoints contain.");
   dump->add_flag("--records", options->dump.records, "Also print the records in batches and the chunks of checksums.");
   dump->add_flag("--json", options->dump.json, "Print one JSON object per line, with keys and values in base64.");
   dump->add_option("FILE", options->files, "Files, with the names they have in a data directory.")->required();

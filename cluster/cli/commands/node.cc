@@ -1,8 +1,8 @@
 // ottla node: runs a node until SIGTERM or SIGINT, or several in one process.
 //
 //   ottla node                                                   at 127.0.0.1:9092, with its data in ./ottla-data
-//   ottla node --join localhost:9093                             joins the cluster of the node that it calls there
-//   ottla node --secure --name kafka.example                     with TLS, logins and access rules
+//   ottla node --join localhost:9093                             joins the cluster of the node at this address
+//   ottla node --secure --name kafka.example                     with TLS, SASL and ACLs
 //   ottla node --dev 3                                           three nodes at the ports 9092, 9093 and 9094
 //   ottla node --config server.properties                        with a file of Kafka's settings
 //   ottla node --set listeners=PLAINTEXT://127.0.0.1:0           with one setting, which overrides the file's
@@ -19,44 +19,48 @@
 namespace ottla::cli {
 
 void add_node_command(CLI::App& program, int& exit_code) {
-  CLI::App* verb = program.add_subcommand("node", "Runs a node until SIGTERM or SIGINT.");
+  CLI::App* command = program.add_subcommand("node", "Runs a node until SIGTERM or SIGINT.");
   auto source = std::make_shared<SettingsSource>();
-  verb->add_option("--config", source->file, "A file of settings in Kafka's properties syntax.")->type_name("FILE");
-  verb->add_option("--set", source->assignments, "One setting, which overrides the file's. May be repeated.")
+  command->add_option("--config", source->file, "A file of settings in Kafka's properties syntax.")->type_name("FILE");
+  command->add_option("--set", source->assignments, "One setting, which overrides the file's. May be repeated.")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
   auto join = std::make_shared<std::string>();
-  verb->add_option("--join", *join,
-                   "Joins the cluster of the nodes at these addresses, and never founds one. The same as ottla.join.")
+  command
+      ->add_option(
+          "--join", *join,
+          "Joins the cluster of the nodes at these addresses, and never bootstraps one. The same as ottla.join.")
       ->type_name("HOST:PORT");
   auto secure = std::make_shared<bool>(false);
-  verb->add_flag(
+  command->add_flag(
       "--secure", *secure,
-      "Makes the cluster secure, for good: clients need TLS and a login, and may do what access rules allow. "
-      "The first start makes the certificates, and a file with which the admin logs in.");
-  verb->add_option("--name", source->names, "By which clients call a secure node. May be repeated.")
+      "Makes the cluster secure, permanently: clients need TLS and SASL, and may do only what ACLs allow. "
+      "The first start makes the certificates, and a client configuration file for the admin.");
+  command->add_option("--name", source->names, "A host name at which clients reach a secure node. May be repeated.")
       ->type_name("HOST")
       ->allow_extra_args(false);
-  verb->add_option("--token-file", source->token_file,
+  command
+      ->add_option("--token-file", source->token_file,
                    "Has the token of `ottla invite`, with which the node joins a secure cluster; - is standard input. "
                    "The variable OTTLA_TOKEN may have it instead.")
       ->type_name("FILE")
       ->needs("--join");
   auto nodes = std::make_shared<size_t>(1);
-  verb->add_option(
-          "--dev", *nodes,
-          "Runs so many nodes in this process, as a cluster to try things with. The first listens as the setting "
-          "listeners says, and each other at the next port: 9092, 9093, 9094. Their data are in the folders "
-          "node-1, node-2, ... of log.dirs.")
+  command
+      ->add_option("--dev", *nodes,
+                   "Runs this number of nodes in this process, as a cluster to try things with. The first listens as "
+                   "the setting "
+                   "listeners says, and each other at the next port: 9092, 9093, 9094. Their data are in the folders "
+                   "node-1, node-2, ... of log.dirs.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kQuorumVotersMax));
-  verb->callback([source, join, secure, nodes, &exit_code] {
+  command->callback([source, join, secure, nodes, &exit_code] {
     if (!join->empty()) {
       (void)read_addresses(*join, "--join");
       source->assignments.push_back("ottla.join=" + *join);
     }
     if (*secure || !source->names.empty()) source->assignments.emplace_back("ottla.secure=true");
-    // A token never stands on the command line, which every user of the machine can read.
+    // A token is never passed on the command line, which every user of the machine can read.
     if (const char* token = std::getenv("OTTLA_TOKEN")) source->token = token;
     if (source->token_file == "-") source->token_file = "/dev/stdin";
     exit_code = run_node(*source, open_posix_disk, *nodes);

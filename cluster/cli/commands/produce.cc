@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/cli/commands/commands.h"
 #include "cluster/cli/progress_bar.h"
 #include "cluster/cli/record_client.h"
-#include "cluster/cli/commands/commands.h"
 #include "cluster/client/message_json.h"
 #include "cluster/client/record_writer.h"
 #include "core/base/base64.h"
@@ -30,20 +30,20 @@
 namespace ottla::cli {
 namespace {
 
-constexpr size_t kUnderWayMax = 1'000'000;
+constexpr size_t kInFlightMax = 1'000'000;
 constexpr off_t kLongFileSize = 1 << 20;
-constexpr Duration kSilenceMax = Duration::from_s(5);  // an election takes less
-constexpr Duration kPatienceWhenInterrupted = Duration::from_s(2);
+constexpr Duration kWarnAfter = Duration::from_s(5);  // an election takes less
+constexpr Duration kTimeoutWhenInterrupted = Duration::from_s(2);
 
 struct ProduceOptions {
-  ClientChoice client;
+  RecordClientOptions client;
   std::string topic;
   std::string file;
   std::string key_separator;
   bool json = false;
 };
 
-struct Record {
+struct InputRecord {
   std::optional<std::string> key;
   std::optional<std::string> value;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
@@ -77,9 +77,9 @@ std::vector<std::string> parts_of(std::string_view json) {
 }
 
 // The members of an object, each as JSON. One that is not known would be lost, so it is an error.
-using Members = std::map<std::string, std::string>;
-Members members_of(std::string_view object, std::initializer_list<std::string_view> known) {
-  Members members;
+using JsonMembers = std::map<std::string, std::string>;
+JsonMembers members_of(std::string_view object, std::initializer_list<std::string_view> known) {
+  JsonMembers members;
   std::vector<std::string> parts = parts_of(object);
   for (size_t at = 0; at < parts.size(); at += 2) {
     const auto name = parse_json(parts[at]).get<std::string>();
@@ -92,7 +92,7 @@ Members members_of(std::string_view object, std::initializer_list<std::string_vi
 }
 
 // The text under `name`, or the bytes in base64 under `name`_bytes, as `ottla consume --json` prints them.
-std::optional<std::string> read_cell(const Members& object, const std::string& name) {
+std::optional<std::string> read_cell(const JsonMembers& object, const std::string& name) {
   if (const auto bytes = object.find(name + "_bytes"); bytes != object.end()) {
     const nlohmann::json text = parse_json(bytes->second);
     const auto decoded = text.is_string() ? base64_decode(text.get<std::string>()) : std::nullopt;
@@ -104,7 +104,7 @@ std::optional<std::string> read_cell(const Members& object, const std::string& n
   return text->second.starts_with('"') ? parse_json(text->second).get<std::string>() : text->second;
 }
 
-std::optional<Timestamp> read_timestamp(const Members& object) {
+std::optional<Timestamp> read_timestamp(const JsonMembers& object) {
   const auto text = object.find("timestamp");
   if (text == object.end() || text->second == "null") return std::nullopt;
   const auto ms = read_integer(text->second);
@@ -112,11 +112,11 @@ std::optional<Timestamp> read_timestamp(const Members& object) {
   return Timestamp::from_ms(*ms);
 }
 
-Record read_record(const ProduceOptions& options, const std::string& line) {
-  Record record;
+InputRecord read_record(const ProduceOptions& options, const std::string& line) {
+  InputRecord record;
   if (options.json) {
     if (!parse_json(line).is_object()) throw BadJson("must be an object with key and value");
-    const Members object =
+    const JsonMembers object =
         members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "value", "value_bytes", "headers"});
     record.key = read_cell(object, "key");
     record.value = read_cell(object, "value");
@@ -125,7 +125,7 @@ Record read_record(const ProduceOptions& options, const std::string& line) {
     if (!headers.starts_with('[')) throw BadJson("headers: must be an array");
     for (const std::string& text : parts_of(headers)) {
       if (!text.starts_with('{')) throw BadJson("headers: each must be an object with name and value");
-      const Members header = members_of(text, {"name", "value", "value_bytes"});
+      const JsonMembers header = members_of(text, {"name", "value", "value_bytes"});
       record.headers.emplace_back(read_cell(header, "name").value_or(""), read_cell(header, "value"));
     }
     return record;
@@ -139,7 +139,7 @@ Record read_record(const ProduceOptions& options, const std::string& line) {
   return record;
 }
 
-// Takes the results that are there, and complains about the first record that failed. Returns their number.
+// Takes the results that are there, and throws for the first record that failed. Returns their number.
 size_t take_results(EventQueue& queue, Instant deadline) {
   Events events;
   if (!queue.take(events, deadline)) return 0;
@@ -147,33 +147,34 @@ size_t take_results(EventQueue& queue, Instant deadline) {
     if (events.codes[i] == 0) continue;
     const auto code = static_cast<ErrorCode>(events.codes[i]);
     const ErrorInfo& error = error_info(code);
-    throw Complaint("line " + std::to_string(events.tags[i]) +
-                    (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
-                    std::string(error.name) + ": " + std::string(error.meaning));
+    throw CommandError("line " + std::to_string(events.tags[i]) +
+                       (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
+                       std::string(error.name) + ": " + std::string(error.meaning));
   }
   return events.tags.size();
 }
 
-// Returns when all records are stored. After an interruption it does not wait for ever, since nobody may answer.
-void finish(RecordWriter& writer, EventQueue& queue, size_t under_way, const std::string& topic) {
+// Returns when all records are stored. After an interruption it does not wait for ever, since the broker may never
+// respond.
+void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std::string& topic) {
   writer.flush();
   Instant give_up = Instant::never();
-  Instant tell_at = monotonic_now() + kSilenceMax;
-  while (under_way > 0) {
+  Instant warn_at = monotonic_now() + kWarnAfter;
+  while (in_flight > 0) {
     const size_t stored = take_results(queue, monotonic_now() + Duration::from_ms(200));
-    under_way -= stored;
-    if (stored > 0) tell_at = monotonic_now() + kSilenceMax;
-    if (monotonic_now() >= tell_at) {
-      tell_at = Instant::never();
+    in_flight -= stored;
+    if (stored > 0) warn_at = monotonic_now() + kWarnAfter;
+    if (monotonic_now() >= warn_at) {
+      warn_at = Instant::never();
       (void)std::fprintf(
           stderr,
-          "ottla: the cluster does not take the records, and they are sent again; `ottla topic describe %s` says why\n",
+          "ottla: the cluster does not accept the records, and they are retried; `ottla topic describe %s` says why\n",
           topic.c_str());
     }
     if (!is_interrupted()) continue;
-    if (give_up == Instant::never()) give_up = monotonic_now() + kPatienceWhenInterrupted;
-    if (under_way > 0 && monotonic_now() >= give_up) {
-      throw Complaint("interrupted; the last " + std::to_string(under_way) + " records may not be stored");
+    if (give_up == Instant::never()) give_up = monotonic_now() + kTimeoutWhenInterrupted;
+    if (in_flight > 0 && monotonic_now() >= give_up) {
+      throw CommandError("interrupted; the last " + std::to_string(in_flight) + " records may not be stored");
     }
   }
 }
@@ -189,15 +190,15 @@ void produce(const ProduceOptions& options) {
   const ClientSettings settings = read_client_settings(options.client);
   const std::unique_ptr<FILE, int (*)(FILE*)> file(
       options.file.empty() ? stdin : std::fopen(options.file.c_str(), "re"), std::fclose);
-  if (file == nullptr) throw Complaint("cannot open " + options.file + ": " + std::strerror(errno));
+  if (file == nullptr) throw CommandError("cannot open " + options.file + ": " + std::strerror(errno));
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
-  const auto queue = std::make_shared<EventQueue>(kUnderWayMax);
+  const auto queue = std::make_shared<EventQueue>(kInFlightMax);
   RecordWriter writer(client, settings, queue);
 
   const uint64_t whole_size = watched_size(file.get());
   ProgressBar bar(stderr, "written", whole_size);
   uint64_t read_size = 0;
-  size_t under_way = 0;
+  size_t in_flight = 0;
   uint64_t number = 0;
   char* buffer = nullptr;
   size_t capacity = 0;
@@ -210,7 +211,7 @@ void produce(const ProduceOptions& options) {
     if (read_size < whole_size) bar.show(read_size, number, read_size);
     if (size > 0 && buffer[size - 1] == '\n') --size;
     try {
-      const Record record = read_record(options, {buffer, static_cast<size_t>(size)});
+      const InputRecord record = read_record(options, {buffer, static_cast<size_t>(size)});
       const auto view = [](const std::optional<std::string>& text) {
         return text ? std::optional(BytesView::of(*text)) : std::nullopt;
       };
@@ -223,32 +224,33 @@ void produce(const ProduceOptions& options) {
       const auto sent = writer.send(options.topic, std::nullopt, made, number, settings.block_max());
       if (!sent.ok()) throw BadJson(sent.error().text);
     } catch (const BadJson& error) {
-      finish(writer, *queue, under_way, options.topic);  // the lines before it are good
-      throw Complaint("line " + std::to_string(number) + ": " + error.what());
+      finish(writer, *queue, in_flight, options.topic);  // the lines before it are good
+      throw CommandError("line " + std::to_string(number) + ": " + error.what());
     }
-    ++under_way;
-    under_way -= take_results(*queue, Instant());
+    ++in_flight;
+    in_flight -= take_results(*queue, Instant());
   }
   if (std::ferror(file.get()) != 0 && !is_interrupted())
-    throw Complaint("cannot read the input: " + std::string(std::strerror(errno)));
-  finish(writer, *queue, under_way, options.topic);
+    throw CommandError("cannot read the input: " + std::string(std::strerror(errno)));
+  finish(writer, *queue, in_flight, options.topic);
   if (whole_size > 0 && !is_interrupted()) bar.show(whole_size, number, read_size);
 }
 
 }  // namespace
 
 void add_produce_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
+  CLI::App* command = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
   const auto options = std::make_shared<ProduceOptions>();
-  verb->add_option("TOPIC", options->topic, "the topic")->required();
-  verb->add_option("FILE", options->file, "the file; without it, standard input");
-  CLI::Option* json = verb->add_flag(
+  command->add_option("TOPIC", options->topic, "the topic")->required();
+  command->add_option("FILE", options->file, "the file; without it, standard input");
+  CLI::Option* json = command->add_flag(
       "--json", options->json,
       "each line is an object as `ottla consume --json` prints it; partition and offset are chosen anew");
-  verb->add_option("--key-separator", options->key_separator, "what stands between the key and the value of a line")
+  command
+      ->add_option("--key-separator", options->key_separator, "the separator between the key and the value of a line")
       ->excludes(json);
-  add_client_options(*verb, options->client);
-  verb->callback([options] { produce(*options); });
+  add_client_options(*command, options->client);
+  command->callback([options] { produce(*options); });
 }
 
 }  // namespace ottla::cli

@@ -1,8 +1,8 @@
-// ottla quorum: the nodes that agree on the cluster's metadata, and how far each is behind.
+// ottla quorum: the voters and observers of the KRaft metadata quorum, and their lag.
 //
 //   ottla quorum                 lists voters and observers
-//   ottla quorum add 3           gives node 3 a vote
-//   ottla quorum remove 3        takes it away
+//   ottla quorum add 3           makes node 3 a voter
+//   ottla quorum remove 3        removes it from the voters
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -10,8 +10,8 @@
 #include <memory>
 
 #include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "cluster/net/socket.h"
 #include "core/wire/messages/80_add_raft_voter.h"
 #include "core/wire/messages/81_remove_raft_voter.h"
@@ -21,18 +21,18 @@ namespace {
 
 constexpr Duration kChangeMax = Duration::from_s(30);
 
-struct QuorumOptions : ClusterChoice {
+struct QuorumOptions : ConnectionOptions {
   int32_t node = -1;
 };
 
-QuorumInfo ask(ClusterClient& client) {
-  std::optional<QuorumInfo> facts = fetch_quorum(client);
-  if (!facts.has_value()) {
-    throw Complaint(
-        "no node leads the metadata quorum. More than half of its voters must run, and reach each other. "
-        "`ottla cluster` says which nodes are silent");
+QuorumInfo fetch_led_quorum(ClusterClient& client) {
+  std::optional<QuorumInfo> info = fetch_quorum(client);
+  if (!info.has_value()) {
+    throw CommandError(
+        "the metadata quorum has no leader. A majority of its voters must run, and reach each other. "
+        "`ottla cluster` shows which nodes are unreachable");
   }
-  return std::move(*facts);
+  return std::move(*info);
 }
 
 std::string address_of(const QuorumMember& member) {
@@ -40,89 +40,90 @@ std::string address_of(const QuorumMember& member) {
   return address_text(std::string(member.listeners.front().host.view()), member.listeners.front().port);
 }
 
-std::string role_of(const QuorumInfo& facts, const QuorumMember& member) {
-  if (member.id == facts.leader && member.votes) return "leader";
+std::string role_of(const QuorumInfo& info, const QuorumMember& member) {
+  if (member.id == info.leader && member.votes) return "leader";
   return member.votes ? "voter" : "observer";
 }
 
-std::string heard_text(const QuorumInfo& facts, const QuorumMember& member) {
-  if (facts.is_heard(member)) return "now";
-  if (member.heard_ms < 0) return "never";
-  const int64_t seconds = (facts.now_ms - member.heard_ms) / 1000;
+std::string last_fetch_text(const QuorumInfo& info, const QuorumMember& member) {
+  if (info.is_responsive(member)) return "now";
+  if (member.last_fetch_ms < 0) return "never";
+  const int64_t seconds = (info.now_ms - member.last_fetch_ms) / 1000;
   return seconds < 120 ? std::to_string(seconds) + " s ago" : std::to_string(seconds / 60) + " min ago";
 }
 
 std::string number_text(int64_t number) { return number < 0 ? "?" : std::to_string(number); }
 
-void print_for_people(const QuorumInfo& facts) {
-  std::printf("Node %d leads in epoch %d. The metadata log is committed up to offset %lld.\n\n", facts.leader,
-              facts.epoch, static_cast<long long>(facts.committed_end));
-  TextTable table({"NODE", "ROLE", "LOG END", "LAG", "HEARD", "ADDRESS"});
-  for (const QuorumMember& member : facts.members) {
-    table.add({std::to_string(member.id), role_of(facts, member), number_text(member.log_end),
-               number_text(facts.lag_of(member)), heard_text(facts, member), address_of(member)});
+void print_text(const QuorumInfo& info) {
+  std::printf("Node %d is the leader in epoch %d. The high watermark is %lld.\n\n", info.leader, info.epoch,
+              static_cast<long long>(info.high_watermark));
+  TextTable table({"NODE", "ROLE", "LOG-END-OFFSET", "LAG", "LAST-FETCH", "ADDRESS"});
+  for (const QuorumMember& member : info.members) {
+    table.add_voter({std::to_string(member.id), role_of(info, member), number_text(member.log_end),
+                     number_text(info.lag_of(member)), last_fetch_text(info, member), address_of(member)});
   }
   std::vector<Diagnosis> diagnoses;
-  diagnose(facts, diagnoses);
+  diagnose(info, diagnoses);
   std::printf("%s%s", table.text().c_str(), describe(diagnoses).c_str());
 }
 
-void print_for_programs(const QuorumInfo& facts) {
+void print_json(const QuorumInfo& info) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  json.key("leaderId"), json.number(facts.leader);
-  json.key("leaderEpoch"), json.number(facts.epoch);
-  json.key("highWatermark"), json.number(facts.committed_end);
+  json.key("leaderId"), json.number(info.leader);
+  json.key("leaderEpoch"), json.number(info.epoch);
+  json.key("highWatermark"), json.number(info.high_watermark);
   json.key("nodes"), json.begin_array();
-  for (const QuorumMember& member : facts.members) {
+  for (const QuorumMember& member : info.members) {
     json.begin_object();
     json.key("id"), json.number(member.id);
     json.key("directoryId"), json.string(member.directory.text());
-    json.key("role"), json.string(role_of(facts, member));
+    json.key("role"), json.string(role_of(info, member));
     json.key("logEndOffset"), json.number(member.log_end);
-    json.key("lag"), json.number(facts.lag_of(member));
-    json.key("lastFetchTimestamp"), json.number(member.heard_ms);
+    json.key("lag"), json.number(info.lag_of(member));
+    json.key("lastFetchTimestamp"), json.number(member.last_fetch_ms);
     json.key("lastCaughtUpTimestamp"), json.number(member.caught_up_ms);
     json.end_object();
   }
   json.end_array();
   std::vector<Diagnosis> diagnoses;
-  diagnose(facts, diagnoses);
+  diagnose(info, diagnoses);
   write(diagnoses, json);
   json.end_object();
   std::puts(text.c_str());
 }
 
-// Prints what the leader said of a change, or throws it.
+// Prints the leader's response to a change of voters, or throws its error.
 template <class Response>
-void tell(const QuorumOptions& options, const std::optional<Response>& response, const std::string& done) {
-  if (!response.has_value()) throw Complaint("the leader of the quorum does not answer. It may still do it");
+void print_result(const QuorumOptions& options, const std::optional<Response>& response, const std::string& done) {
+  if (!response.has_value())
+    throw CommandError("the leader of the quorum does not respond. The request may still take effect");
   const std::string why(response->error_message.or_empty().view());
   if (response->error_code == 0) return print_message(options, why.empty() ? done : why);
-  throw Complaint(why.empty() ? std::string(error_info(error_from_wire(response->error_code)).meaning) : why);
+  throw CommandError(why.empty() ? std::string(error_info(error_from_wire(response->error_code)).meaning) : why);
 }
 
-// The node's entry among those that vote or do not. The request names it by its directory, too.
-const QuorumMember& find_node(const QuorumInfo& facts, int32_t id, bool votes) {
-  const QuorumMember* member = facts.find(id, votes);
+// The node's entry among the voters or the observers. The request names it by its directory, too.
+const QuorumMember& find_node(const QuorumInfo& info, int32_t id, bool votes) {
+  const QuorumMember* member = info.find(id, votes);
   if (member != nullptr) return *member;
   const std::string node = "node " + std::to_string(id);
-  if (facts.find(id, !votes) != nullptr) throw Complaint(node + (votes ? " does not vote" : " votes already"));
+  if (info.find(id, !votes) != nullptr) throw CommandError(node + (votes ? " is not a voter" : " is a voter already"));
   std::string known;
-  for (const QuorumMember& each : facts.members) {
+  for (const QuorumMember& each : info.members) {
     if (each.votes == votes) known += (known.empty() ? "" : ", ") + std::to_string(each.id);
   }
-  if (votes) throw Complaint(node + " does not vote; voters are " + known);
-  throw Complaint(node + " does not follow the quorum" + (known.empty() ? "" : "; those that do are " + known) +
-                  ". It has to run, and to have joined the cluster");
+  if (votes) throw CommandError(node + " is not a voter; voters are " + known);
+  throw CommandError(node + " is not an observer of the quorum" + (known.empty() ? "" : "; observers are " + known) +
+                     ". It has to run, and to have joined the cluster");
 }
 
-void add(const QuorumOptions& options) {
+void add_voter(const QuorumOptions& options) {
   using Request = wire::AddRaftVoterRequest;
   ClusterClient client(options);
-  const QuorumInfo facts = ask(client);
-  const QuorumMember& node = find_node(facts, options.node, false);
+  const QuorumInfo info = fetch_led_quorum(client);
+  const QuorumMember& node = find_node(info, options.node, false);
   const auto listeners = client.arena().array<Request::Listener>(node.listeners.size());
   for (size_t i = 0; i < listeners.size(); ++i) {
     listeners[i] = {node.listeners[i].name, node.listeners[i].host, node.listeners[i].port};
@@ -133,43 +134,43 @@ void add(const QuorumOptions& options) {
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
   request.listeners = listeners;
-  tell(options, client.ask<wire::AddRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
-       "Node " + std::to_string(node.id) + " votes now.");
+  print_result(options, client.send<wire::AddRaftVoterResponse>(request, kChangeMax + ClusterClient::kTimeout),
+               "Node " + std::to_string(node.id) + " is a voter now.");
 }
 
-void remove(const QuorumOptions& options) {
+void remove_voter(const QuorumOptions& options) {
   ClusterClient client(options);
-  const QuorumInfo facts = ask(client);
-  const QuorumMember& node = find_node(facts, options.node, true);
+  const QuorumInfo info = fetch_led_quorum(client);
+  const QuorumMember& node = find_node(info, options.node, true);
   wire::RemoveRaftVoterRequest request;
   request.cluster_id = wire::null;
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
-  tell(options, client.ask<wire::RemoveRaftVoterResponse>(request, kChangeMax + ClusterClient::kPatience),
-       "Node " + std::to_string(node.id) + " does not vote any more.");
+  print_result(options, client.send<wire::RemoveRaftVoterResponse>(request, kChangeMax + ClusterClient::kTimeout),
+               "Node " + std::to_string(node.id) + " is no longer a voter.");
 }
 
 }  // namespace
 
 void add_quorum_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand(
-      "quorum", "Shows the nodes that agree on the cluster's metadata, and changes which of them vote.");
+  CLI::App* command =
+      program.add_subcommand("quorum", "Describes the KRaft metadata quorum, and adds and removes voters.");
   auto options = std::make_shared<QuorumOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(0, 1);
-  verb->callback([options, verb] {
-    if (!verb->get_subcommands().empty()) return;
+  add_cluster_options(*command, *options);
+  command->require_subcommand(0, 1);
+  command->callback([options, command] {
+    if (!command->get_subcommands().empty()) return;
     ClusterClient client(*options);
-    options->json ? print_for_programs(ask(client)) : print_for_people(ask(client));
+    options->json ? print_json(fetch_led_quorum(client)) : print_text(fetch_led_quorum(client));
   });
   const auto add_change = [&](const char* name, const char* what, void (*change)(const QuorumOptions&)) {
-    CLI::App* sub = verb->add_subcommand(name, what);
+    CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
     sub->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::NonNegativeNumber);
     sub->callback([options, change] { change(*options); });
   };
-  add_change("add", "Gives a node a vote. It has to run, and to have joined the cluster.", add);
-  add_change("remove", "Takes a node's vote away. The node may be down.", remove);
+  add_change("add", "Adds a voter. It has to run, and to have joined the cluster.", add_voter);
+  add_change("remove", "Removes a voter. The node may be down.", remove_voter);
 }
 
 }  // namespace ottla::cli

@@ -1,4 +1,4 @@
-// ottla topic: the topics of a cluster, who leads their partitions, and which copies are behind.
+// ottla topic: lists, describes, creates and deletes topics.
 //
 //   ottla topic create orders --partitions 3
 //   ottla topic delete orders
@@ -13,25 +13,25 @@
 #include <memory>
 
 #include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "core/wire/messages/19_create_topics.h"
 #include "core/wire/messages/20_delete_topics.h"
 
 namespace ottla::cli {
 namespace {
 
-struct TopicOptions : ClusterChoice {
+struct TopicOptions : ConnectionOptions {
   std::vector<std::string> topics;
   int32_t partitions = -1;  // -1: the cluster's default
-  int16_t copies = -1;
+  int16_t replication_factor = -1;
   std::vector<std::string> settings;
 };
 
-void print_diagnoses(ClusterDescription& facts) {
-  std::erase_if(facts.brokers, [](const auto& each) { return each.second.copies == 0; });
+void print_diagnoses(ClusterDescription& info) {
+  std::erase_if(info.brokers, [](const auto& each) { return each.second.replica_count == 0; });
   std::vector<Diagnosis> diagnoses;
-  diagnose_partitions(facts, diagnoses);
+  diagnose_partitions(info, diagnoses);
   std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
 }
 
@@ -40,31 +40,31 @@ void print_diagnoses(ClusterDescription& facts) {
 struct TopicLine {
   std::string name;
   size_t partitions = 0;
-  size_t copies = 0;   // of the partition that has most
-  size_t offline = 0;  // partitions without a leader
-  size_t behind = 0;   // other partitions that lack a copy in sync
+  size_t replication_factor = 0;  // of the partition that has most
+  size_t offline = 0;             // partitions without a leader
+  size_t under_replicated = 0;    // other partitions whose ISR lacks a replica
 };
 
-std::vector<TopicLine> topics_of(const ClusterDescription& facts) {
+std::vector<TopicLine> topics_of(const ClusterDescription& info) {
   std::vector<TopicLine> lines;
-  for (const PartitionInfo& partition : facts.partitions) {
+  for (const PartitionInfo& partition : info.partitions) {
     if (lines.empty() || lines.back().name != partition.topic) lines.push_back({.name = partition.topic});
     TopicLine& line = lines.back();
     ++line.partitions;
-    line.copies = std::max(line.copies, partition.replicas.size());
+    line.replication_factor = std::max(line.replication_factor, partition.replicas.size());
     if (partition.leader < 0) {
       ++line.offline;
-    } else if (partition.in_sync.size() < partition.replicas.size()) {
-      ++line.behind;
+    } else if (partition.isr.size() < partition.replicas.size()) {
+      ++line.under_replicated;
     }
   }
   return lines;
 }
 
-void list(const TopicOptions& options) {
+void list_topics(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterDescription facts = fetch_cluster(client);
-  const std::vector<TopicLine> topics = topics_of(facts);
+  ClusterDescription info = fetch_cluster(client);
+  const std::vector<TopicLine> topics = topics_of(info);
   if (options.json) {
     for (const TopicLine& topic : topics) {
       std::string text;
@@ -72,55 +72,55 @@ void list(const TopicOptions& options) {
       json.begin_object();
       json.key("topic"), json.string(topic.name);
       json.key("partitions"), json.number(topic.partitions);
-      json.key("copies"), json.number(topic.copies);
+      json.key("replicationFactor"), json.number(topic.replication_factor);
       json.key("offlinePartitions"), json.number(topic.offline);
-      json.key("partitionsBehind"), json.number(topic.behind);
+      json.key("underReplicatedPartitions"), json.number(topic.under_replicated);
       json.end_object();
       std::puts(text.c_str());
     }
     return;
   }
   if (topics.empty()) return void(std::puts("There are no topics."));
-  TextTable table({"TOPIC", "PARTITIONS", "COPIES", "OFFLINE", "BEHIND"});
+  TextTable table({"TOPIC", "PARTITIONS", "REPLICATION-FACTOR", "OFFLINE", "UNDER-REPLICATED"});
   for (const TopicLine& topic : topics) {
-    table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.copies),
-               std::to_string(topic.offline), std::to_string(topic.behind)});
+    table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication_factor),
+               std::to_string(topic.offline), std::to_string(topic.under_replicated)});
   }
   std::printf("%s", table.text().c_str());
-  print_diagnoses(facts);
+  print_diagnoses(info);
 }
 
 // ---- describe
 
-bool is_in_sync(const PartitionInfo& partition, int32_t id) {
-  return std::ranges::find(partition.in_sync, id) != partition.in_sync.end();
+bool is_in_isr(const PartitionInfo& partition, int32_t id) {
+  return std::ranges::find(partition.isr, id) != partition.isr.end();
 }
 
-// "node 3 by 120", or "node 3 (unknown)" if its node does not tell. A copy in sync is only named if records are known
-// to be missing there.
-std::string behind_text(const PartitionInfo& partition) {
+// "node 3: 120", or "node 3: unknown" if its node does not respond. A replica in the ISR is only named if it is known
+// to lag.
+std::string lag_text(const PartitionInfo& partition) {
   std::string text;
   for (const int32_t id : partition.replicas) {
     const int64_t lag = partition.lag_of(id);
-    if (id == partition.leader || (is_in_sync(partition, id) && lag <= 0)) continue;
+    if (id == partition.leader || (is_in_isr(partition, id) && lag <= 0)) continue;
     text += (text.empty() ? "node " : ", node ") + std::to_string(id) +
-            (lag < 0 ? " (unknown)" : " by " + std::to_string(lag));
+            (lag < 0 ? ": unknown" : ": " + std::to_string(lag));
   }
   return text.empty() ? "-" : text;
 }
 
-void print_for_people(const ClusterDescription& facts) {
-  TextTable table({"PARTITION", "LEADER", "EPOCH", "COPIES ON", "IN SYNC", "LOG END", "BEHIND"});
-  for (const PartitionInfo& partition : facts.partitions) {
+void print_text(const ClusterDescription& info) {
+  TextTable table({"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "LOG-END-OFFSET", "LAG"});
+  for (const PartitionInfo& partition : info.partitions) {
     const auto end = partition.log_ends.find(partition.leader);
     table.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
-               std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.in_sync),
-               end == partition.log_ends.end() ? "?" : std::to_string(end->second), behind_text(partition)});
+               std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.isr),
+               end == partition.log_ends.end() ? "?" : std::to_string(end->second), lag_text(partition)});
   }
   std::printf("%s", table.text().c_str());
 }
 
-void print_for_programs(const PartitionInfo& partition) {
+void print_json(const PartitionInfo& partition) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -128,12 +128,12 @@ void print_for_programs(const PartitionInfo& partition) {
   json.key("partition"), json.number(partition.index);
   json.key("leader"), json.number(partition.leader);
   json.key("leaderEpoch"), json.number(partition.leader_epoch);
-  json.key("copies"), json.begin_array();
+  json.key("replicas"), json.begin_array();
   for (const int32_t id : partition.replicas) {
     const auto end = partition.log_ends.find(id);
     json.begin_object();
     json.key("node"), json.number(id);
-    json.key("inSync"), json.boolean(is_in_sync(partition, id));
+    json.key("inSync"), json.boolean(is_in_isr(partition, id));
     json.key("logEndOffset"), json.number(end == partition.log_ends.end() ? -1 : end->second);
     json.key("lag"), json.number(partition.lag_of(id));
     json.end_object();
@@ -145,15 +145,15 @@ void print_for_programs(const PartitionInfo& partition) {
 
 void describe_topics(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterDescription facts = fetch_cluster(client, options.topics);
-  fetch_log_end_offsets(client, facts);
+  ClusterDescription info = fetch_cluster(client, options.topics);
+  fetch_log_end_offsets(client, info);
   if (options.json) {
-    for (const PartitionInfo& partition : facts.partitions) print_for_programs(partition);
+    for (const PartitionInfo& partition : info.partitions) print_json(partition);
     return;
   }
-  if (facts.partitions.empty()) return void(std::puts("There are no topics."));
-  print_for_people(facts);
-  print_diagnoses(facts);
+  if (info.partitions.empty()) return void(std::puts("There are no topics."));
+  print_text(info);
+  print_diagnoses(info);
 }
 
 // ---- create and delete
@@ -171,7 +171,7 @@ void print_change(const TopicOptions& options, const std::string& topic, const c
 }
 
 // A request that timed out may have been done, so it is not repeated.
-int16_t retriable_error(int16_t error) {
+int16_t retriable_topic_error(int16_t error) {
   const ErrorCode code = error_from_wire(error);
   return code == ErrorCode::request_timed_out || code == ErrorCode::unknown_topic_or_partition ? int16_t{0} : error;
 }
@@ -184,24 +184,24 @@ void create_topics(const TopicOptions& options) {
   for (size_t i = 0; i < configs.size(); ++i) {
     const std::string_view setting = options.settings[i];
     const size_t equals = setting.find('=');
-    if (equals == setting.npos) throw Complaint("--set: expects name=value, not \"" + options.settings[i] + "\"");
+    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + options.settings[i] + "\"");
     configs[i] = {.name = setting.substr(0, equals), .value = setting.substr(equals + 1)};
   }
   for (const std::string& name : options.topics) {
     const auto topic = client.arena().array<Request::Topic>(1);
     topic[0].name = std::string_view(name);
     topic[0].num_partitions = options.partitions;
-    topic[0].replication_factor = options.copies;
+    topic[0].replication_factor = options.replication_factor;
     topic[0].configs = configs;
     Request request;
     request.topics = topic;
     request.timeout_ms = kChangeMaxMs;
-    const auto told = client.send_to<Response>({}, request, [](const Response& response) {
-      return response.topics.size() == 1 ? retriable_error(response.topics[0].error_code) : int16_t{0};
+    const auto response = client.send_to<Response>({}, request, [](const Response& received) {
+      return received.topics.size() == 1 ? retriable_topic_error(received.topics[0].error_code) : int16_t{0};
     });
-    if (told.topics.size() != 1) throw Complaint("the node says nothing of topic " + name);
-    if (const int16_t error = told.topics[0].error_code) {
-      throw Complaint("topic " + name + ": " + refusal_text(error, told.topics[0].error_message));
+    if (response.topics.size() != 1) throw CommandError("the response has no result for topic " + name);
+    if (const int16_t error = response.topics[0].error_code) {
+      throw CommandError("topic " + name + ": " + error_text(error, response.topics[0].error_message));
     }
     print_change(options, name, "created");
   }
@@ -217,13 +217,13 @@ void delete_topics(const TopicOptions& options) {
     Request request;
     request.topics = topic;
     request.timeout_ms = kChangeMaxMs;
-    const auto told = client.send_to<Response>({}, request, [](const Response& response) {
-      return response.responses.size() == 1 ? retriable_error(response.responses[0].error_code) : int16_t{0};
+    const auto response = client.send_to<Response>({}, request, [](const Response& received) {
+      return received.responses.size() == 1 ? retriable_topic_error(received.responses[0].error_code) : int16_t{0};
     });
-    if (told.responses.size() != 1) throw Complaint("the node says nothing of topic " + name);
-    const int16_t error = told.responses[0].error_code;
-    if (error_from_wire(error) == ErrorCode::unknown_topic_or_partition) complain_of_missing_topic(name);
-    if (error != 0) throw Complaint("topic " + name + ": " + refusal_text(error, told.responses[0].error_message));
+    if (response.responses.size() != 1) throw CommandError("the response has no result for topic " + name);
+    const int16_t error = response.responses[0].error_code;
+    if (error_from_wire(error) == ErrorCode::unknown_topic_or_partition) throw_unknown_topic(name);
+    if (error != 0) throw CommandError("topic " + name + ": " + error_text(error, response.responses[0].error_message));
     print_change(options, name, "deleted");
   }
 }
@@ -231,30 +231,30 @@ void delete_topics(const TopicOptions& options) {
 }  // namespace
 
 void add_topic_command(CLI::App& program) {
-  CLI::App* verb =
-      program.add_subcommand("topic", "Shows topics and what is wrong there, and creates and deletes them.");
+  CLI::App* command = program.add_subcommand("topic", "Lists, describes, creates and deletes topics.");
   auto options = std::make_shared<TopicOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(1);
-  CLI::App* list_command = verb->add_subcommand("list", "Lists all topics.");
+  add_cluster_options(*command, *options);
+  command->require_subcommand(1);
+  CLI::App* list_command = command->add_subcommand("list", "Lists all topics.");
   list_command->fallthrough();
-  list_command->callback([options] { list(*options); });
-  CLI::App* describe_command = verb->add_subcommand(
-      "describe", "Shows the leader of each partition, its copies, and how many records they are behind.");
+  list_command->callback([options] { list_topics(*options); });
+  CLI::App* describe_command =
+      command->add_subcommand("describe", "Shows the leader, replicas, ISR and replica lag of each partition.");
   describe_command->fallthrough();
   describe_command->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
   describe_command->callback([options] { describe_topics(*options); });
-  CLI::App* create_command = verb->add_subcommand("create", "Creates topics.");
+  CLI::App* create_command = command->add_subcommand("create", "Creates topics.");
   create_command->fallthrough();
   create_command->add_option("NAME", options->topics, "The topics.")->required();
   create_command->add_option("--partitions", options->partitions, "How many partitions each has.")
       ->check(CLI::PositiveNumber);
-  create_command->add_option("--copies,--replication-factor", options->copies, "On how many nodes each partition is kept.")
+  create_command
+      ->add_option("--replication-factor", options->replication_factor, "The number of replicas of each partition.")
       ->check(CLI::PositiveNumber);
   create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
       ->allow_extra_args(false);
   create_command->callback([options] { create_topics(*options); });
-  CLI::App* delete_command = verb->add_subcommand("delete", "Deletes topics with all their records.");
+  CLI::App* delete_command = command->add_subcommand("delete", "Deletes topics with all their records.");
   delete_command->fallthrough();
   delete_command->add_option("TOPIC", options->topics, "The topics.")->required();
   delete_command->callback([options] { delete_topics(*options); });

@@ -1,4 +1,4 @@
-// ottla transaction: the transactions of a cluster, and how to end one that nobody ends.
+// ottla transaction: lists, describes and aborts transactions.
 //
 //   ottla transaction list
 //   ottla transaction describe billing-1
@@ -12,9 +12,9 @@
 #include <memory>
 
 #include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/text_table.h"
 #include "cluster/cli/admin/transaction_description.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
 #include "core/base/json_writer.h"
 #include "core/model/settings.h"
 #include "core/os/posix_clock.h"
@@ -26,7 +26,7 @@ namespace {
 
 constexpr wire::Version kInitWithoutTwoPhases = 5;
 
-struct TransactionOptions : ClusterChoice {
+struct TransactionOptions : ConnectionOptions {
   std::string id;
   std::string partition;
 };
@@ -35,18 +35,18 @@ std::string age_text(int64_t since_ms) {
   return since_ms < 0 ? "-" : std::to_string(std::max<int64_t>(0, wall_now().ms() - since_ms) / 1000) + " s";
 }
 
-void print_json(const TransactionDescription& facts) {
+void print_json(const TransactionDescription& info) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  json.key("transactionalId"), json.string(facts.id);
-  json.key("state"), json.string(facts.state);
-  json.key("producerId"), json.number(facts.producer);
-  json.key("producerEpoch"), json.number(facts.epoch);
-  json.key("startTime"), facts.began_ms < 0 ? json.null() : json.number(facts.began_ms);
-  json.key("timeoutMs"), json.number(facts.timeout_ms);
+  json.key("transactionalId"), json.string(info.id);
+  json.key("state"), json.string(info.state);
+  json.key("producerId"), json.number(info.producer);
+  json.key("producerEpoch"), json.number(info.epoch);
+  json.key("startTime"), info.began_ms < 0 ? json.null() : json.number(info.began_ms);
+  json.key("timeoutMs"), json.number(info.timeout_ms);
   json.key("partitions"), json.begin_array();
-  for (const TopicPartition& partition : facts.partitions) json.string(partition.text());
+  for (const TopicPartition& partition : info.partitions) json.string(partition.text());
   json.end_array();
   json.end_object();
   std::puts(text.c_str());
@@ -71,16 +71,16 @@ void print_json(const OpenProducer& hanging) {
 void print_transactions(const TransactionOptions& options, const std::vector<TransactionDescription>& transactions,
                         const std::vector<OpenProducer>& hanging) {
   if (options.json) {
-    for (const TransactionDescription& facts : transactions) print_json(facts);
+    for (const TransactionDescription& info : transactions) print_json(info);
     for (const OpenProducer& one : hanging) print_json(one);
     return;
   }
   if (transactions.empty() && hanging.empty()) return void(std::puts("There are no transactions."));
   if (!transactions.empty()) {
-    TextTable table({"TRANSACTIONAL ID", "STATE", "OPEN FOR", "PRODUCER", "PARTITIONS"});
-    for (const TransactionDescription& facts : transactions) {
-      table.add({facts.id, facts.state, age_text(facts.began_ms), std::to_string(facts.producer),
-                 std::to_string(facts.partitions.size())});
+    TextTable table({"TRANSACTIONAL-ID", "STATE", "DURATION", "PRODUCER-ID", "PARTITIONS"});
+    for (const TransactionDescription& info : transactions) {
+      table.add({info.id, info.state, age_text(info.began_ms), std::to_string(info.producer),
+                 std::to_string(info.partitions.size())});
     }
     std::printf("%s", table.text().c_str());
   }
@@ -88,15 +88,15 @@ void print_transactions(const TransactionOptions& options, const std::vector<Tra
   for (const OpenProducer& one : hanging) {
     const std::string partition = one.partition.text();
     diagnoses.push_back({"Partition " + partition +
-                            " has a transaction that no coordinator knows. Readers of committed "
-                            "records stop at offset " +
-                            std::to_string(one.first.value()) + ".",
-                        "`ottla transaction abort --partition " + partition + "` ends it."});
+                             " has a transaction that no coordinator knows. Consumers with "
+                             "read_committed stop at offset " +
+                             std::to_string(one.first.value()) + ".",
+                         "`ottla transaction abort --partition " + partition + "` aborts it."});
   }
   std::printf("%s", describe(diagnoses).c_str());
 }
 
-void list(const TransactionOptions& options) {
+void list_transactions(const TransactionOptions& options) {
   ClusterClient client(options);
   const auto [transactions, missing] = fetch_transactions(client);
   if (missing.is_complete) {
@@ -109,19 +109,19 @@ void list(const TransactionOptions& options) {
 
 void describe_transaction(const TransactionOptions& options) {
   ClusterClient client(options);
-  const TransactionDescription facts = fetch_transaction(client, options.id);
-  if (options.json) return print_json(facts);
-  std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", facts.id.c_str(), facts.state.c_str(),
-              static_cast<long long>(facts.producer), facts.epoch);
-  if (!facts.is_open()) return;
-  std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(facts.began_ms).c_str(),
-              static_cast<long long>(facts.timeout_ms / 1000));
+  const TransactionDescription info = fetch_transaction(client, options.id);
+  if (options.json) return print_json(info);
+  std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", info.id.c_str(), info.state.c_str(),
+              static_cast<long long>(info.producer), info.epoch);
+  if (!info.is_open()) return;
+  std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(info.began_ms).c_str(),
+              static_cast<long long>(info.timeout_ms / 1000));
   std::map<TopicPartition, Offset> firsts;
-  for (const OpenProducer& one : fetch_open_producers(client, facts.partitions)) {
-    if (one.producer == facts.producer) firsts[one.partition] = one.first;
+  for (const OpenProducer& one : fetch_open_producers(client, info.partitions)) {
+    if (one.producer == info.producer) firsts[one.partition] = one.first;
   }
-  TextTable table({"PARTITION", "FIRST OFFSET"});
-  for (const TopicPartition& partition : facts.partitions) {
+  TextTable table({"PARTITION", "START-OFFSET"});
+  for (const TopicPartition& partition : info.partitions) {
     const auto first = firsts.find(partition);
     table.add({partition.text(), first == firsts.end() ? "-" : std::to_string(first->second.value())});
   }
@@ -133,15 +133,15 @@ void describe_transaction(const TransactionOptions& options) {
 // A new producer of the same id fences the old one, and the coordinator aborts what that has left open.
 void abort_known(ClusterClient& client, const std::string& id) {
   using Response = wire::InitProducerIdResponse;
-  const TransactionDescription facts = fetch_transaction(client, id);
-  if (!facts.is_open()) throw Complaint(id + " has no transaction open; its state is " + facts.state);
+  const TransactionDescription info = fetch_transaction(client, id);
+  if (!info.is_open()) throw CommandError(id + " has no transaction open; its state is " + info.state);
   wire::InitProducerIdRequest request;
   request.transactional_id = std::string_view(id);
-  request.transaction_timeout_ms = static_cast<int32_t>(facts.timeout_ms);
-  const auto told = client.send_to<Response>(
-      CoordinatorKey::of_transactions(id), request, [](const Response& response) { return response.error_code; },
+  request.transaction_timeout_ms = static_cast<int32_t>(info.timeout_ms);
+  const auto response = client.send_to<Response>(
+      CoordinatorKey::of_transactions(id), request, [](const Response& received) { return received.error_code; },
       kInitWithoutTwoPhases);
-  if (told.error_code != 0) throw Complaint(id + ": " + refusal_text(told.error_code));
+  if (response.error_code != 0) throw CommandError(id + ": " + error_text(response.error_code));
 }
 
 void abort_hanging(ClusterClient& client, const OpenProducer& hanging) {
@@ -160,15 +160,15 @@ void abort_hanging(ClusterClient& client, const OpenProducer& hanging) {
   Request request;
   request.markers = marker;
   const auto error_of = [](const Response& response) {
-    for (const auto& told : response.markers) {
-      for (const auto& of_topic : told.topics) {
+    for (const auto& result : response.markers) {
+      for (const auto& of_topic : result.topics) {
         for (const auto& partition : of_topic.partitions) return partition.error_code;
       }
     }
     return int16_t{0};
   };
   const int16_t error = error_of(client.send_to<Response>(hanging.partition, request, error_of));
-  if (error != 0) throw Complaint("partition " + hanging.partition.text() + ": " + refusal_text(error));
+  if (error != 0) throw CommandError("partition " + hanging.partition.text() + ": " + error_text(error));
 }
 
 void abort_in_partition(ClusterClient& client, const std::string& partition) {
@@ -179,14 +179,14 @@ void abort_in_partition(ClusterClient& client, const std::string& partition) {
     ++aborted;
   }
   if (aborted > 0) return;
-  throw Complaint("partition " + partition +
-                  " has no transaction that its coordinator does not know. `ottla transaction list` "
-                  "shows the others, which are aborted by their ids");
+  throw CommandError("partition " + partition +
+                     " has no transaction that its coordinator does not know. `ottla transaction list` "
+                     "shows the others, which are aborted by their ids");
 }
 
-void abort(const TransactionOptions& options) {
+void abort_transaction(const TransactionOptions& options) {
   if (options.id.empty() == options.partition.empty()) {
-    throw Complaint(
+    throw CommandError(
         "`ottla transaction abort` needs a transactional id, or --partition TOPIC-N for a transaction that no "
         "coordinator knows");
   }
@@ -199,24 +199,25 @@ void abort(const TransactionOptions& options) {
 }  // namespace
 
 void add_transaction_command(CLI::App& program) {
-  CLI::App* verb = program.add_subcommand("transaction", "Shows transactions, and ends those that nobody ends.");
+  CLI::App* command =
+      program.add_subcommand("transaction", "Lists, describes and aborts transactions, including hanging ones.");
   auto options = std::make_shared<TransactionOptions>();
-  add_cluster_options(*verb, *options);
-  verb->require_subcommand(1);
+  add_cluster_options(*command, *options);
+  command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, void (*run)(const TransactionOptions&)) {
-    CLI::App* sub = verb->add_subcommand(name, what);
+    CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
     sub->callback([options, run] { run(*options); });
     return sub;
   };
-  add("list", "Lists all transactional ids, and open transactions that no coordinator knows.", list);
+  add("list", "Lists all transactional ids, and open transactions that no coordinator knows.", list_transactions);
   add("describe", "Shows the partitions of a transaction.", describe_transaction)
       ->add_option("ID", options->id, "The transactional id.")
       ->required();
-  CLI::App* abort_command = add("abort", "Aborts an open transaction, and fences its producer.", abort);
+  CLI::App* abort_command = add("abort", "Aborts an open transaction, and fences its producer.", abort_transaction);
   abort_command->add_option("ID", options->id, "The transactional id.");
   abort_command->add_option("--partition", options->partition,
-                         "Abort what hangs in this partition (orders-0): a transaction that no coordinator knows.");
+                            "Abort the hanging transaction in this partition (orders-0), which no coordinator knows.");
 }
 
 }  // namespace ottla::cli

@@ -54,7 +54,7 @@ std::string read_standard_input() {
   std::string text;
   char part[65536];
   for (size_t size = 0; (size = std::fread(part, 1, sizeof part, stdin)) > 0;) text.append(part, size);
-  if (std::ferror(stdin) != 0) throw Complaint("cannot read standard input");
+  if (std::ferror(stdin) != 0) throw CommandError("cannot read standard input");
   return text;
 }
 
@@ -69,7 +69,7 @@ Bytes input_bytes(const WireOptions& options) {
   if (options.binary && options.input.empty()) return Bytes::copy_of(BytesView::of(read_standard_input()));
   const auto bytes = hex_decode(input_text(options));
   if (!bytes)
-    throw Complaint(
+    throw CommandError(
         "the input is not hexadecimal: it must be pairs of 0-9 and a-f, with or without white space between them");
   return *bytes;
 }
@@ -94,14 +94,14 @@ const ApiRow& find_api(const std::string& wanted) {
   const bool is_number = error == std::errc() && end == wanted.data() + wanted.size();
   const bool is_key = is_number && key >= INT16_MIN && key <= INT16_MAX;
   const ApiRow* row = is_key ? wire::find_api(static_cast<int16_t>(key)) : wire::find_api(std::string_view(wanted));
-  if (row == nullptr) throw Complaint("there is no API " + wanted + "; `ottla wire list` prints those there are");
+  if (row == nullptr) throw CommandError("there is no API " + wanted + "; `ottla wire list` prints those there are");
   return *row;
 }
 
 Version checked_version(const char* name, wire::Versions versions, int version) {
   if (version < versions.first || version > versions.last) {
-    throw Complaint(std::string(name) + " has versions " + versions_text(versions) + ", not " +
-                    std::to_string(version));
+    throw CommandError(std::string(name) + " has versions " + versions_text(versions) + ", not " +
+                       std::to_string(version));
   }
   return static_cast<Version>(version);
 }
@@ -109,16 +109,16 @@ Version checked_version(const char* name, wire::Versions versions, int version) 
 void check_options(const WireOptions& options) {
   if (!options.record.empty()) {
     if (!options.api.empty() || options.request || options.response || options.header) {
-      throw Complaint("--record cannot be combined with --api, --request, --response or --header");
+      throw CommandError("--record cannot be combined with --api, --request, --response or --header");
     }
     return;
   }
   if (options.request == options.response)
-    throw Complaint("one of --request and --response is needed, or --record NAME");
-  const bool frame_says = options.header && options.request;
-  if (!frame_says && options.api.empty())
-    throw Complaint("--api NAME or KEY is missing; only the frames of requests name their API (--request --header)");
-  if (!frame_says && !options.version) throw Complaint("--version is missing");
+    throw CommandError("one of --request and --response is needed, or --record NAME");
+  const bool frame_names_api = options.header && options.request;
+  if (!frame_names_api && options.api.empty())
+    throw CommandError("--api NAME or KEY is missing; only the frames of requests name their API (--request --header)");
+  if (!frame_names_api && !options.version) throw CommandError("--version is missing");
 }
 
 const Message& message_of(const ApiRow& row, const WireOptions& options) {
@@ -136,7 +136,7 @@ void* make_struct(const Message& message, Arena& arena) {
 
 [[noreturn]] void refuse(const char* name, Version version, wire::Error error, size_t skipped = 0) {
   error.position += static_cast<uint32_t>(skipped);
-  throw Complaint(std::string(name) + " version " + std::to_string(version) + ", " + error.text());
+  throw CommandError(std::string(name) + " version " + std::to_string(version) + ", " + error.text());
 }
 
 // `body` is the end of `whole`, the input. Positions in errors count from the start of the input.
@@ -160,11 +160,11 @@ void write_request_header(const wire::RequestHeader& header, JsonWriter& json) {
 void decode_request_frame(BytesView frame, Arena& arena, JsonWriter& json) {
   wire::RequestHeader header;
   const auto body = wire::decode_request_header(frame, header);
-  if (!body.ok()) throw Complaint("request header, " + body.error().text());
+  if (!body.ok()) throw CommandError("request header, " + body.error().text());
   const ApiRow* row = wire::find_api(header.api_key);
   if (row == nullptr)
-    throw Complaint("the frame is of API key " + std::to_string(header.api_key) +
-                    ", which is unknown; `ottla wire list` prints those there are");
+    throw CommandError("the frame is of API key " + std::to_string(header.api_key) +
+                       ", which is unknown; `ottla wire list` prints those there are");
   const Version version = checked_version(row->name, row->versions(), header.api_version);
   json.begin_object();
   json.key("header"), write_request_header(header, json);
@@ -175,7 +175,7 @@ void decode_request_frame(BytesView frame, Arena& arena, JsonWriter& json) {
 void decode_response_frame(const ApiRow& row, Version version, BytesView frame, Arena& arena, JsonWriter& json) {
   int32_t correlation_id = 0;
   const auto body = wire::decode_response_header(row.key, version, frame, correlation_id);
-  if (!body.ok()) throw Complaint("response header, " + body.error().text());
+  if (!body.ok()) throw CommandError("response header, " + body.error().text());
   json.begin_object();
   json.key("header");
   json.begin_object();
@@ -188,17 +188,18 @@ void decode_response_frame(const ApiRow& row, Version version, BytesView frame, 
 void decode_record(const std::string& name, std::optional<int> version, BytesView bytes, Arena& arena,
                    JsonWriter& json) {
   const Message* message = wire::find_record(name);
-  if (message == nullptr) throw Complaint("there is no record " + name + "; `ottla wire list` prints those there are");
+  if (message == nullptr)
+    throw CommandError("there is no record " + name + "; `ottla wire list` prints those there are");
   wire::OpenRecord open{message, 0, bytes};
   if (message->family == wire::RecordFamily::plain) {
-    if (!version) throw Complaint(name + " does not begin with its version, so --version is needed");
+    if (!version) throw CommandError(name + " does not begin with its version, so --version is needed");
     open.version = checked_version(message->name(), message->versions, *version);
   } else {
     const auto opened = wire::open_record(*message, bytes);
-    if (!opened.ok()) throw Complaint(name + ", " + opened.error().text());
+    if (!opened.ok()) throw CommandError(name + ", " + opened.error().text());
     open = *opened;
     if (version && *version != open.version)
-      throw Complaint(name + " has version " + std::to_string(open.version) + ", not " + std::to_string(*version));
+      throw CommandError(name + " has version " + std::to_string(open.version) + ", not " + std::to_string(*version));
   }
   json.begin_object();
   json.key("version"), json.number(open.version);
@@ -210,14 +211,14 @@ void decode_record(const std::string& name, std::optional<int> version, BytesVie
 void decode_frames(const WireOptions& options, BytesView rest,
                    const std::function<void(BytesView, Arena&, JsonWriter&)>& decode_one) {
   Arena arena;
-  if (rest.empty()) throw Complaint("there are no bytes to decode");
+  if (rest.empty()) throw CommandError("there are no bytes to decode");
   while (!rest.empty()) {
     const auto size = wire::frame_size(rest, limits::kFrameSizeMax);
-    if (!size.ok()) throw Complaint("frame, " + size.error().text());
+    if (!size.ok()) throw CommandError("frame, " + size.error().text());
     const size_t held = rest.size();
     if (!*size || **size > held - wire::kFramePrefixSize) {
-      throw Complaint("the last frame is cut off: it has " + std::to_string(held) + " bytes" +
-                      (*size ? " of " + std::to_string(**size + wire::kFramePrefixSize) : ""));
+      throw CommandError("the last frame is cut off: it has " + std::to_string(held) + " bytes" +
+                         (*size ? " of " + std::to_string(**size + wire::kFramePrefixSize) : ""));
     }
     std::string text;
     JsonWriter json(text, options.compact ? JsonWriter::Style::compact : JsonWriter::Style::indented);
@@ -265,7 +266,7 @@ void* struct_from_json(const nlohmann::json& json, const Message& message, Versi
 // Returns a member that the JSON of a frame must have.
 const nlohmann::json& member(const nlohmann::json& object, const char* name) {
   if (!object.is_object() || !object.contains(name))
-    throw Complaint(std::string("the JSON must be an object with a member \"") + name + "\"");
+    throw CommandError(std::string("the JSON must be an object with a member \"") + name + "\"");
   return object.at(name);
 }
 
@@ -276,9 +277,9 @@ T integer_member(const nlohmann::json& object, const char* name) {
   const bool huge = value.is_number_unsigned() && value.get<uint64_t>() > static_cast<uint64_t>(INT64_MAX);
   if (!value.is_number_integer() || huge || value.get<int64_t>() < std::numeric_limits<T>::min() ||
       value.get<int64_t>() > std::numeric_limits<T>::max()) {
-    throw Complaint(std::string(name) + " must be a whole number from " +
-                    std::to_string(std::numeric_limits<T>::min()) + " to " +
-                    std::to_string(std::numeric_limits<T>::max()));
+    throw CommandError(std::string(name) + " must be a whole number from " +
+                       std::to_string(std::numeric_limits<T>::min()) + " to " +
+                       std::to_string(std::numeric_limits<T>::max()));
   }
   return value.get<T>();
 }
@@ -294,7 +295,7 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
   const int version = options.version ? *options.version : integer_member<int16_t>(head, "requestApiVersion");
   header.correlation_id = integer_member<int32_t>(head, "correlationId");
   if (head.contains("clientId") && !head["clientId"].is_null()) {
-    if (!head["clientId"].is_string()) throw Complaint("header.clientId must be a string or null");
+    if (!head["clientId"].is_string()) throw CommandError("header.clientId must be a string or null");
     header.client_id = arena.copy(head["clientId"].get_ref<const std::string&>());
   }
   const ApiRow& row = find_api(std::to_string(header.api_key));
@@ -306,7 +307,7 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
 void encode_record(const WireOptions& options, const nlohmann::json& json, Arena& arena, BytesBuffer& out) {
   const Message* message = wire::find_record(options.record);
   if (message == nullptr)
-    throw Complaint("there is no record " + options.record + "; `ottla wire list` prints those there are");
+    throw CommandError("there is no record " + options.record + "; `ottla wire list` prints those there are");
   const int wanted = options.version ? *options.version : integer_member<int16_t>(json, "version");
   const Version version = checked_version(message->name(), message->versions, wanted);
   const void* structure = struct_from_json(member(json, "data"), *message, version, arena);
@@ -350,32 +351,32 @@ void run_list() {
     std::printf("%-42s %s\n", table().name(), versions_text(table().versions).c_str());
 }
 
-void add_options(CLI::App& verb, WireOptions& options, const char* input) {
-  verb.add_option("--api", options.api, "The API's name or key, such as Metadata or 3.");
-  verb.add_option("--version", options.version, "The version of the message.");
-  verb.add_flag("--request", options.request, "The message is a request.");
-  verb.add_flag("--response", options.response, "The message is a response.");
-  verb.add_option("--record", options.record,
-                  "The message is a record of this name, such as OffsetCommitValue, and begins with its version.");
-  verb.add_flag("--header", options.header, "Whole frames, with size, header and body.");
-  verb.add_flag("--binary", options.binary, "Read or write bytes instead of hexadecimal.");
-  verb.add_option("input", options.input, input);
+void add_options(CLI::App& command, WireOptions& options, const char* input) {
+  command.add_option("--api", options.api, "The API's name or key, such as Metadata or 3.");
+  command.add_option("--version", options.version, "The version of the message.");
+  command.add_flag("--request", options.request, "The message is a request.");
+  command.add_flag("--response", options.response, "The message is a response.");
+  command.add_option("--record", options.record,
+                     "The message is a record of this name, such as OffsetCommitValue, and begins with its version.");
+  command.add_flag("--header", options.header, "Whole frames, with size, header and body.");
+  command.add_flag("--binary", options.binary, "Read or write bytes instead of hexadecimal.");
+  command.add_option("input", options.input, input);
 }
 
 }  // namespace
 
 void add_wire_command(CLI::App& program) {
   auto options = std::make_shared<WireOptions>();
-  CLI::App* verb = program.add_subcommand("wire", "Turns Kafka's messages into JSON and back.");
-  verb->require_subcommand(1);
-  CLI::App* decode = verb->add_subcommand("decode", "Turns bytes into JSON.");
+  CLI::App* command = program.add_subcommand("wire", "Turns Kafka's messages into JSON and back.");
+  command->require_subcommand(1);
+  CLI::App* decode = command->add_subcommand("decode", "Turns bytes into JSON.");
   add_options(*decode, *options, "Hexadecimal; standard input if absent.");
   decode->add_flag("--compact", options->compact, "Print each message on one line.");
   decode->callback([options] { run_decode(*options); });
-  CLI::App* encode = verb->add_subcommand("encode", "Turns JSON into bytes.");
+  CLI::App* encode = command->add_subcommand("encode", "Turns JSON into bytes.");
   add_options(*encode, *options, "JSON; standard input if absent.");
   encode->callback([options] { run_encode(*options); });
-  verb->add_subcommand("list", "Lists the APIs and records.")->callback(run_list);
+  command->add_subcommand("list", "Lists the APIs and records.")->callback(run_list);
 }
 
 }  // namespace ottla::cli

@@ -17,9 +17,9 @@ namespace {
 constexpr Offset kEndUnknown{INT64_MAX};
 
 // Returns the entries before the first wrong one, and reports that one. Decoding does not say where the wrong entry is,
-// so a binary search finds the longest beginning that decodes.
+// so a binary search finds the longest prefix that decodes.
 template <class Index, class Decode>
-Index sound_beginning(BytesView bytes, FileDump& dump, Decode decode) {
+Index valid_prefix(BytesView bytes, FileDump& dump, Decode decode) {
   auto whole = decode(bytes);
   if (whole.ok()) return std::move(whole).value();
   size_t sound = 0;
@@ -34,7 +34,7 @@ Index sound_beginning(BytesView bytes, FileDump& dump, Decode decode) {
 
 // Checks that a batch starts at the entry's position and ends at its offset or before. (Kafka's followers write one
 // entry for several batches, with the position of the first and the offset of the last.)
-void hold_against(const File& segment, const IndexEntry& entry, int64_t position, FileDump& dump) {
+void check_against(const File& segment, const IndexEntry& entry, int64_t position, FileDump& dump) {
   std::array<uint8_t, batch_format::kBaseTimestamp> header{};
   const auto read = read_exactly(segment, entry.position, header);
   if (!read.ok())
@@ -61,21 +61,21 @@ void dump_offset_index(Offset base, BytesView bytes, const File* segment, FileDu
     if (!size.ok()) return dump.problem(size.error());
     log_size = *size;
   }
-  const auto index = sound_beginning<OffsetIndex>(
-      bytes, dump, [&](BytesView part) { return OffsetIndex::decode(base, log_size, part); });
+  const auto index =
+      valid_prefix<OffsetIndex>(bytes, dump, [&](BytesView part) { return OffsetIndex::decode(base, log_size, part); });
   for (size_t i = 0; i < index.count(); ++i) {
     const IndexEntry entry = index.at(i);
     DumpLine line = dump.line("offsetIndexEntry");
     line.number("offset", entry.offset.value());
     line.number("position", entry.position);
     dump.print(std::move(line));
-    if (segment != nullptr) hold_against(*segment, entry, static_cast<int64_t>(i * OffsetIndex::kEntrySize), dump);
+    if (segment != nullptr) check_against(*segment, entry, static_cast<int64_t>(i * OffsetIndex::kEntrySize), dump);
   }
 }
 
 void dump_time_index(Offset base, BytesView bytes, FileDump& dump) {
-  const auto index = sound_beginning<TimeIndex>(
-      bytes, dump, [&](BytesView part) { return TimeIndex::decode(base, kEndUnknown, part); });
+  const auto index =
+      valid_prefix<TimeIndex>(bytes, dump, [&](BytesView part) { return TimeIndex::decode(base, kEndUnknown, part); });
   for (size_t i = 0; i < index.count(); ++i) {
     DumpLine line = dump.line("timeIndexEntry");
     line.time("timestamp", index.at(i).timestamp);
@@ -85,7 +85,7 @@ void dump_time_index(Offset base, BytesView bytes, FileDump& dump) {
 }
 
 void dump_aborted_index(Offset base, BytesView bytes, FileDump& dump) {
-  const auto index = sound_beginning<AbortedIndex>(
+  const auto index = valid_prefix<AbortedIndex>(
       bytes, dump, [&](BytesView part) { return AbortedIndex::decode(base, kEndUnknown, part); });
   for (size_t i = 0; i < index.count(); ++i) {
     const AbortedTransaction& aborted = index.at(i);

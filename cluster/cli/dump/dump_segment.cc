@@ -133,8 +133,8 @@ class SegmentDump {
 
   void dump_records(const BatchView& batch) {
     const auto checked = check_stored(batch, scratch_);
-    const bool told = !checked.ok() && checked.error().flaw == BatchFlaw::crc_mismatch;
-    if (!checked.ok() && !told) {
+    const bool is_reported = !checked.ok() && checked.error().flaw == BatchFlaw::crc_mismatch;
+    if (!checked.ok() && !is_reported) {
       std::string what(flaw_sentence(checked.error().flaw));
       if (checked.error().record_index >= 0) what += " Record " + std::to_string(checked.error().record_index) + ".";
       dump_.problem(position_, what);

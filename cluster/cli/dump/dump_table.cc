@@ -15,23 +15,23 @@ namespace {
 constexpr size_t kRowsMax = 1000;
 constexpr size_t kPaddedMax = 24;  // longer cells move the rest of their line
 
-// What people see of types that have many members. A member without a header follows the columns if it says something.
-struct Chosen {
+// The members that tables show, for types that have many. A member without a header follows the columns if it is set.
+struct ShownMember {
   std::string_view type;
   std::string_view name;
   std::string_view header;
 };
-constexpr Chosen kChosen[] = {
+constexpr ShownMember kShownMembers[] = {
     {"batch", "position", "POSITION"},
     {"batch", "baseOffset", "FIRST"},
     {"batch", "lastOffset", "LAST"},
-    {"batch", "maxTimestamp", "WRITTEN"},
+    {"batch", "maxTimestamp", "TIMESTAMP"},
     {"batch", "producerId", "PRODUCER"},
     {"batch", "compression", "CODEC"},
     {"batch", "transactional", ""},
     {"batch", "control", ""},
     {"record", "offset", "  OFFSET"},
-    {"record", "timestamp", "WRITTEN"},
+    {"record", "timestamp", "TIMESTAMP"},
     {"record", "key", "KEY"},
     {"record", "value", "VALUE"},
     {"record", "controlType", ""},
@@ -40,20 +40,20 @@ constexpr Chosen kChosen[] = {
     {"producer", "producerEpoch", "EPOCH"},
     {"producer", "lastSequence", "SEQUENCE"},
     {"producer", "lastOffset", "LAST OFFSET"},
-    {"producer", "lastTimestamp", "WRITTEN"},
-    {"producer", "currentTxnFirstOffset", "OPEN SINCE"},
+    {"producer", "lastTimestamp", "TIMESTAMP"},
+    {"producer", "currentTxnFirstOffset", "TXN START"},
     {"partition", "topic", "TOPIC"},
     {"partition", "partition", "PARTITION"},
     {"partition", "logStart", "START"},
     {"partition", "logEnd", "END"},
-    {"partition", "highWatermark", "WATERMARK"},
+    {"partition", "highWatermark", "HIGH WATERMARK"},
     {"partition", "totalSize", "SIZE"},
     {"checksums", "topicId", "TOPIC ID"},
     {"checksums", "segments", "SEGMENTS"},
     {"segment", "baseOffset", "FIRST"},
     {"segment", "endOffset", "END"},
     {"segment", "size", "SIZE"},
-    {"segment", "largestTimestamp", "WRITTEN"},
+    {"segment", "largestTimestamp", "TIMESTAMP"},
     {"segment", "chunks", "CHUNKS"},
 };
 
@@ -67,7 +67,7 @@ std::string header_of(std::string_view name) {
   return header;
 }
 
-// How long a line may be; 0: as long as it likes, because no terminal would break it.
+// The maximum length of a line; 0 (unlimited) if the output is not a terminal.
 size_t terminal_width() {
   struct winsize size {};
   return ::isatty(STDOUT_FILENO) == 1 && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
@@ -78,7 +78,7 @@ size_t terminal_width() {
 DumpTable::Type& DumpTable::find(std::string_view name, const Members& members) {
   if (const auto known = types_.find(name); known != types_.end()) return known->second;
   Type type;
-  for (const Chosen& chosen : kChosen) {
+  for (const ShownMember& chosen : kShownMembers) {
     if (chosen.type == name && !chosen.header.empty()) {
       type.columns.push_back({std::string(chosen.name), std::string(chosen.header)});
     }
@@ -102,10 +102,10 @@ void DumpTable::add(std::string_view name, const Members& members) {
       row.cells[static_cast<size_t>(column - type.columns.begin())] = text;
       continue;
     }
-    const auto follows = [&, wanted = std::string_view(member)](const Chosen& chosen) {
+    const auto follows = [&, wanted = std::string_view(member)](const ShownMember& chosen) {
       return chosen.type == name && chosen.name == wanted;
     };
-    if (std::ranges::any_of(kChosen, follows) && text != "no")
+    if (std::ranges::any_of(kShownMembers, follows) && text != "no")
       row.cells.back() += "  " + (text == "yes" ? member : text);
   }
   rows_.push_back(std::move(row));

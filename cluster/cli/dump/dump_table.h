@@ -1,5 +1,5 @@
-// What `ottla log dump` prints for people: a table for each type of thing that a file has. Where things of several
-// types take turns, as batches and their records do, each type keeps its columns.
+// The text output of `ottla log dump`: a table for each type of entry in a file. Where types alternate, as batches and
+// their records do, each type keeps its columns.
 #pragma once
 
 #include <map>
@@ -12,7 +12,7 @@ namespace ottla::cli {
 
 class DumpTable {
  public:
-  // A member's name, as programs get it, and its text for people.
+  // A member's name, as in the JSON output, and its text.
   using Members = std::vector<std::pair<std::string, std::string>>;
 
   ~DumpTable() { flush(); }

@@ -16,7 +16,7 @@ bool is_readable(std::string_view text) {
   return plain && is_utf8(text);
 }
 
-std::string for_people(std::optional<BytesView> value) {
+std::string readable_text(std::optional<BytesView> value) {
   if (!value) return "null";
   const std::string_view text = value->text();
   if (!is_readable(text)) return "0x" + hex_encode(*value);
@@ -67,7 +67,7 @@ void DumpLine::time(std::string_view name, Timestamp at) {
 }
 
 void DumpLine::bytes(std::string_view name, std::optional<BytesView> value) {
-  if (!json_) return add(name, for_people(value));
+  if (!json_) return add(name, readable_text(value));
   json_->key(name), write_bytes(*json_, value);
 }
 
@@ -86,9 +86,9 @@ void DumpLine::headers(std::string_view name, HeadersView headers) {
     std::string text;
     for (const HeaderView& header : headers) {
       text.append(text.empty() ? "[" : ", ")
-          .append(for_people(header.key))
+          .append(readable_text(header.key))
           .append("=")
-          .append(for_people(header.value));
+          .append(readable_text(header.value));
     }
     add(name, text + "]");
   }

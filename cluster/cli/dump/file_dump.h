@@ -1,11 +1,11 @@
-// What `ottla log dump` prints about one file: a line for each thing in it, and each problem.
+// What `ottla log dump` prints about one file: a line for each entry in it, and each problem.
 //
 //   DumpLine line = dump.line("batch");
 //   line.number("position", position), line.boolean("crcValid", valid);
 //   dump.print(std::move(line));
 //
-// People get the most important members in a table (dump_table.h). With --json a line is an object with all of them,
-// which begins with the members "file" and "type". Names are camelCase, as in Kafka's tools.
+// The text output has the most important members in a table (dump_table.h). With --json a line is an object with all of
+// them, which begins with the members "file" and "type". Names are camelCase, as in Kafka's tools.
 #pragma once
 
 #include <cstdint>
@@ -34,9 +34,9 @@ class DumpLine {
   void number(std::string_view name, int64_t value);
   void boolean(std::string_view name, bool value);
   void text(std::string_view name, std::string_view value);
-  // JSON gets milliseconds since 1970. People get the date and the time, in UTC.
+  // JSON gets milliseconds since 1970. Tables get the date and the time, in UTC.
   void time(std::string_view name, Timestamp at);
-  // JSON gets base64 or null. People get the text in quotes, or 0x and hexadecimal if it is not text.
+  // JSON gets base64 or null. Tables get the text in quotes, or 0x and hexadecimal if it is not text.
   void bytes(std::string_view name, std::optional<BytesView> value);
   void headers(std::string_view name, HeadersView headers);
 
@@ -46,9 +46,9 @@ class DumpLine {
   void add(std::string_view name, std::string text) { members_.emplace_back(name, std::move(text)); }
 
   std::string type_;
-  DumpTable::Members members_;        // for people
+  DumpTable::Members members_;        // for the table
   std::unique_ptr<std::string> out_;  // on the heap, since the writer keeps its address
-  std::unique_ptr<JsonWriter> json_;  // null for people
+  std::unique_ptr<JsonWriter> json_;  // null for the table
 };
 
 class FileDump {

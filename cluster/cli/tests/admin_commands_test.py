@@ -13,7 +13,7 @@ from node_program import ottla as run
 from raw_client import RawClient, batch, crc32c
 
 
-class Elsewhere:
+class ExternalNode:
     def __init__(self, port):
         self.port = port
 
@@ -24,7 +24,7 @@ class Elsewhere:
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     if "OTTLA_BOOTSTRAP" in os.environ:  # a node that runs already, which may be Apache Kafka's
-        yield Elsewhere(int(os.environ["OTTLA_BOOTSTRAP"].rpartition(":")[2]))
+        yield ExternalNode(int(os.environ["OTTLA_BOOTSTRAP"].rpartition(":")[2]))
         return
     node = Node(tmp_path_factory.mktemp("node"), "num.partitions=2", "transaction.partition.verification.enable=false")
     yield node
@@ -33,17 +33,17 @@ def node(tmp_path_factory):
 
 @pytest.fixture
 def ottla(node):
-    """Runs a verb. With an exit code it returns what stands on standard error, and nothing may stand on the other."""
+    """Runs a command and returns its output. With an exit code it returns standard error, and standard output must be empty."""
 
-    def ask(*arguments, code=0, lines=None):
+    def invoke(*arguments, code=0, lines=None):
         text = None if lines is None else "".join(line + "\n" for line in lines)
-        done = subprocess.run([OTTLA, *arguments, "--bootstrap", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
+        done = subprocess.run([OTTLA, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
         assert done.returncode == code, done.stderr
         assert (done.stdout if code else done.stderr) == ""
         assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments
         return done.stderr if code else done.stdout
 
-    return ask
+    return invoke
 
 
 def objects(text):
@@ -53,12 +53,12 @@ def objects(text):
 # --- Topics
 
 
-def test_topics_come_and_go(ottla):
+def test_topics_are_created_and_deleted(ottla):
     assert ottla("topic", "create", "new", "--partitions", "3", "--set", "retention.ms=60000") == "Topic new is created.\n"
     assert any(line.split() == ["new", "3", "1", "0", "0"] for line in ottla("topic", "list").splitlines())
     assert "60000" in ottla("config", "show", "topic", "new", "retention.ms")
     assert "topic new: TOPIC_ALREADY_EXISTS: " in ottla("topic", "create", "new", code=1)
-    assert "topic far: INVALID_REPLICATION_FACTOR: " in ottla("topic", "create", "far", "--copies", "3", code=1)
+    assert "topic far: INVALID_REPLICATION_FACTOR: " in ottla("topic", "create", "far", "--replication-factor", "3", code=1)
     assert "topic odd: INVALID_CONFIG: " in ottla("topic", "create", "odd", "--set", "retention=1", code=1)
     assert objects(ottla("topic", "delete", "new", "--json")) == [{"topic": "new"}]
     assert ottla("topic", "delete", "new", code=1) == 'ottla: there is no topic "new". `ottla topic list` shows all that there are\n'
@@ -74,39 +74,39 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
     [listed] = [group for group in objects(ottla("group", "list", "--json")) if group["group"] == "billing"]
     assert listed["type"] in ("consumer", "classic") and listed["state"] == "empty"  # Kafka 3.9 has only classic ones
     assert "billing" in ottla("group", "list")
-    told = objects(ottla("group", "describe", "billing", "--json"))
-    assert sum(partition["lag"] for partition in told) == 3
-    assert sum(partition["offset"] or 0 for partition in told) == 10 and sum(partition["logEndOffset"] for partition in told) == 13
+    shown = objects(ottla("group", "describe", "billing", "--json"))
+    assert sum(partition["lag"] for partition in shown) == 3
+    assert sum(partition["offset"] or 0 for partition in shown) == 10 and sum(partition["logEndOffset"] for partition in shown) == 13
     text = ottla("group", "describe", "billing")
-    assert text.startswith("Group billing is empty, with 0 members. It is 3 records behind.\n\nPARTITION  COMMITTED  END  LAG  MEMBER\n")
+    assert text.startswith("Group billing is empty, with 0 members. Its total lag is 3.\n\nPARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  MEMBER\n")
 
-    would = ottla("group", "reset", "billing", "--to", "start", "--dry-run")
-    assert would.startswith("PARTITION  WAS AT  WOULD GO TO\n")
-    assert "3 records behind" in ottla("group", "describe", "billing")
-    ottla("group", "reset", "billing", "work", "--to", "start")
-    assert "13 records behind" in ottla("group", "describe", "billing")
+    would = ottla("group", "reset", "billing", "--to", "earliest", "--dry-run")
+    assert would.startswith("PARTITION  CURRENT-OFFSET  NEW-OFFSET\n")
+    assert "lag is 3." in ottla("group", "describe", "billing")
+    ottla("group", "reset", "billing", "work", "--to", "earliest")
+    assert "lag is 13." in ottla("group", "describe", "billing")
     assert len(ottla("consume", "work", "--group", "billing").splitlines()) == 13
     moved = objects(ottla("group", "reset", "billing", "work", "--partition", "1", "--to", "0", "--json"))
     assert moved == [{"group": "billing", "topic": "work", "partition": 1, "previousOffset": moved[0]["previousOffset"], "offset": 0}]
     ottla("group", "reset", "billing", "--to", "-1h")
-    assert "13 records behind" in ottla("group", "describe", "billing")
-    ottla("group", "reset", "billing", "--to", "2200-01-01")  # no record is so young
-    assert "0 records behind" in ottla("group", "describe", "billing")
+    assert "lag is 13." in ottla("group", "describe", "billing")
+    ottla("group", "reset", "billing", "--to", "2200-01-01")  # no record has such a late timestamp
+    assert "lag is 0." in ottla("group", "describe", "billing")
 
     assert ottla("group", "delete", "billing") == "Group billing is deleted.\n"
     assert "billing" not in ottla("group", "list")
 
 
-def test_members_and_what_they_forbid(ottla, node):
+def test_a_group_with_members_cannot_be_reset_or_deleted(ottla, node):
     ottla("produce", "live", lines=["1"])
-    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--group", "busy", "--bootstrap", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
+    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--group", "busy", "--bootstrap-server", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
     try:
         assert following.stdout.readline() == "1\n"
-        told = objects(ottla("group", "describe", "busy", "--json"))
-        assert {partition["clientHost"] for partition in told} == {"127.0.0.1"} and len(told) == 2
+        shown = objects(ottla("group", "describe", "busy", "--json"))
+        assert {partition["clientHost"] for partition in shown} == {"127.0.0.1"} and len(shown) == 2
         text = ottla("group", "describe", "busy")
         assert text.startswith("Group busy is stable, with 1 member.") and "MEMBER  CLIENT" in text
-        assert "group busy has members, which would go on where they are" in ottla("group", "reset", "busy", "--to", "end", code=1)
+        assert "group busy has active members, which would ignore the reset" in ottla("group", "reset", "busy", "--to", "latest", code=1)
         assert "group busy has members. Stop them first" in ottla("group", "delete", "busy", code=1)
     finally:
         following.send_signal(signal.SIGINT)
@@ -114,25 +114,25 @@ def test_members_and_what_they_forbid(ottla, node):
         following.stdout.close()
 
 
-def test_a_group_can_begin_at_a_chosen_place(ottla):
+def test_a_group_can_begin_at_a_chosen_offset(ottla):
     ottla("produce", "old", lines=["1", "2"])
-    ottla("group", "reset", "new", "old", "--to", "end")
+    ottla("group", "reset", "new", "old", "--to", "latest")
     assert ottla("consume", "old", "--group", "new") == ""
 
 
 def test_group_errors(ottla):
     ottla("produce", "known", lines=["1"])
-    there_is_none = 'ottla: there is no group "ghost". `ottla group list` shows all that there are\n'
-    assert ottla("group", "describe", "ghost", code=1) == there_is_none
-    assert ottla("group", "delete", "ghost", code=1) == there_is_none
-    assert "has committed nothing yet. Name the topic" in ottla("group", "reset", "ghost", "--to", "end", code=1)
-    assert 'there is no topic "knwon"' in ottla("group", "reset", "ghost", "knwon", "--to", "end", code=1)
-    assert "topic known has no partition 7; it has 2, counted from 0" in ottla("group", "reset", "g", "known", "--partition", "7", "--to", "end", code=1)
-    assert "--to yesterday: expects start, end, an offset" in ottla("group", "reset", "g", "known", "--to", "yesterday", code=1)
+    no_such_group = 'ottla: there is no group "missing". `ottla group list` shows all that there are\n'
+    assert ottla("group", "describe", "missing", code=1) == no_such_group
+    assert ottla("group", "delete", "missing", code=1) == no_such_group
+    assert "has committed nothing yet. Name the topic" in ottla("group", "reset", "missing", "--to", "latest", code=1)
+    assert 'there is no topic "knwon"' in ottla("group", "reset", "missing", "knwon", "--to", "latest", code=1)
+    assert "topic known has no partition 7; it has 2, counted from 0" in ottla("group", "reset", "g", "known", "--partition", "7", "--to", "latest", code=1)
+    assert "--to yesterday: expects earliest, latest, an offset" in ottla("group", "reset", "g", "known", "--to", "yesterday", code=1)
     assert "has the offsets 0 to " in ottla("group", "reset", "g", "known", "--to", "99", code=1)
-    assert "--partition needs the name of the topic" in ottla("group", "reset", "g", "--partition", "1", "--to", "end", code=1)
+    assert "--partition needs the name of the topic" in ottla("group", "reset", "g", "--partition", "1", "--to", "latest", code=1)
     assert run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; --help says more\n"
-    assert "Also takes --bootstrap, --config, --json; `ottla group --help` explains them." in run("group", "list", "--help").stdout
+    assert "Also takes --bootstrap-server, --command-config, --json; `ottla group --help` explains them." in run("group", "list", "--help").stdout
 
 
 # --- Settings
@@ -153,7 +153,7 @@ def test_settings_of_a_topic(ottla):
 
 
 def test_settings_of_nodes(ottla):
-    assert {"node": "1", "name": "num.partitions", "value": "2", "source": "start of the node"} in objects(ottla("config", "show", "node", "1", "--json"))
+    assert {"node": "1", "name": "num.partitions", "value": "2", "source": "static"} in objects(ottla("config", "show", "node", "1", "--json"))
     ottla("config", "set", "node", "all", "log.retention.ms=7200000")
     assert eventually(lambda: {"node": "all", "name": "log.retention.ms", "value": "7200000", "source": "all nodes"} in objects(ottla("config", "show", "node", "all", "--json")))
 
@@ -171,7 +171,7 @@ def test_config_errors(ottla):
     assert "expects a setting as name=value" in ottla("config", "set", "topic", "known", "retention.ms", code=1)
     assert "topic known: INVALID_CONFIG: " in ottla("config", "set", "topic", "known", "retention.ms=soon", code=1)
     assert 'there is no node "first"' in ottla("config", "show", "node", "first", code=1)
-    assert "node 77 does not answer" in ottla("config", "show", "node", "77", code=1)
+    assert "node 77 does not respond" in ottla("config", "show", "node", "77", code=1)
     done = run("config", "show", "topics", "known")
     assert done.returncode == 2 and "topic" in done.stderr
 
@@ -197,8 +197,8 @@ def test_a_transaction_that_no_coordinator_knows(ottla, node):
     text = " ".join(ottla("transaction", "list").split())
     assert "Partition stuck-1 has a transaction that no coordinator knows" in text
     assert "`ottla transaction abort --partition stuck-1` ends it" in text
-    [told] = objects(ottla("transaction", "list", "--json"))
-    assert (told["state"], told["producerId"], told["partitions"]) == ("hanging", 4711, ["stuck-1"])
+    [shown] = objects(ottla("transaction", "list", "--json"))
+    assert (shown["state"], shown["producerId"], shown["partitions"]) == ("hanging", 4711, ["stuck-1"])
     assert ottla("transaction", "abort", "--partition", "stuck-1") == "The transaction in partition stuck-1 is aborted.\n"
     assert "stuck-1" not in ottla("transaction", "list")
     assert "after" in ottla(*committed)
@@ -208,19 +208,19 @@ def test_a_transaction_that_is_open(ottla, node):
     ottla("produce", "paid", lines=["1"])
     with node.client() as client:
         client.begin_transaction("billing-1", "paid", 1)
-        [told] = objects(ottla("transaction", "list", "--json"))
-        assert (told["transactionalId"], told["state"], told["partitions"]) == ("billing-1", "ongoing", ["paid-1"])
+        [shown] = objects(ottla("transaction", "list", "--json"))
+        assert (shown["transactionalId"], shown["state"], shown["partitions"]) == ("billing-1", "ongoing", ["paid-1"])
         assert "billing-1         ongoing" in ottla("transaction", "list")
         text = ottla("transaction", "describe", "billing-1")
         assert text.startswith("billing-1 is ongoing. Its producer is ") and "paid-1" in text
         assert ottla("transaction", "abort", "billing-1") == "The transaction of billing-1 is aborted.\n"
-    [told] = objects(ottla("transaction", "describe", "billing-1", "--json"))
-    assert told["startTime"] is None and told["partitions"] == []
+    [shown] = objects(ottla("transaction", "describe", "billing-1", "--json"))
+    assert shown["startTime"] is None and shown["partitions"] == []
     assert "billing-1 has no transaction open; its state is" in ottla("transaction", "abort", "billing-1", code=1)
 
 
 def test_transaction_errors(ottla):
-    assert 'there is no transactional id "ghost"' in ottla("transaction", "describe", "ghost", code=1)
-    assert 'there is no transactional id "ghost"' in ottla("transaction", "abort", "ghost", code=1)
+    assert 'there is no transactional id "missing"' in ottla("transaction", "describe", "missing", code=1)
+    assert 'there is no transactional id "missing"' in ottla("transaction", "abort", "missing", code=1)
     assert "needs a transactional id, or --partition TOPIC-N" in ottla("transaction", "abort", code=1)
     assert "partition t-0 has no transaction that its coordinator does not know" in ottla("transaction", "abort", "--partition", "t-0", code=1)

@@ -1,4 +1,4 @@
-"""`ottla cluster` and `ottla quorum`: against three real nodes, and against a node that tells of a cluster in trouble."""
+"""`ottla cluster` and `ottla quorum`: against three real nodes, and against a fake node that describes an unhealthy cluster."""
 
 import json
 import socket
@@ -7,52 +7,52 @@ import urllib.request
 
 import pytest
 
-from node_program import eventually, lasting_port, ottla, said
-from told_node import NOW, ToldNode, quorum, replica, told
+from node_program import eventually, stable_port, ottla, output_of
+from fake_node import NOW, FakeNode, cluster_state, quorum, replica
 
 def problems(*arguments):
-    return " ".join(each["problem"] for each in json.loads(said(*arguments, "--json"))["problems"])
+    return " ".join(each["problem"] for each in json.loads(output_of(*arguments, "--json"))["problems"])
 
 
 # ---- Three real nodes
 
 
 def test_three_nodes_and_the_loss_of_one_after_the_other(three):
-    at = ["--bootstrap", f"localhost:{three[0].port}"]
+    at = ["--bootstrap-server", f"localhost:{three[0].port}"]
     with three[0].client() as client:
         assert client.create_topic("orders", partitions=6) == 0
-    assert eventually(lambda: "Nothing is wrong." in said("cluster", *at))
-    assert "3 nodes, 1 topic, 6 partitions" in said("cluster", *at)
-    told = json.loads(said("cluster", *at, "--json"))
-    assert [node["state"] for node in told["nodes"]] == ["up"] * 3
-    assert [node["leads"] for node in told["nodes"]] == [2] * 3
-    assert sorted(role for node in told["nodes"] for role in node["roles"]) == ["broker"] * 3 + ["controller"] + ["voter"] * 2
-    assert "orders-5" in said("cluster", *at, "--partitions")
+    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+    assert "3 nodes, 1 topic, 6 partitions" in output_of("cluster", *at)
+    shown = json.loads(output_of("cluster", *at, "--json"))
+    assert [node["state"] for node in shown["nodes"]] == ["up"] * 3
+    assert [node["leaderCount"] for node in shown["nodes"]] == [2] * 3
+    assert sorted(role for node in shown["nodes"] for role in node["roles"]) == ["broker"] * 3 + ["controller"] + ["voter"] * 2
+    assert "orders-5" in output_of("cluster", *at, "--partitions")
 
-    leader = told["controllerId"]
+    leader = shown["controllerId"]
     first, second = [node for id, node in enumerate(three, 1) if id != leader]
     gone = three.index(first) + 1
-    at = ["--bootstrap", f"127.0.0.1:{three[leader - 1].port}"]
+    at = ["--bootstrap-server", f"127.0.0.1:{three[leader - 1].port}"]
     first.process.kill()
     assert eventually(lambda: "is down" in problems("cluster", *at))
     assert f"are offline, because only node {gone} has the records" in problems("cluster", *at)
-    assert eventually(lambda: f"Node {gone} votes, and is not heard" in problems("quorum", *at))
+    assert eventually(lambda: f"Node {gone} is a voter, and does not fetch from the leader" in problems("quorum", *at))
 
-    assert said("quorum", "remove", str(gone), *at) == f"Node {gone} does not vote any more.\n"
-    roles = {node["id"]: node["role"] for node in json.loads(said("quorum", *at, "--json"))["nodes"]}
+    assert output_of("quorum", "remove", str(gone), *at) == f"Node {gone} is no longer a voter.\n"
+    roles = {node["id"]: node["role"] for node in json.loads(output_of("quorum", *at, "--json"))["nodes"]}
     assert roles == {leader: "leader", gone: "observer", three.index(second) + 1: "voter"}
-    assert "Two nodes vote" in problems("quorum", *at)
+    assert "There are two voters" in problems("quorum", *at)
 
     second.process.kill()
     unreachable = " and ".join(sorted([str(gone), str(three.index(second) + 1)]))
 
     def text_without_leader():
-        text = said("cluster", *at)
-        return " ".join(text.split()) if "No node leads" in text else None
+        text = output_of("cluster", *at)
+        return " ".join(text.split()) if "The metadata quorum has no leader" in text else None
 
     text = eventually(text_without_leader)
     assert f"Nodes {unreachable} cannot be reached" in text
-    assert "without the disk" not in text, "nobody knows that while no node leads"
+    assert "without the disk" not in text, "that is unknown while the quorum has no leader"
 
 
 def metrics(node):
@@ -72,106 +72,106 @@ def test_metrics_of_the_quorum_and_of_links(three):
     assert lags == [1, 2, 3]
     for page in pages:
         assert int(page["ottla_links"]) >= 1 and int(page["ottla_links_opened_total"]) >= 1
-        assert int(page['ottla_link_messages_total{connection="control",way="out"}']) > 0
-        assert int(page['ottla_link_bytes_total{connection="control",way="in"}']) > 0
+        assert int(page['ottla_link_messages_total{connection="control",direction="out"}']) > 0
+        assert int(page['ottla_link_bytes_total{connection="control",direction="in"}']) > 0
         assert float(page["ottla_link_round_trip_seconds_sum"]) > 0
 
 
-def test_a_node_gets_a_vote_back(three):
-    at = ["--bootstrap", f"127.0.0.1:{three[0].port}"]
-    nodes = json.loads(said("quorum", *at, "--json"))["nodes"]
+def test_a_voter_is_removed_and_added_again(three):
+    at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
+    nodes = json.loads(output_of("quorum", *at, "--json"))["nodes"]
     voter = next(str(node["id"]) for node in nodes if node["role"] == "voter")
-    said("quorum", "remove", voter, *at)
+    output_of("quorum", "remove", voter, *at)
     done = ottla("quorum", "remove", voter, *at)
-    assert done.returncode == 1 and f"node {voter} does not vote" in done.stderr
-    assert said("quorum", "add", voter, *at) == f"Node {voter} votes now.\n"
+    assert done.returncode == 1 and f"node {voter} is not a voter" in done.stderr
+    assert output_of("quorum", "add", voter, *at) == f"Node {voter} is a voter now.\n"
     done = ottla("quorum", "add", voter, *at)
-    assert done.returncode == 1 and f"node {voter} votes already" in done.stderr
+    assert done.returncode == 1 and f"node {voter} is a voter already" in done.stderr
     done = ottla("quorum", "add", "77", *at)
-    assert done.returncode == 1 and "node 77 does not follow the quorum" in done.stderr
+    assert done.returncode == 1 and "node 77 is not an observer of the quorum" in done.stderr
 
 
-def test_a_node_without_copies_can_be_forgotten(three):
-    at = ["--bootstrap", f"127.0.0.1:{three[0].port}"]
-    assert eventually(lambda: "Nothing is wrong." in said("cluster", *at))
+def test_a_node_without_replicas_can_be_unregistered(three):
+    at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
+    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     assert "node 3 is up. Stop it first" in ottla("cluster", "remove", "3", *at).stderr
     assert "the cluster has no node 7" in ottla("cluster", "remove", "7", *at).stderr
-    said("quorum", "remove", "3", *at)
+    output_of("quorum", "remove", "3", *at)
     three[2].process.kill()
-    assert eventually(lambda: "`ottla cluster remove 3` forgets it" in " ".join(said("cluster", *at).split()))
-    assert said("cluster", "remove", "3", *at) == "The cluster has forgotten node 3.\n"
-    assert "down" not in {node["state"] for node in json.loads(said("cluster", *at, "--json"))["nodes"]}
+    assert eventually(lambda: "`ottla cluster remove 3` unregisters it" in " ".join(output_of("cluster", *at).split()))
+    assert output_of("cluster", "remove", "3", *at) == "The cluster has unregistered node 3.\n"
+    assert "down" not in {node["state"] for node in json.loads(output_of("cluster", *at, "--json"))["nodes"]}
 
 
-# ---- A cluster in trouble
+# ---- An unhealthy cluster
 
 
 @pytest.mark.parametrize(
     "state, problem, remedy",
     [
-        (told([replica(1)], [replica(2)]), "There are two nodes, and node 1 must stay up", "Start a third node"),
-        (told([replica(1)], [replica(2), replica(3)]), "Only node 1 votes", "`ottla quorum add 2`"),
-        (told([replica(1), replica(2)], [replica(3)]), "Two nodes vote", "`ottla quorum add 3` gives a third node a vote"),
-        (told([replica(1), replica(2), replica(3, end=60, caught_up=11_000)]), "Node 3 votes, and is 40 records behind", "slow disk"),
-        (told([replica(1), replica(2), replica(3, heard=9_000)]), "If one more voter stops, nothing can be", "`ottla quorum remove 3`"),
-        (told([replica(id) for id in range(1, 5)] + [replica(5, heard=9_000)]), "Another voter may stop without harm", "Start node 5 again"),
-        (told([replica(1), replica(2), replica(3)], partitions=[(-1, [2], [2])]), "Partition t-0 is offline: node 2 runs without the disk", "old directories in log.dirs"),
-        (told([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])]), "Partition t-0 has a copy that is behind, on node 2", "catch up by themselves"),
-        (told([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])], min_in_sync=2), "Partition t-0 refuses writes with acks=all", "catch up by themselves"),
-        (told([replica(1), replica(2), replica(3)], partitions=[(-1, [2, 3], [3])], fenced=[2, 3]), "because only nodes 2 and 3 have the records", "Start nodes 2 and 3 again"),
+        (cluster_state([replica(1)], [replica(2)]), "There are two nodes, and node 1 must stay up", "Start a third node"),
+        (cluster_state([replica(1)], [replica(2), replica(3)]), "Only node 1 is a voter", "`ottla quorum add 2`"),
+        (cluster_state([replica(1), replica(2)], [replica(3)]), "There are two voters", "`ottla quorum add 3` makes a third node a voter"),
+        (cluster_state([replica(1), replica(2), replica(3, end=60, caught_up=11_000)]), "Node 3 is a voter, and lags the leader by 40 records", "slow disk"),
+        (cluster_state([replica(1), replica(2), replica(3, last_fetch=9_000)]), "If one more voter stops, nothing can be", "`ottla quorum remove 3`"),
+        (cluster_state([replica(id) for id in range(1, 5)] + [replica(5, last_fetch=9_000)]), "Another voter may stop without harm", "Start node 5 again"),
+        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2], [2])]), "Partition t-0 is offline: node 2 runs without the disk", "old directories in log.dirs"),
+        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])]), "Partition t-0 is under-replicated: the ISR lacks node 2", "catch up by themselves"),
+        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])], min_isr=2), "Partition t-0 refuses writes with acks=all", "catch up by themselves"),
+        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2, 3], [3])], fenced=[2, 3]), "because only nodes 2 and 3 have the records", "Start nodes 2 and 3 again"),
     ],
 )
-def test_says_what_is_wrong_and_what_helps(state, problem, remedy):
-    node = ToldNode(state)
-    text = " ".join(said("cluster", "--bootstrap", node.address).split())
+def test_reports_the_problem_and_its_remedy(state, problem, remedy):
+    node = FakeNode(state)
+    text = " ".join(output_of("cluster", "--bootstrap-server", node.address).split())
     assert problem in text and remedy in text and text.count(" ! ") == 1
     node.close()
 
 
-@pytest.mark.parametrize("port, is_told", [(9003, True), (9004, False)])
-def test_notices_a_node_that_came_back_under_a_new_id(port, is_told):
-    state = told([replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3])
+@pytest.mark.parametrize("port, is_reported", [(9003, True), (9004, False)])
+def test_notices_a_node_that_came_back_under_a_new_id(port, is_reported):
+    state = cluster_state([replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3])
     state["DescribeCluster"]["brokers"][3]["port"] = port
-    node = ToldNode(state)
-    assert ("Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap", node.address)) == is_told
+    node = FakeNode(state)
+    assert ("Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap-server", node.address)) == is_reported
     node.close()
 
 
 def test_prints_a_table():
-    node = ToldNode({"Metadata": {}, "DescribeQuorum": quorum([replica(1), replica(12, end=93, heard=75_000)], [replica(3, end=-1, heard=NOW + 1)])})
-    table = said("quorum", "--bootstrap", node.address).split("\n\n")[1]
+    node = FakeNode({"Metadata": {}, "DescribeQuorum": quorum([replica(1), replica(12, end=93, last_fetch=75_000)], [replica(3, end=-1, last_fetch=NOW + 1)])})
+    table = output_of("quorum", "--bootstrap-server", node.address).split("\n\n")[1]
     assert table == (
-        "NODE  ROLE      LOG END  LAG  HEARD     ADDRESS\n"
-        "   1  leader        100    0  now             -\n"
-        "   3  observer        ?    ?  never           -\n"
-        "  12  voter          93    7  75 s ago        -"
+        "NODE  ROLE      LOG-END-OFFSET  LAG  LAST-FETCH  ADDRESS\n"
+        "   1  leader               100    0  now               -\n"
+        "   3  observer               ?    ?  never             -\n"
+        "  12  voter                 93    7  75 s ago          -"
     )
     node.close()
 
 
-# ---- Nobody answers
+# ---- No response
 
 
-def test_complains_when_nobody_leads():
-    node = ToldNode({"Metadata": {}, "DescribeQuorum": {"errorCode": 7}})
-    done = ottla("quorum", "--bootstrap", node.address)
-    assert done.returncode == 1 and "no node leads the metadata quorum" in done.stderr
+def test_fails_when_the_quorum_has_no_leader():
+    node = FakeNode({"Metadata": {}, "DescribeQuorum": {"errorCode": 7}})
+    done = ottla("quorum", "--bootstrap-server", node.address)
+    assert done.returncode == 1 and "the metadata quorum has no leader" in done.stderr
     node.close()
 
 
-def test_complains_at_once_when_nobody_is_there():
-    port = lasting_port()
+def test_fails_at_once_when_no_node_listens():
+    port = stable_port()
     started = time.monotonic()
-    for verb in "cluster", "quorum":
-        done = ottla(verb, "--bootstrap", f"127.0.0.1:{port}")
+    for subcommand in "cluster", "quorum":
+        done = ottla(subcommand, "--bootstrap-server", f"127.0.0.1:{port}")
         assert done.returncode == 1 and done.stdout == ""
-        assert done.stderr == f"ottla: no node answers at 127.0.0.1:{port}: Connection refused. `ottla node` starts one, and --bootstrap says where one is\n"
+        assert done.stderr == f"ottla: no node responds at 127.0.0.1:{port}: Connection refused. `ottla node` starts one, and --bootstrap-server names its address\n"
     assert time.monotonic() - started < 20
-    done = ottla("cluster", "--bootstrap", "nowhere")
+    done = ottla("cluster", "--bootstrap-server", "nowhere")
     assert done.returncode == 1 and "expects host:port" in done.stderr
 
 
-def test_complains_when_a_node_is_silent():
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        done = ottla("cluster", "--bootstrap", f"127.0.0.1:{silent.getsockname()[1]}")
-    assert done.returncode == 1 and "does not answer" in done.stderr
+def test_fails_when_a_node_is_unresponsive():
+    with socket.create_server(("127.0.0.1", 0)) as unresponsive:
+        done = ottla("cluster", "--bootstrap-server", f"127.0.0.1:{unresponsive.getsockname()[1]}")
+    assert done.returncode == 1 and "does not respond" in done.stderr

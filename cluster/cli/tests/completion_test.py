@@ -1,4 +1,4 @@
-"""`ottla completion`: what it answers, and the three shells that ask it."""
+"""`ottla completion`: its candidates, and the three shells that use it."""
 
 import os
 import pathlib
@@ -7,18 +7,18 @@ import subprocess
 
 import pytest
 
-from node_program import OTTLA, ottla, said
+from node_program import OTTLA, ottla, output_of
 from raw_client import RawClient
 
 
 def words(*line):
     done = ottla("completion", "words", "--", *line)
     assert (done.returncode, done.stderr) == (0, "")
-    return [answer.partition("\t")[0] for answer in done.stdout.splitlines()]
+    return [candidate.partition("\t")[0] for candidate in done.stdout.splitlines()]
 
 
 @pytest.mark.parametrize(
-    "line, answers",
+    "line, candidates",
     [
         (["con"], ["consume", "config"]),
         (["config", ""], ["show", "set", "unset"]),
@@ -30,34 +30,36 @@ def words(*line):
         (["config", "set", "topic", "orders", "retention.m"], ["retention.ms="]),
         (["config", "set", "topic", "orders", "retention.ms=1", "retention.b"], ["retention.bytes="]),
         (["node", "--config", ""], [":files"]),
+        (["topic", "list", "--command-config", ""], [":files"]),
+        (["topic", "list", "--boot"], ["--bootstrap-server", "--bootstrap"]),
         (["log", "dump", "a.log", "b"], [":files"]),
         (["produce", "orders", "b"], [":files"]),
         (["completion", ""], ["bash", "zsh", "fish"]),
     ],
 )
-def test_knows_what_may_come_next(line, answers):
-    assert words(*line) == answers
+def test_knows_what_may_come_next(line, candidates):
+    assert words(*line) == candidates
 
 
-def test_knows_every_verb():
+def test_knows_every_command():
     there = words("")
     assert len(there) > 10
-    for verb in there:
-        assert ottla(verb, "--help").returncode == 0
+    for subcommand in there:
+        assert ottla(subcommand, "--help").returncode == 0
 
 
 def test_knows_topics_and_groups(node):
-    at = ["--bootstrap", f"127.0.0.1:{node().port}"]
+    at = ["--bootstrap-server", f"127.0.0.1:{node().port}"]
     with RawClient(int(at[1].rpartition(":")[2])) as client:
         assert client.create_topic("orders") == client.create_topic("oranges") == client.create_topic("payments") == 0
     assert words("consume", *at, "or") == ["oranges", "orders"]
     assert words("config", "set", "topic", *at, "p") == ["payments"]
-    said("group", "reset", "billing", "orders", "--to", "end", *at)
+    output_of("group", "reset", "billing", "orders", "--to", "latest", *at)
     assert words("group", "describe", *at, "") == ["billing"]
 
 
-def test_says_nothing_when_no_cluster_is_there():
-    assert words("consume", "--bootstrap", "127.0.0.1:1", "") == []
+def test_prints_nothing_when_no_cluster_is_there():
+    assert words("consume", "--bootstrap-server", "127.0.0.1:1", "") == []
 
 
 # --- The shells

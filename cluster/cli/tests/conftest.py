@@ -3,7 +3,7 @@ import signal
 
 import pytest
 
-from node_program import Node, lasting_port
+from node_program import Node, stable_port
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def node(tmp_path):
 @pytest.fixture
 def three(request, tmp_path):
     """An indirect parameter gives them more settings."""
-    controllers = [lasting_port() for _ in range(3)]
+    controllers = [stable_port() for _ in range(3)]
     voters = ",".join(f"{id}@127.0.0.1:{port}" for id, port in enumerate(controllers, 1))
 
     def start(id):
@@ -37,7 +37,7 @@ def three(request, tmp_path):
             f"controller.quorum.voters={voters}",
             "ottla.metrics.listener=127.0.0.1:0",
             *getattr(request, "param", ()),
-            listeners=f"PLAINTEXT://127.0.0.1:{lasting_port()},CONTROLLER://127.0.0.1:{controllers[id - 1]}",
+            listeners=f"PLAINTEXT://127.0.0.1:{stable_port()},CONTROLLER://127.0.0.1:{controllers[id - 1]}",
         )
 
     with concurrent.futures.ThreadPoolExecutor() as pool:

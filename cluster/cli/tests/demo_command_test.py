@@ -14,17 +14,17 @@ def test_nothing_is_lost_when_a_node_is_killed():
     done = demo()
     assert done.returncode == 0, done.stderr
     assert re.search(r"node \d is killed", done.stdout)
-    assert re.search(r"^lost +0$", done.stdout, re.M) and re.search(r"^twice +0$", done.stdout, re.M)
-    assert re.search(r"^time without a leader +\d+\.\d+ s$", done.stdout, re.M)
+    assert re.search(r"^lost +0$", done.stdout, re.M) and re.search(r"^duplicates +0$", done.stdout, re.M)
+    assert re.search(r"^failover time +\d+\.\d+ s$", done.stdout, re.M)
 
 
 def test_a_running_cluster_is_used(node):
-    done = demo("--bootstrap", f"127.0.0.1:{node().port}")
+    done = demo("--bootstrap-server", f"127.0.0.1:{node().port}")
     assert done.returncode == 0, done.stderr
     assert "killed" not in done.stdout and re.search(r"^lost +0$", done.stdout, re.M)
 
 
 def test_a_missing_broker_is_named_at_once():
-    done = demo("--bootstrap", "127.0.0.1:1")
+    done = demo("--bootstrap-server", "127.0.0.1:1")
     assert done.returncode == 1
-    assert done.stderr == "ottla: no broker answered at 127.0.0.1:1 (Connection refused); without --bootstrap, the demo starts nodes of its own\n"
+    assert done.stderr == "ottla: no broker responded at 127.0.0.1:1 (Connection refused); without --bootstrap-server, the demo starts nodes of its own\n"

@@ -1,4 +1,4 @@
-"""A node that answers each request with what a test has told it, so that every state of a cluster can be shown."""
+"""A fake node that serves canned responses, so that every state of a cluster can be shown."""
 
 import json
 import socket
@@ -13,14 +13,14 @@ VERSIONS = {2: ("ListOffsets", 9), 3: ("Metadata", 13), 32: ("DescribeConfigs", 
 
 
 def encode(api, version, correlation, body):
-    """The frame of an answer."""
+    """The frame of a response."""
     frame = json.dumps({"header": {"correlationId": correlation}, "body": body})
     command = [OTTLA, "wire", "encode", "--response", "--header", "--api", api, "--version", str(version), frame]
     return bytes.fromhex(subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout)
 
 
-def replica(id, end=100, heard=0, caught_up=0):
-    return {"replicaId": id, "logEndOffset": end, "lastFetchTimestamp": NOW - heard, "lastCaughtUpTimestamp": NOW - caught_up}
+def replica(id, end=100, last_fetch=0, caught_up=0):
+    return {"replicaId": id, "logEndOffset": end, "lastFetchTimestamp": NOW - last_fetch, "lastCaughtUpTimestamp": NOW - caught_up}
 
 
 def quorum(voters, observers=()):
@@ -28,25 +28,25 @@ def quorum(voters, observers=()):
     return {"topics": [{"topicName": "__cluster_metadata", "partitions": [partition]}]}
 
 
-def told(voters, observers=(), partitions=(), fenced=(), min_in_sync=1):
-    """What a node answers. A partition is its leader, its copies and its in-sync set."""
+def cluster_state(voters, observers=(), partitions=(), fenced=(), min_isr=1):
+    """The responses of a node. A partition is its leader, its replicas and its ISR."""
     ids = [each["replicaId"] for each in [*voters, *observers]]
     brokers = [{"brokerId": id, "host": "10.0.0.1", "port": 9000 + id, "isFenced": id in fenced} for id in ids]
-    described = [{"partitionIndex": index, "leaderId": leader, "replicaNodes": copies, "isrNodes": in_sync} for index, (leader, copies, in_sync) in enumerate(partitions)]
+    described = [{"partitionIndex": index, "leaderId": leader, "replicaNodes": replicas, "isrNodes": isr} for index, (leader, replicas, isr) in enumerate(partitions)]
     return {
         "DescribeCluster": {"clusterId": "one", "brokers": brokers},
         "Metadata": {"topics": [{"name": "t", "partitions": described}]},
-        "DescribeConfigs": {"results": [{"resourceType": 2, "resourceName": "t", "configs": [{"name": "min.insync.replicas", "value": str(min_in_sync)}]}]},
+        "DescribeConfigs": {"results": [{"resourceType": 2, "resourceName": "t", "configs": [{"name": "min.insync.replicas", "value": str(min_isr)}]}]},
         "DescribeQuorum": quorum(voters, observers),
     }
 
 
-class ToldNode:
-    """`answers` has a body for each API's name. The node is silent when it is asked anything else."""
+class FakeNode:
+    """`responses` has a body for each API's name. The node does not respond to other requests."""
 
-    def __init__(self, answers):
-        self.answers = answers
-        self.asked = []
+    def __init__(self, responses):
+        self.responses = responses
+        self.requests = []
         self.socket = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
         threading.Thread(target=self.accept, daemon=True).start()
@@ -68,9 +68,9 @@ class ToldNode:
                 connection.sendall(encode("ApiVersions", version, correlation, {"apiKeys": [*keys, {"apiKey": 18, "minVersion": 0, "maxVersion": 3}]}))
                 continue
             api = VERSIONS[key][0]
-            self.asked.append(api)
-            if api in self.answers:
-                connection.sendall(encode(api, version, correlation, self.answers[api]))
+            self.requests.append(api)
+            if api in self.responses:
+                connection.sendall(encode(api, version, correlation, self.responses[api]))
 
     def close(self):
         self.socket.close()

@@ -1,7 +1,6 @@
-"""A node whose disk is full: a small tmpfs in its own mount namespace, where another file takes all room and gives it back.
+"""A node whose disk is full: a small tmpfs in its own mount namespace, where another file takes all space and frees it again.
 
-Producers get an error that they may retry, and all other clients are served. Nothing acknowledged is lost, and the node goes
-on by itself when there is room again.
+Producers get an error that they may retry, and all other clients are served. Nothing acknowledged is lost, and the node recovers by itself when there is space again.
 """
 
 import os
@@ -18,7 +17,7 @@ from raw_client import batch
 
 SIZE = 16 << 20
 KAFKA_STORAGE_ERROR = 56
-RETURNS_WITHIN = 10  # seconds after there is room again
+RETURNS_WITHIN = 10  # seconds after there is space again
 
 
 class SmallDisk:
@@ -29,10 +28,10 @@ class SmallDisk:
         script = f"mount -t tmpfs -o size={SIZE} small '{folder}' && echo mounted && exec sleep 1000"
         self.holder = subprocess.Popen(
             ["unshare", "--mount", "--propagation", "private", "sh", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        said = self.holder.stdout.readline().strip()
-        if said != "mounted":
+        output = self.holder.stdout.readline().strip()
+        if output != "mounted":
             self.close()
-            pytest.skip(f"this machine cannot mount a tmpfs here: {said}")
+            pytest.skip(f"this machine cannot mount a tmpfs here: {output}")
         self.enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--root", "--wd"]  # without --root it would leave a chroot
         self.folder = pathlib.Path(f"/proc/{self.holder.pid}/root{folder}")
         self.ballast = self.folder / "lost+found"  # a name that data directories ignore
@@ -116,7 +115,7 @@ def test_producers_wait_and_readers_do_not(node, disk, durability):
             writer.until(client, KAFKA_STORAGE_ERROR, 5)
             writer.expect_all(reader)
             reader.api_versions()
-            assert b"t" in reader.ask(3, 1, struct.pack(">i", -1)), "metadata of all topics"
+            assert b"t" in reader.request(3, 1, struct.pack(">i", -1)), "metadata of all topics"
             time.sleep(0.3)
             assert writer.produce(client) == KAFKA_STORAGE_ERROR
             disk.empty()
@@ -130,7 +129,7 @@ def test_producers_wait_and_readers_do_not(node, disk, durability):
     assert it.stop() == 0
 
 
-def test_deleting_a_topic_makes_room(node, disk):
+def test_deleting_a_topic_frees_space(node, disk):
     """Here the node itself filled the disk, and deleting a topic is what people do then."""
     it = node(*BUSY, before=disk.enter)
     large, small = Writer("large"), Writer("small")
@@ -153,14 +152,14 @@ def test_deleting_a_topic_makes_room(node, disk):
     assert it.stop() == 0
 
 
-def test_topics_come_again_when_there_is_room(node, disk):
+def test_topics_can_be_created_again_when_there_is_space(node, disk):
     it = node(*BUSY, before=disk.enter)
     with it.client() as client:
         assert client.create_topic("before") == 0
         writer = Writer("before")
         writer.until(client, 0, 1)
         disk.fill()
-        errors = [client.create_topic(f"full-{at}", 3) for at in range(200)]  # the metadata log's last page has room for some
+        errors = [client.create_topic(f"full-{at}", 3) for at in range(200)]  # the metadata log's last page has space for some
         assert set(errors) <= {0, KAFKA_STORAGE_ERROR} and errors[-1] == KAFKA_STORAGE_ERROR
         writer.expect_all(client)
         assert it.alive()
@@ -189,12 +188,12 @@ def test_it_stops_where_nothing_fits_and_starts_when_something_does(node, disk):
         disk.fill()
         writer.until(client, KAFKA_STORAGE_ERROR, 5)
     assert it.stop() == 0
-    room = threading.Timer(0.5, disk.empty)
-    room.start()
+    freeing = threading.Timer(0.5, disk.empty)
+    freeing.start()
     started = time.monotonic()
     it.start()  # comes back when the node is ready
     assert time.monotonic() - started < 0.5 + RETURNS_WITHIN
-    room.join()
+    freeing.join()
     with it.client() as client:
         writer.expect_all(client)
         writer.until(client, 0, 1)

@@ -28,10 +28,10 @@ class Shell:
 
 
 def ready(process):
-    """What the node says when it is ready: its id, its port, and its data."""
+    """From the node's ready line: its id, its port, and its data."""
     line = process.stdout.readline()
     found = READY.fullmatch(line)
-    assert found, f"said {line!r} and {log_of(process)}"
+    assert found, f"printed {line!r} and {log_of(process)}"
     return int(found[1]), int(found[2]), found[4]
 
 
@@ -63,53 +63,53 @@ FREE_PORT = ("--set", "listeners=PLAINTEXT://127.0.0.1:0")
 
 
 def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
-    founder = shell.start(*FREE_PORT)
-    number, port, data = ready(founder)
+    first_node = shell.start(*FREE_PORT)
+    number, port, data = ready(first_node)
     assert (number, data) == (1, "ottla-data")
-    await_log(founder, "has founded a cluster")
+    await_log(first_node, "has bootstrapped a cluster")
     join = ("--join", f"localhost:{port}")
     joiners = [shell.start(*join), shell.start(*join)]
-    said = [ready(joiner) for joiner in joiners]
-    assert sorted((number, data) for number, _, data in said) in (
+    started = [ready(joiner) for joiner in joiners]
+    assert sorted((number, data) for number, _, data in started) in (
         [(2, "ottla-data-2"), (3, "ottla-data-3")],
         [(2, "ottla-data-3"), (3, "ottla-data-2")],
     )
     for joiner in joiners:
         await_log(joiner, r'"has joined a cluster" cluster=\S+ node=\d voters=(1|"1, 2, 3") data=')
-    assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), "the last one is ready only when all three vote"
-    # The same command brings a node back, also while the founder is away.
-    founder.kill()
-    founder.wait()
+    assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), "the last one is ready only when all three are voters"
+    # The same command brings a node back, also while the first node is down.
+    first_node.kill()
+    first_node.wait()
     joiners[0].kill()
     joiners[0].wait()
-    founder = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
-    assert ready(founder)[0] == 1
+    first_node = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
+    assert ready(first_node)[0] == 1
     again = shell.start(*join)
-    assert ready(again)[::2] == said[0][::2]
-    await_log(again, "has come back to its cluster")
-    with RawClient(said[1][1]) as client:
+    assert ready(again)[::2] == started[0][::2]
+    await_log(again, "has rejoined its cluster")
+    with RawClient(started[1][1]) as client:
         assert client.create_topic("t") == 0
 
 
-def test_says_what_it_waits_for(shell):
-    with socket.socket() as silent, socket.socket() as free:
-        silent.bind(("127.0.0.1", 0))
+def test_logs_what_it_waits_for(shell):
+    with socket.socket() as unresponsive, socket.socket() as free:
+        unresponsive.bind(("127.0.0.1", 0))
         free.bind(("127.0.0.1", 0))
-        silent.listen()
+        unresponsive.listen()
         nobody = free.getsockname()[1]
-        process = shell.start("--join", f"localhost:{nobody},localhost:{silent.getsockname()[1]}")
-        await_log(process, f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*answer")
+        process = shell.start("--join", f"localhost:{nobody},localhost:{unresponsive.getsockname()[1]}")
+        await_log(process, f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*(answer|respon)")
         process.terminate()
         assert process.wait(20) == 0
 
 
-def test_says_that_the_address_is_another_programs(shell):
-    with socket.socket() as stranger:
-        stranger.bind(("127.0.0.1", 0))
-        stranger.listen()
-        process = shell.start("--join", f"localhost:{stranger.getsockname()[1]}")
+def test_logs_that_the_address_is_another_programs(shell):
+    with socket.socket() as other_program:
+        other_program.bind(("127.0.0.1", 0))
+        other_program.listen()
+        process = shell.start("--join", f"localhost:{other_program.getsockname()[1]}")
         for _ in range(20):
-            caller, _ = stranger.accept()
+            caller, _ = other_program.accept()
             caller.sendall(b"-ERR unknown command\r\n")
             caller.close()
         await_log(process, "does not speak the protocol between nodes")
@@ -138,25 +138,25 @@ def test_a_node_that_names_its_id_leaves_the_data_of_others_alone(shell):
     assert ready(shell.start(*join, "--set", "node.id=2"))[::2] == (2, "ottla-data-2")
 
 
-def test_a_copy_hears_of_the_node_that_it_copies(shell):
+def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     port = ready(shell.start(*FREE_PORT))[1]
     original = ready(shell.start("--join", f"localhost:{port}"))
-    copy = shell.start("--join", f"localhost:{port}", "--set", f"node.id={original[0]}")
-    assert copy.wait(40) == 1
-    assert "is the address right" not in log_of(copy)
-    assert re.search(r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot", log_of(copy))
+    duplicate = shell.start("--join", f"localhost:{port}", "--set", f"node.id={original[0]}")
+    assert duplicate.wait(40) == 1
+    assert "is the address right" not in log_of(duplicate)
+    assert re.search(r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot", log_of(duplicate))
 
 
-def test_a_node_with_a_new_disk_says_how_to_come_back(shell):
-    founder = shell.start(*FREE_PORT)
-    port = ready(founder)[1]
+def test_a_node_with_a_new_disk_explains_how_to_rejoin(shell):
+    first_node = shell.start(*FREE_PORT)
+    port = ready(first_node)[1]
     joiner = ready(shell.start("--join", f"localhost:{port}"))
-    founder.kill()
-    founder.wait()
+    first_node.kill()
+    first_node.wait()
     (shell.folder / "ottla-data").rename(shell.folder / "lost")
-    founder = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
-    assert founder.wait(20) == 1
-    help = re.search(r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote", log_of(founder))
+    first_node = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
+    assert first_node.wait(20) == 1
+    help = re.search(r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote", log_of(first_node))
     assert help and joiner[0] == 2
 
 
@@ -192,8 +192,8 @@ def test_kafkas_files_for_separate_roles(shell, voters):
 
 
 def test_a_file_that_names_other_voters_harms_nobody(shell):
-    founder = shell.start(*FREE_PORT)
-    port, own = ready(founder)[1], free_port()
+    first_node = shell.start(*FREE_PORT)
+    port, own = ready(first_node)[1], free_port()
     voters = f"controller.quorum.voters=1@localhost:{port},9@localhost:{own}"
     listeners = f"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{own}"
     other = shell.start("--set", "node.id=9", "--set", voters, "--set", listeners, "--set", "log.dirs=nine")

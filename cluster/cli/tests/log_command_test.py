@@ -16,7 +16,7 @@ import termios
 
 import pytest
 
-PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla")
+PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")
 CORE = pathlib.Path(__file__).parents[3] / "core"
 SEGMENT = "00000000000000000000.log"
 
@@ -48,10 +48,10 @@ def dump(*arguments, ok=True):
 
 def lines(path, *options, ok=True):
     """The printed objects without their member "file", and the text on standard error."""
-    printed, said = dump("--json", *options, path, ok=ok)
+    printed, errors = dump("--json", *options, path, ok=ok)
     objects = [json.loads(line) for line in printed.splitlines()]
     assert all(o.pop("file") == str(path) for o in objects)
-    return objects, said
+    return objects, errors
 
 
 @pytest.fixture
@@ -104,14 +104,14 @@ def test_an_empty_segment_has_no_batches(write):
     assert lines(write(SEGMENT, b"")) == ([], "")
 
 
-def test_prints_tables_for_people(write):
+def test_prints_tables(write):
     file = write(SEGMENT, BATCHES["headers"][0] + batch_at(2) + batch_at(78, 0, "control-commit"))
     printed = dump("--records", file)[0].splitlines()
     assert printed[:5] == [
         str(file),
-        "POSITION  FIRST  LAST  WRITTEN              PRODUCER  CODEC",
+        "POSITION  FIRST  LAST  TIMESTAMP            PRODUCER  CODEC",
         "       0      0     1  2023-11-14 22:13:20        -1  none",
-        "  OFFSET  WRITTEN              KEY         VALUE",
+        "  OFFSET  TIMESTAMP            KEY         VALUE",
         '       0  2023-11-14 22:13:20  "k"         "v"  ["trace"="abc", "null"=null, "empty"="", ""="empty name", "trace"="twice", "größe-大-🦦"="ü"]',
     ]
     assert printed[8] == '       3  2023-11-14 22:13:20  null        "beta"'
@@ -137,14 +137,14 @@ def test_lines_fit_the_terminal(write):
     assert all(len(line) <= 60 for line in printed[1:])
 
 
-def test_prints_the_whole_batches_of_a_cut_segment_and_says_where_it_ends(write):
+def test_prints_the_whole_batches_of_a_truncated_segment_and_where_it_ends(write):
     whole = batch_at(0)
     for cut in range(1, len(whole)):
-        found, said = lines(write(SEGMENT, whole + batch_at(3)[:cut]), ok=False)
+        found, errors = lines(write(SEGMENT, whole + batch_at(3)[:cut]), ok=False)
         assert [o["type"] for o in found] == ["batch", "problem"], cut
         assert found[1]["position"] == len(whole)
         assert f"The last {cut} bytes of the file were not read." in found[1]["problem"]
-        assert f"{SEGMENT}: position {len(whole)}: " in said
+        assert f"{SEGMENT}: position {len(whole)}: " in errors
 
 
 def test_finds_a_flipped_bit_anywhere_under_the_checksum(write):
@@ -179,13 +179,13 @@ def test_finds_a_wrong_record_count_when_it_prints_records(write):
     data[17:21] = struct.pack(">I", crc32c(data[21:]))
     file = write(SEGMENT, bytes(data))
     assert lines(file)[0][0]["count"] == 4
-    found, said = lines(file, "--records", ok=False)
+    found, errors = lines(file, "--records", ok=False)
     assert [o["type"] for o in found] == ["batch", "problem", "record", "record", "record"]
-    assert "position 0" in said
+    assert "position 0" in errors
 
 
 @pytest.mark.parametrize("name", LEGACY)
-def test_tells_old_batch_formats_from_damage(name, write):
+def test_distinguishes_old_batch_formats_from_damage(name, write):
     found, _ = lines(write(SEGMENT, LEGACY[name]), ok=False)
     assert [o["type"] for o in found] == ["problem"]
     assert "magic 0 or 1" in found[0]["problem"]
@@ -213,10 +213,10 @@ def test_prints_every_entry_of_kafkas_indexes(name, write):
 def test_prints_an_index_up_to_its_first_wrong_entry(name, write):
     data, known = FILES[name]
     kind, size = INDEXES[name]
-    found, said = lines(write(known["file"], data[: 2 * size] + data[size:]), ok=False)
+    found, errors = lines(write(known["file"], data[: 2 * size] + data[size:]), ok=False)
     assert found[0] == {"type": "problem", "position": 2 * size, "problem": "entries do not ascend"}
     assert found[1:] == [{"type": kind, **entry} for entry in known["entries"][:2]]
-    assert f"{known['file']}: position {2 * size}: entries do not ascend" in said
+    assert f"{known['file']}: position {2 * size}: entries do not ascend" in errors
     found, _ = lines(write(known["file"], data[:-1]), ok=False)
     assert found[0]["position"] == len(data) - size
     assert len(found) == len(known["entries"])
@@ -268,7 +268,7 @@ def test_offset_checkpoints_are_printed(name, write):
     assert lines(write(name, data[:-1]), ok=False)[0][0]["type"] == "problem"
 
 
-def test_partition_metadata_and_the_mark_of_a_clean_stop_are_printed(write):
+def test_partition_metadata_and_the_clean_shutdown_file_are_printed(write):
     data, known = FILES["partition-metadata"]
     for name in ("partition.metadata", "partition.metadata.tmp"):
         assert lines(write(name, data))[0] == [{"type": "partitionMetadata", "topicId": known["topicId"]}]
@@ -316,7 +316,7 @@ def test_any_flip_in_our_checkpoint_is_found(write):
         assert [o["type"] for o in found] == ["problem"], at
 
 
-def test_our_checksums_are_printed_and_their_chunks_when_asked(write):
+def test_our_checksums_are_printed_and_their_chunks_on_request(write):
     segment = struct.pack(">6q", 0, 100, 300_000, 1000, 2000, 99) + struct.pack(">6I", 80, 1, 120, 2, 0, 0)
     chunks = struct.pack(">5I", 2, 262_200, 11, 300_000, 12)
     body = TOPIC_ID + struct.pack(">II", 7, 1) + segment + chunks + struct.pack(">qI", 100, 3) + b"abc"
@@ -336,7 +336,7 @@ def test_our_checksums_are_printed_and_their_chunks_when_asked(write):
 CLEANED = b"0\n2\n__consumer_offsets 49 0\norders 7 4711\n"
 
 
-def test_the_checksum_of_what_is_clean_is_printed_and_held_against_the_checkpoint_beside_it(write):
+def test_the_cleaner_checksum_is_printed_and_compared_with_the_cleaner_checkpoint(write):
     file = write("ottla.cleaned", sealed(b"otcl", struct.pack(">I", crc32c(CLEANED))))
     line = {"type": "cleanerChecksum", "crc": 0x8D837FD5}  # as FORMAT.md has it
     assert lines(file) == ([line], "")
@@ -344,13 +344,13 @@ def test_the_checksum_of_what_is_clean_is_printed_and_held_against_the_checkpoin
     assert lines(file) == ([line], "")
     assert dump(file)[0].splitlines() == [str(file), "       CRC", "2374205397"]
     write("cleaner-offset-checkpoint", CLEANED.replace(b"4711", b"4712"))
-    found, said = lines(file, ok=False)
+    found, errors = lines(file, ok=False)
     assert found[0] == line
     assert found[1]["type"] == "problem"
-    assert "no log counts as compacted" in said
+    assert "no log counts as compacted" in errors
 
 
-def test_compactions_mark_is_printed_and_told_from_kafkas_index_of_that_name(write):
+def test_the_replacement_note_is_printed_and_distinguished_from_kafkas_index_of_that_name(write):
     mark = sealed(b"otrm", struct.pack(">I", 2) + struct.pack(">qqI", 42, 100, 7) + struct.pack(">qqI", 10, 300, 8))
     file = write("00000000000000000000.index.swap", mark)
     found = [{"type": "replacement", "endOffset": 42, "size": 100, "chunksCrc": 7}, {"type": "replacement", "endOffset": 10, "size": 300, "chunksCrc": 8}]
@@ -385,12 +385,12 @@ def test_prints_the_other_files_when_one_is_bad(write, tmp_path):
     folder.mkdir()
     missing = tmp_path / "00000000000000000009.log"
     nowhere = tmp_path / "no" / SEGMENT
-    printed, said = dump("--json", odd, missing, folder, nowhere, good, ok=False)
+    printed, errors = dump("--json", odd, missing, folder, nowhere, good, ok=False)
     assert [json.loads(line)["type"] for line in printed.splitlines()] == ["problem"] * 4 + ["batch"]
-    assert "notes.txt: No file of a log has such a name." in said
-    assert said.count("no such file or directory") == 2
-    assert "a directory where a file was meant" in said
-    assert said.splitlines()[-1] == "ottla: 4 of 5 files are damaged or unreadable"
+    assert "notes.txt: No file of a log has such a name." in errors
+    assert errors.count("no such file or directory") == 2
+    assert "a directory where a file was meant" in errors
+    assert errors.splitlines()[-1] == "ottla: 4 of 5 files are damaged or unreadable"
 
 
 def test_reads_files_in_the_current_folder(write):

@@ -1,14 +1,14 @@
-"""What the program says when a command is missing or misspelt."""
+"""The command line as a whole: missing or misspelt commands, and the options that all client commands share."""
 
 import subprocess
 
 import pytest
 
-from node_program import OTTLA
+from node_program import OTTLA, ottla
 
 
 @pytest.mark.parametrize(
-    "words, said",
+    "words, message",
     [
         ([], "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, invite, user, acl, demo, log, wire, completion; --help says more"),
         (["sim", "--seed", "7"], "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim"),
@@ -17,11 +17,28 @@ from node_program import OTTLA
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
 )
-def test_a_wrong_command_line_gets_a_list_of_commands(words, said):
+def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
     done = subprocess.run([OTTLA, *words], capture_output=True, text=True, timeout=20)
-    assert (done.returncode, done.stdout, done.stderr) == (2, "", f"ottla: {said}\n")
+    assert (done.returncode, done.stdout, done.stderr) == (2, "", f"ottla: {message}\n")
 
 
 def test_arguments_of_a_command_are_not_taken_for_commands():
     done = subprocess.run([OTTLA, "log", "dump", "nowhere.log"], capture_output=True, text=True, timeout=20)
     assert done.returncode == 1 and "has no command" not in done.stderr
+
+
+# Each of these connects to a cluster before it does anything else.
+CLIENT_COMMANDS = ["produce t", "consume t", "cluster", "quorum", "topic list", "group list", "config show topic t", "transaction list", "user list", "acl list", "demo"]
+
+
+@pytest.mark.parametrize("option", ["--bootstrap-server", "--bootstrap"])
+@pytest.mark.parametrize("command", CLIENT_COMMANDS)
+def test_every_client_command_takes_the_bootstrap_servers_under_both_names(command, option):
+    done = ottla(*command.split(), option, "nowhere")
+    assert done.returncode == 1 and "nowhere" in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize("option", ["--bootstrap-server", "--bootstrap"])
+def test_both_names_reach_the_node(node, option):
+    done = ottla("topic", "list", option, f"127.0.0.1:{node().port}")
+    assert (done.returncode, done.stdout) == (0, "There are no topics.\n")

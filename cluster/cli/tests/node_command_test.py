@@ -76,7 +76,7 @@ def test_refuses_a_port_in_use(node, tmp_path):
     assert not (tmp_path / "other").exists()
 
 
-# ---- Death
+# ---- Crashes
 
 
 @pytest.mark.parametrize("durability", ["persisted", "replicated"])
@@ -132,11 +132,11 @@ def test_slow_senders_cost_little_memory(node):
         memory = it.resident()
         drips = [it.client() for _ in range(200)]
         frame = client.frame(18, 0, b"")
-        big = struct.pack(">i", 90 << 20) + struct.pack(">hhi", 0, 7, 1)  # promises 90 MiB
+        big = struct.pack(">i", 90 << 20) + struct.pack(">hhi", 0, 7, 1)  # announces 90 MiB
         for at in range(len(big)):
             for drip in drips:
                 drip.socket.sendall(big[at:at + 1])
-        assert it.resident() - memory < 200 * (64 << 10), "memory follows what came, not what was promised"
+        assert it.resident() - memory < 200 * (64 << 10), "memory follows what came, not what was announced"
         client.api_versions()
         for drip in drips:
             drip.socket.close()
@@ -144,7 +144,7 @@ def test_slow_senders_cost_little_memory(node):
         for at in range(len(frame)):
             slow.socket.sendall(frame[at:at + 1])
             time.sleep(0.001)
-        assert slow.answer()
+        assert slow.read_response()
 
 
 def test_stops_reading_from_a_client_that_does_not_read(node):
@@ -168,7 +168,7 @@ def test_stops_reading_from_a_client_that_does_not_read(node):
             assert sent < 200_000, "it went on reading"
             assert it.resident() - memory < 16 << 20
             client.api_versions()
-        # The answers that were cut off no longer need their files.
+        # The responses that were cut off no longer need their files.
         assert client.produce("t", records)[0] == 0
     assert it.stop() == 0
 

@@ -12,7 +12,7 @@ import time
 
 from raw_client import RawClient
 
-OTTLA = os.path.abspath(os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla"))
+OTTLA = os.path.abspath(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla"))
 READY = re.compile(r"ottla \S+: node (\d+) listens at PLAINTEXT://127\.0\.0\.1:(\d+)(?:, metrics at (\S+))?, data in (.*), ready after (\d+) ms\n")
 
 
@@ -20,7 +20,7 @@ def ottla(*arguments):
     return subprocess.run([OTTLA, *arguments], capture_output=True, text=True, timeout=60)
 
 
-def said(*arguments):
+def output_of(*arguments):
     done = ottla(*arguments)
     assert done.returncode == 0 and done.stderr == "", done.stderr
     assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments
@@ -34,7 +34,7 @@ def eventually(holds):
     return found
 
 
-def lasting_port():
+def stable_port():
     """A free port that the system gives to nobody by itself, so that a node can come back to it."""
     while True:
         port = random.randrange(10_000, 30_000)
@@ -58,7 +58,7 @@ class Node:
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=self.log, text=True)
         line = self.process.stdout.readline()
         self.ready = READY.fullmatch(line)
-        assert self.ready, f"said {line!r} and {(self.folder / 'log').read_text()}"
+        assert self.ready, f"printed {line!r} and {(self.folder / 'log').read_text()}"
         self.port = int(self.ready[2])
 
     def stop(self, number=signal.SIGTERM):

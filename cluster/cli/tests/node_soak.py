@@ -15,10 +15,10 @@ import time
 from raw_client import Closed, batch
 
 SECONDS = float(os.environ.get("OTTLA_SOAK_SECONDS", "180"))
-LIFE = 30  # seconds from a start of the node to its end
+UPTIME = 30  # seconds from a start of the node to its end
 CLIENTS = 4
 TOPICS_MAX = 8  # per client
-GROWTH_MAX = 8 << 20  # of memory, between the second and the last quarter of a life
+GROWTH_MAX = 8 << 20  # of memory, between the second and the last quarter of an uptime
 DESCRIPTORS_MAX = 400  # one connection per client, and the files of at most CLIENTS * TOPICS_MAX * 4 partitions
 OUT_OF_RANGE = 1  # retention has deleted the records
 
@@ -36,10 +36,10 @@ class Churn:
         self.ends = {}  # topic -> end of what was acknowledged in its first partition
         self.made = 0
         self.done = 0
-        self.trouble = None
+        self.error = None
 
     def run(self, node, stop):
-        """Until it is told to stop, or the node goes."""
+        """Runs until `stop` is set, or the node stops."""
         try:
             while not stop.is_set():
                 with node.client() as client:
@@ -51,9 +51,9 @@ class Churn:
                     self.leave(client)
         except (Closed, OSError, struct.error) as problem:
             if not stop.is_set():
-                self.trouble = repr(problem)
+                self.error = repr(problem)
         except AssertionError as problem:
-            self.trouble = str(problem) or repr(problem)
+            self.error = str(problem) or repr(problem)
 
     def act(self, client):
         topic = self.random.choice(list(self.ends)) if self.ends else None
@@ -67,7 +67,7 @@ class Churn:
         elif dice < 0.95:
             self.fetch(client, topic, self.random.randrange(self.ends[topic] + 1))
         else:
-            client.ask(3, 1, struct.pack(">i", -1))  # metadata of all topics
+            client.request(3, 1, struct.pack(">i", -1))  # metadata of all topics
 
     def create(self, client):
         topic = f"c{self.number}-{self.made}"
@@ -94,7 +94,7 @@ class Churn:
         assert error or end >= self.ends[topic], f"fetch {topic}: ends at {end}, acknowledged to {self.ends[topic]}"
 
     def leave(self, client):
-        """While an answer is awaited, sometimes."""
+        """Disconnects, sometimes with a request in flight."""
         if self.ends and self.random.random() < 0.5:
             topic, end = next(iter(self.ends.items()))
             client.socket.sendall(client.frame(1, 4, client.fetch_body(topic, end, wait_ms=10_000)))
@@ -110,7 +110,7 @@ def median(numbers):
     return sorted(numbers)[len(numbers) // 2]
 
 
-def live(node, clients, seconds):
+def run_and_measure(node, clients, seconds):
     """Runs the node and measures its memory and descriptors again and again. The caller ends it."""
     stop = threading.Event()
     threads = [threading.Thread(target=client.run, args=(node, stop)) for client in clients]
@@ -118,7 +118,7 @@ def live(node, clients, seconds):
         thread.start()
     measured = []
     until = time.monotonic() + seconds
-    while time.monotonic() < until and not any(client.trouble for client in clients):
+    while time.monotonic() < until and not any(client.error for client in clients):
         time.sleep(seconds / 100)
         measured.append((node.resident(), node.descriptors()))
     return stop, threads, measured
@@ -128,27 +128,27 @@ def test_soak(node):
     it = node(*SETTINGS)
     clients = [Churn(number) for number in range(CLIENTS)]
     until = time.monotonic() + SECONDS
-    lives = 0
+    restarts = 0
     while time.monotonic() < until:
-        stop, threads, measured = live(it, clients, min(LIFE, SECONDS / 4))
+        stop, threads, measured = run_and_measure(it, clients, min(UPTIME, SECONDS / 4))
         stop.set()
         # The clients are at work when the node ends, which is stopped and killed by turns.
-        code = it.stop(signal.SIGTERM if lives % 2 == 0 else signal.SIGKILL)
+        code = it.stop(signal.SIGTERM if restarts % 2 == 0 else signal.SIGKILL)
         for thread in threads:
             thread.join()
         for client in clients:
-            assert client.trouble is None, f"client {client.number}: {client.trouble}"
-        assert code == (0 if lives % 2 == 0 else -signal.SIGKILL)
+            assert client.error is None, f"client {client.number}: {client.error}"
+        assert code == (0 if restarts % 2 == 0 else -signal.SIGKILL)
 
         quarter = len(measured) // 4
         early, late = (median([size for size, _ in part]) for part in (measured[quarter:2 * quarter], measured[-quarter:]))
-        print(f"life {lives}: {sum(c.done for c in clients)} requests, memory {early >> 10} to {late >> 10} KiB, at most "
+        print(f"run {restarts}: {sum(c.done for c in clients)} requests, memory {early >> 10} to {late >> 10} KiB, at most "
               f"{max(count for _, count in measured)} descriptors, {sum(len(c.ends) for c in clients)} topics")
         assert late - early < GROWTH_MAX
         assert max(count for _, count in measured) < DESCRIPTORS_MAX
 
         it.start()
-        lives += 1
+        restarts += 1
         with it.client() as client:
             for each in clients:
                 each.expect_all(client)

@@ -81,32 +81,32 @@ class RawClient:
             size -= len(part)
         return b"".join(parts)
 
-    def answer(self):
-        """The body of the next answer, without its correlation id."""
+    def read_response(self):
+        """The body of the next response, without its correlation id."""
         return self.receive(struct.unpack(">i", self.receive(4))[0])[4:]
 
-    def ask(self, api, version, body):
+    def request(self, api, version, body):
         try:
             self.socket.sendall(self.frame(api, version, body))
-            return self.answer()
+            return self.read_response()
         except (ConnectionError, BrokenPipeError) as problem:
             raise Closed from problem
 
     # --- Requests, in old versions because their layouts are short
 
     def api_versions(self):
-        return self.ask(18, 0, b"")
+        return self.request(18, 0, b"")
 
-    def create_topic(self, name, partitions=1, settings=(), copies=1):
-        body = struct.pack(">i", 1) + string(name) + struct.pack(">ihi", partitions, copies, 0) + struct.pack(">i", len(settings))
+    def create_topic(self, name, partitions=1, settings=(), replication_factor=1):
+        body = struct.pack(">i", 1) + string(name) + struct.pack(">ihi", partitions, replication_factor, 0) + struct.pack(">i", len(settings))
         for key, value in settings:
             body += string(key) + string(value)
-        answer = self.ask(19, 2, body + struct.pack(">ib", 20_000, 0))
-        return struct.unpack_from(">h", answer, 8 + 2 + len(name))[0]  # its error
+        response = self.request(19, 2, body + struct.pack(">ib", 20_000, 0))
+        return struct.unpack_from(">h", response, 8 + 2 + len(name))[0]  # its error
 
     def delete_topic(self, name):
-        answer = self.ask(20, 1, struct.pack(">i", 1) + string(name) + struct.pack(">i", 20_000))
-        return struct.unpack_from(">h", answer, 8 + 2 + len(name))[0]
+        response = self.request(20, 1, struct.pack(">i", 1) + string(name) + struct.pack(">i", 20_000))
+        return struct.unpack_from(">h", response, 8 + 2 + len(name))[0]
 
     def produce(self, topic, records, acks=-1, partition=0, transactional_id=None):
         """(error, base offset); nothing with acks=0."""
@@ -114,33 +114,33 @@ class RawClient:
         body = id + struct.pack(">hii", acks, 20_000, 1) + string(topic) + struct.pack(">iii", 1, partition, len(records)) + records
         if acks == 0:
             return self.socket.sendall(self.frame(0, 7, body))
-        answer = self.ask(0, 7, body)
-        return struct.unpack_from(">hq", answer, 4 + 2 + len(topic) + 4 + 4)
+        response = self.request(0, 7, body)
+        return struct.unpack_from(">hq", response, 4 + 2 + len(topic) + 4 + 4)
 
     def begin_transaction(self, id, topic, partition):
-        """Opens a transaction of this id that has a partition, and no records yet. The coordinator's answers come from the only node."""
+        """Opens a transaction of this id that has a partition, and no records yet. The coordinator's responses come from the only node."""
         for _ in range(200):  # until there is a coordinator
-            answer = self.ask(22, 1, string(id) + struct.pack(">i", 60_000))
-            error, producer, epoch = struct.unpack_from(">hqh", answer, 4)
+            response = self.request(22, 1, string(id) + struct.pack(">i", 60_000))
+            error, producer, epoch = struct.unpack_from(">hqh", response, 4)
             if error == 0:
                 break
-            self.ask(10, 1, string(id) + b"\1")
+            self.request(10, 1, string(id) + b"\1")
             time.sleep(0.1)
         assert error == 0, error
-        answer = self.ask(24, 1, string(id) + struct.pack(">qhi", producer, epoch, 1) + string(topic) + struct.pack(">ii", 1, partition))
-        assert struct.unpack_from(">h", answer, len(answer) - 2)[0] == 0
+        response = self.request(24, 1, string(id) + struct.pack(">qhi", producer, epoch, 1) + string(topic) + struct.pack(">ii", 1, partition))
+        assert struct.unpack_from(">h", response, len(response) - 2)[0] == 0
 
     def fetch_body(self, topic, offset, wait_ms=500, size=1 << 20, partition=0):
         return struct.pack(">iiiibi", -1, wait_ms, 1, size, 0, 1) + string(topic) + struct.pack(">iiqi", 1, partition, offset, size)
 
     def fetch(self, topic, offset, **options):
         """(error, high watermark, bytes)."""
-        answer = self.ask(1, 4, self.fetch_body(topic, offset, **options))
+        response = self.request(1, 4, self.fetch_body(topic, offset, **options))
         at = 4 + 4 + 2 + len(topic) + 4 + 4
-        error, high_watermark, _, aborted = struct.unpack_from(">hqqi", answer, at)
+        error, high_watermark, _, aborted = struct.unpack_from(">hqqi", response, at)
         at += 22 + max(aborted, 0) * 16
-        size, = struct.unpack_from(">i", answer, at)
-        return error, high_watermark, answer[at + 4:at + 4 + max(size, 0)]
+        size, = struct.unpack_from(">i", response, at)
+        return error, high_watermark, response[at + 4:at + 4 + max(size, 0)]
 
     def read_all(self, topic):
         """(base offset, count) of every batch from offset 0. Checks that batches are whole, in order and without gaps, and each CRC."""

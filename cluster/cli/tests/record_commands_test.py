@@ -21,9 +21,9 @@ def node(tmp_path_factory):
 
 @pytest.fixture
 def ottla(node):
-    def run(verb, *arguments, lines=None, code=0):
+    def run(subcommand, *arguments, lines=None, code=0):
         text = None if lines is None else "".join(line + "\n" for line in lines)
-        done = subprocess.run([OTTLA, verb, *arguments, "--bootstrap", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
+        done = subprocess.run([OTTLA, subcommand, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
         assert done.returncode == code, done.stderr
         return done.stderr if code else done.stdout.splitlines()
 
@@ -38,7 +38,7 @@ def test_lines_come_back(ottla):
 
 def test_a_long_file_has_a_progress_bar_on_a_terminal_only(node, tmp_path):
     (tmp_path / "long").write_text(("x" * 999 + "\n") * 2000)
-    command = [OTTLA, "produce", "long", tmp_path / "long", "--bootstrap", f"127.0.0.1:{node.port}"]
+    command = [OTTLA, "produce", "long", tmp_path / "long", "--bootstrap-server", f"127.0.0.1:{node.port}"]
     assert subprocess.run(command, capture_output=True, check=True, timeout=60).stderr == b""
     screen, terminal = os.openpty()
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=terminal) as program, open(screen, "rb") as shown:
@@ -51,10 +51,11 @@ def test_a_long_file_has_a_progress_bar_on_a_terminal_only(node, tmp_path):
 def test_a_range(ottla):
     ottla("produce", "range", lines=["0", "1", "2", "3"])
     assert ottla("consume", "range", "--start", "2") == ["2", "3"]
+    assert ottla("consume", "range", "--start", "earliest", "--end", "latest") == ["0", "1", "2", "3"]
     assert ottla("consume", "range", "--start", "1", "--end", "3") == ["1", "2"]
     assert ottla("consume", "range", "--start", "-1h", "--end", "-0s") == ["0", "1", "2", "3"]
     assert ottla("consume", "range", "--start", "2200-01-01") == ottla("consume", "range", "--end", "2020-01-01T12:00Z") == []
-    assert "--start yesterday: expects start, end, an offset" in ottla("consume", "range", "--start", "yesterday", code=1)
+    assert "--start yesterday: expects earliest, latest, an offset" in ottla("consume", "range", "--start", "yesterday", code=1)
 
 
 def test_keys_and_a_file(ottla, tmp_path):
@@ -68,8 +69,8 @@ def test_json_keeps_everything(ottla):
     ottla("produce", "all", "--json", lines=lines)
     first = ottla("consume", "all", "--json")
     ottla("produce", "copy", "--json", lines=first)
-    told = [json.loads(line) for line in ottla("consume", "copy", "--json")]
-    assert [{name: record[name] for name in record if name not in ("timestamp", "partition")} for record in told] == [
+    shown = [json.loads(line) for line in ottla("consume", "copy", "--json")]
+    assert [{name: record[name] for name in record if name not in ("timestamp", "partition")} for record in shown] == [
         {"offset": 0, "key": "k", "value": "v", "headers": [{"name": "h", "value": None}]},
         {"offset": 1, "key": None, "value_bytes": "/w==", "headers": []},
         {"offset": 2, "key": "gone", "value": None, "headers": []},
@@ -99,11 +100,11 @@ def test_json_that_would_lose_something_is_refused(ottla, line, why):
 
 
 def test_a_setting_without_effect_is_named(node):
-    command = [OTTLA, "produce", "quiet", "--set", "group.id=g", "--bootstrap", f"127.0.0.1:{node.port}"]
+    command = [OTTLA, "produce", "quiet", "--set", "group.id=g", "--bootstrap-server", f"127.0.0.1:{node.port}"]
     assert subprocess.run(command, input="", capture_output=True, text=True, check=True, timeout=60).stderr.startswith("ottla: group.id has no effect")
 
 
-def test_a_group_goes_on_where_it_stopped(ottla):
+def test_a_group_resumes_at_its_committed_offset(ottla):
     ottla("produce", "work", lines=["1", "2"])
     assert ottla("consume", "work", "--group", "g") == ["1", "2"]
     ottla("produce", "work", lines=["3"])
@@ -112,7 +113,7 @@ def test_a_group_goes_on_where_it_stopped(ottla):
 
 def test_following_ends_with_a_signal(ottla, node):
     ottla("produce", "live", lines=["1"])
-    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--bootstrap", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
+    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--bootstrap-server", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
     assert following.stdout.readline() == "1\n"
     ottla("produce", "live", lines=["2"])
     assert following.stdout.readline() == "2\n"
@@ -122,7 +123,7 @@ def test_following_ends_with_a_signal(ottla, node):
 
 def test_head_ends_it_quietly(ottla, node):
     ottla("produce", "endless", lines=[str(number) for number in range(50_000)])
-    done = subprocess.run(f"{OTTLA} consume endless --bootstrap 127.0.0.1:{node.port} | head -n 2", shell=True, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(f"{OTTLA} consume endless --bootstrap-server 127.0.0.1:{node.port} | head -n 2", shell=True, capture_output=True, text=True, timeout=60)
     assert (done.stdout, done.stderr) == ("0\n1\n", "")
 
 
@@ -132,12 +133,12 @@ def test_the_lines_before_a_bad_one_are_stored(ottla):
 
 
 @pytest.fixture
-def produce_to_silent_node(ottla, node):
-    """Starts `ottla produce` with two lines. The node stores the first, and then does not answer until the test ends."""
-    ottla("produce", "silent", lines=["1"])
+def produce_to_paused_node(ottla, node):
+    """Starts `ottla produce` with two lines. The node stores the first, and then does not respond until the test ends."""
+    ottla("produce", "paused", lines=["1"])
 
     def start(*arguments):
-        command = [OTTLA, "produce", "silent", "--bootstrap", f"127.0.0.1:{node.port}", *arguments]
+        command = [OTTLA, "produce", "paused", "--bootstrap-server", f"127.0.0.1:{node.port}", *arguments]
         producing = subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         producing.stdin.write("2\n")
         producing.stdin.flush()
@@ -151,23 +152,23 @@ def produce_to_silent_node(ottla, node):
     node.process.send_signal(signal.SIGCONT)
 
 
-def test_a_signal_ends_the_wait_for_a_silent_node(produce_to_silent_node):
-    producing = produce_to_silent_node()
+def test_a_signal_ends_the_wait_for_a_paused_node(produce_to_paused_node):
+    producing = produce_to_paused_node()
     time.sleep(0.5)
     producing.send_signal(signal.SIGINT)
     assert producing.wait(timeout=20) == 1
     assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not be stored\n"
 
 
-def test_a_long_wait_is_explained(produce_to_silent_node, node):
-    producing = produce_to_silent_node()
-    assert "`ottla topic describe silent` says why" in producing.stderr.readline()
+def test_a_long_wait_is_explained(produce_to_paused_node, node):
+    producing = produce_to_paused_node()
+    assert "`ottla topic describe paused` says why" in producing.stderr.readline()
     node.process.send_signal(signal.SIGCONT)
     assert producing.wait(timeout=20) == 0
 
 
-def test_a_record_without_an_answer_may_be_stored(produce_to_silent_node):
-    producing = produce_to_silent_node("--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000")
+def test_a_record_without_a_response_may_be_stored(produce_to_paused_node):
+    producing = produce_to_paused_node("--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000")
     assert producing.wait(timeout=20) == 1
     assert "line 2 may not be stored: TIMED_OUT" in producing.stderr.read()
 

@@ -22,7 +22,7 @@ class Cluster:
     def __init__(self, folder):
         self.folder = folder
         self.nodes = []
-        self.founder = self.new()
+        self.first_node = self.new()
 
     def new(self):
         folder = self.folder / f"machine-{len(self.nodes) + 1}"
@@ -32,7 +32,7 @@ class Cluster:
 
     def invite(self, by=None):
         """The words that follow `ottla node`."""
-        done = ottla("invite", "--data", (by or self.founder).data, "--file", self.folder / "token")
+        done = ottla("invite", "--data", (by or self.first_node).data, "--file", self.folder / "token")
         assert done.returncode == 0, done.stderr
         return done.stdout.split()[2:]
 
@@ -40,11 +40,11 @@ class Cluster:
         return self.new().start(*self.invite(by), *words)
 
     def admin(self, *words, at=None, input=None, before=()):
-        command = [*before, OTTLA, *words, "--config", self.founder.login, "--bootstrap", f"127.0.0.1:{(at or self.founder).port}"]
+        command = [*before, OTTLA, *words, "--command-config", self.first_node.admin_config, "--bootstrap-server", f"127.0.0.1:{(at or self.first_node).port}"]
         return subprocess.run(command, input=input, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
 
     def log_of_start(self, node, wanted, *words):
-        """Starts a node that will not get in, and returns whether it says `wanted`."""
+        """Starts a node that will not get in, and returns whether it logs `wanted`."""
         command = [OTTLA, "node", "--set", f"log.dirs={node.data}", "--set", f"listeners={node.listeners}", *words]
         with open(node.folder / "log", "w") as log:
             node.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log)
@@ -63,8 +63,8 @@ def cluster(tmp_path):
             node.stop(signal.SIGKILL)
 
 
-def has_authorities(node):
-    return all((node.login.parent / name).exists() for name in ("authority.pem", "nodes-authority.pem"))
+def has_ca_keys(node):
+    return all((node.admin_config.parent / name).exists() for name in ("authority.pem", "nodes-authority.pem"))
 
 
 def ended(sockets):
@@ -101,24 +101,24 @@ class Tap:
             target.shutdown(socket.SHUT_WR)
 
 
-def test_three_nodes_go_on_without_their_founder(cluster):
-    first = cluster.founder.start("--secure")
+def test_three_nodes_stay_available_without_the_first(cluster):
+    first = cluster.first_node.start("--secure")
     second = cluster.grow()
     third = cluster.grow(by=second)
     assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
-    assert not has_authorities(second), "it does not vote yet"
-    assert eventually(lambda: has_authorities(second) and has_authorities(third))
-    assert all(path.stat().st_mode & 0o077 == 0 for path in [third.login.parent, *third.login.parent.iterdir()])
-    third.create("orders", first.login)
+    assert not has_ca_keys(second), "it is not a voter yet"
+    assert eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
+    assert all(path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()])
+    third.create("orders", first.admin_config)
     cluster.admin("produce", "orders", input="tea\n")
     first.stop(signal.SIGKILL)
     assert "not the only voter" in ottla("user", "reset", "admin", "--data", first.data).stderr
     assert eventually(lambda: cluster.admin("consume", "orders", at=third) == "tea\n")
-    # The founder's machine is lost, and another one takes its place.
-    heir = cluster.grow("--set", "node.id=1", by=third)
-    assert eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=heir))
-    # All stop. The next one to start has no metadata yet, and knows all the same that the founder is no member.
-    for node in (heir, second, third):
+    # The first node's machine is lost, and another one takes its place.
+    replacement = cluster.grow("--set", "node.id=1", by=third)
+    assert eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=replacement))
+    # All stop. The next one to start has no metadata yet, and knows all the same that the old first node is not a member.
+    for node in (replacement, second, third):
         node.stop(signal.SIGKILL)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(second.start)
@@ -131,9 +131,9 @@ def test_three_nodes_go_on_without_their_founder(cluster):
 
 
 def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
-    cluster.founder.start("--secure")
+    cluster.first_node.start("--secure")
     second = cluster.grow()
-    impostor = cluster.new().start("--secure")
+    other_cluster = cluster.new().start("--secure")
     _, address, _, file = cluster.invite()
     token = (cluster.folder / "token").read_text()
     newcomer = cluster.new()
@@ -142,10 +142,10 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
         (cluster.folder / "other").write_text(text)
         return newcomer.refused("--join", at, "--token-file", cluster.folder / "other")
 
-    assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{impostor.port}")
+    assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{other_cluster.port}")
     assert "not that of the node that is wanted" in refused(token, f"127.0.0.1:{second.port}")
     assert "the invitation was used already" in refused(token.strip() + "x")
-    assert "invitation is not valid" in (cluster.founder.folder / "log").read_text()
+    assert "invitation is not valid" in (cluster.first_node.folder / "log").read_text()
     assert "not complete" in refused(token[:40])
     (cluster.folder / "shared").mkdir()
     (cluster.folder / "shared").chmod(0o1777)
@@ -158,7 +158,7 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
 
 
 def test_nodes_that_join_at_once_get_different_ids(cluster):
-    cluster.founder.start("--secure")
+    cluster.first_node.start("--secure")
     starts = []
     for _ in range(4):
         address = cluster.invite()[1]
@@ -168,53 +168,53 @@ def test_nodes_that_join_at_once_get_different_ids(cluster):
         assert sorted(node.ready[1] for node in nodes) == ["2", "3", "4", "5"]
 
 
-def test_the_cluster_tells_of_a_node_with_a_name_that_nobody_knows(cluster):
-    cluster.founder.start("--secure")
+def test_the_cluster_reports_a_node_whose_host_cannot_be_resolved(cluster):
+    cluster.first_node.start("--secure")
     second = cluster.new()
     second.start(*cluster.invite(), "--set", f"advertised.listeners=SASL_SSL://misspelt.invalid:{second.port}")
-    assert "Node 2 calls itself misspelt.invalid" in cluster.admin("cluster")
+    assert "Node 2 advertises the host misspelt.invalid" in cluster.admin("cluster")
 
 
-def test_strangers_get_no_link(cluster):
-    cluster.founder.start("--secure")
-    join = ("--join", f"127.0.0.1:{cluster.founder.port}")
+def test_foreign_nodes_get_no_link(cluster):
+    cluster.first_node.start("--secure")
+    join = ("--join", f"127.0.0.1:{cluster.first_node.port}")
     plain = cluster.new()
     plain.listeners = f"PLAINTEXT://127.0.0.1:{plain.port}"
     assert cluster.log_of_start(plain, "wants an invitation", *join)
-    # This one has the very name of a node, but from the authority for clients.
+    # This one has the very name of a node, but from the CA for clients.
     second = cluster.grow()
     second.stop()
-    own = second.login.parent / "node.pem"
-    authority = cluster.founder.login.parent / "authority.pem"
+    own = second.admin_config.parent / "node.pem"
+    authority = cluster.first_node.admin_config.parent / "authority.pem"
     request = subprocess.check_output(["openssl", "x509", "-x509toreq", "-in", own, "-key", own], text=True)
     forged = subprocess.run(["openssl", "x509", "-req", "-CA", authority, "-set_serial", "7"], input=request, capture_output=True, text=True, check=True)
     own.write_text(forged.stdout + own.read_text().split("-----END CERTIFICATE-----\n")[1])
     assert cluster.log_of_start(second, "waits")
-    shutil.copy(cluster.founder.login.parent / "address", second.login.parent)
+    shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
     assert "TLS: " in ottla("invite", "--data", second.data).stderr
 
 
 def test_a_removed_node_stays_out_also_when_another_gets_its_id(cluster):
-    cluster.founder.start("--secure")
+    cluster.first_node.start("--secure")
     second = cluster.grow()
     its_invitation = cluster.invite(by=second)
     second.process.send_signal(signal.SIGSTOP)  # so its links stay open
-    assert eventually(lambda: "forgotten node 2" in cluster.admin("cluster", "remove", "2"))
+    assert eventually(lambda: "unregistered node 2" in cluster.admin("cluster", "remove", "2"))
     second.process.send_signal(signal.SIGCONT)
     assert second.process.wait(30) == 1
     assert "ottla: node 2 was removed" in (second.folder / "log").read_text()
     assert "the invitation was used already" in cluster.new().refused(*its_invitation)
     second.stop(signal.SIGKILL)
-    heir = cluster.grow("--set", "node.id=2")
-    heir.stop()
+    replacement = cluster.grow("--set", "node.id=2")
+    replacement.stop()
     assert cluster.log_of_start(second, "node 2 was removed")
-    shutil.copy(cluster.founder.login.parent / "address", second.login.parent)
+    shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
     assert "only a node of the cluster" in ottla("invite", "--data", second.data).stderr
-    heir.start()
+    replacement.start()
 
 
 def test_a_recording_of_all_connections_shows_no_secret(cluster):
-    first, second = cluster.founder, cluster.new()
+    first, second = cluster.first_node, cluster.new()
     taps = [Tap(first.port), Tap(second.port)]
     first.start("--secure", "--set", f"advertised.listeners=SASL_SSL://{taps[0].address}")
     second.start(*cluster.invite(), "--set", f"advertised.listeners=SASL_SSL://{taps[1].address}")
@@ -224,8 +224,8 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
     for node in (first, second):
         assert (node.data / "salaries-0/00000000000000000000.log").read_bytes().count(b"the secret sum") == 200_000
     streams = [stream for tap in taps for stream in tap.streams]
-    assert sum(map(len, streams)) > 2 * len(records), "the copies have come this way, too"
-    password = first.login.read_text().split('password="')[1].split('"')[0]
+    assert sum(map(len, streams)) > 2 * len(records), "replication has passed through the taps, too"
+    password = first.admin_config.read_text().split('password="')[1].split('"')[0]
     for secret in ("secret sum", "salaries", password, (cluster.folder / "token").read_text().strip().split("-")[-1], "PRIVATE KEY"):
         assert not any(secret.encode() in stream for stream in streams), secret
 
@@ -233,58 +233,58 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
 def test_everything_connects_two_years_later(cluster):
     [library] = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
     later = ["env", f"LD_PRELOAD={library}", "FAKETIME=+2y", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
-    first = cluster.founder.start("--secure")
+    first = cluster.first_node.start("--secure")
     second = cluster.grow()
     first.create("orders")
     assert "certificate has expired" in cluster.admin("topic", "list", before=later)
     second.stop(), first.stop()
-    # The first has the authority. The second has to ask for its certificate, and takes it while it runs.
+    # The first has the CA key. The second has to request its certificate, and loads it while it runs.
     for node in (first, second):
         node.start(before=later)
         assert eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
 
 
 def test_an_invited_node_may_be_a_broker_alone_but_no_controller_alone(cluster):
-    cluster.founder.start("--secure", "--set", "node.id=5")
+    cluster.first_node.start("--secure", "--set", "node.id=5")
     assert "none can be only a controller" in cluster.new().refused("--secure", "--set", "process.roles=controller")
     broker = cluster.grow("--set", "process.roles=broker", "--set", "broker.id=1")
     assert broker.ready[1] == "1"
-    broker.create("orders", cluster.founder.login)
+    broker.create("orders", cluster.first_node.admin_config)
 
 
-def test_nodes_get_in_where_clients_have_no_room(cluster):
-    node = cluster.founder.start("--secure", "--set", "max.connections=5")
+def test_nodes_can_connect_when_max_connections_is_reached(cluster):
+    node = cluster.first_node.start("--secure", "--set", "max.connections=5")
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20)) for _ in range(5)]
         assert "connection was lost" in cluster.admin("topic", "list")
         assert "max.connections is reached" in (node.folder / "log").read_text()
         assert cluster.grow().ready[1] == "2"
-        assert not ended(clients), "the new node has not waited for their places"
+        assert not ended(clients), "the new node has not waited for their slots"
 
 
-def test_handshakes_and_logins_share_one_limit(cluster):
+def test_handshakes_and_authentications_share_one_limit(cluster):
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
-    node = cluster.founder.start("--secure")
-    context = ssl.create_default_context(cafile=node.login.parent / "trust.pem")
+    node = cluster.first_node.start("--secure")
+    context = ssl.create_default_context(cafile=node.admin_config.parent / "trust.pem")
     with contextlib.ExitStack() as stack:
         connect = lambda: stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20))
         for _ in range(100):
             stack.enter_context(context.wrap_socket(connect(), server_hostname="localhost"))
-        silent = [connect() for _ in range(950)]
-        assert eventually(lambda: len(ended(silent)) >= 50)
-        assert len(ended(silent)) == 50
+        idle = [connect() for _ in range(950)]
+        assert eventually(lambda: len(ended(idle)) >= 50)
+        assert len(ended(idle)) == 50
         node.create("orders")
 
 
-def test_a_flood_from_one_address_drops_no_caller_of_another(cluster):
-    address = ("127.0.0.1", cluster.founder.start("--secure").port)
+def test_a_flood_from_one_address_drops_no_connection_from_another(cluster):
+    address = ("127.0.0.1", cluster.first_node.start("--secure").port)
     with contextlib.ExitStack() as stack:
         slow, *flood = (stack.enter_context(socket.create_connection(address, 20, (host, 0))) for host in ["127.0.0.2"] + ["127.0.0.3"] * 100)
-        for caller in (slow, *flood):
-            caller.sendall(b"\x89OTTLA\r\n")
-        # The node has room for 64 callers. It may read their greetings in any order, so we cannot tell which 37 it drops.
+        for peer in (slow, *flood):
+            peer.sendall(b"\x89OTTLA\r\n")
+        # The node allows 64 pending connections from nodes. It may read their greetings in any order, so we cannot tell which 37 it drops.
         assert eventually(lambda: len(ended(flood)) >= 37)
         assert len(ended(flood)) == 37 and not ended([slow])
-        context = ssl.create_default_context(cafile=cluster.founder.login.parent / "nodes-trust.pem")
+        context = ssl.create_default_context(cafile=cluster.first_node.admin_config.parent / "nodes-trust.pem")
         context.check_hostname = False
         assert stack.enter_context(context.wrap_socket(slow)).version() == "TLSv1.3"

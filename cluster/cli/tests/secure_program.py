@@ -4,7 +4,7 @@ import re
 import signal
 import subprocess
 
-from node_program import OTTLA, lasting_port, ottla
+from node_program import OTTLA, stable_port, ottla
 
 READY = re.compile(r"ottla \S+: node (\d+) listens at SASL_SSL://.+, data in \S+, ready after \d+ ms\n")
 
@@ -13,12 +13,12 @@ class SecureNode:
     def __init__(self, folder):
         self.folder = folder
         self.data = folder / "data"
-        self.port = lasting_port()
+        self.port = stable_port()
         self.listeners = f"SASL_SSL://127.0.0.1:{self.port}"
         self.process = None
 
     @property
-    def login(self):
+    def admin_config(self):
         return self.data / "ottla.secure/admin.properties"
 
     def start(self, *words, expects=READY, before=()):
@@ -27,7 +27,7 @@ class SecureNode:
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
         line = self.process.stdout.readline()
         self.ready = expects.fullmatch(line)
-        assert self.ready, f"said {line!r} and {(self.folder / 'log').read_text()}"
+        assert self.ready, f"printed {line!r} and {(self.folder / 'log').read_text()}"
         return self
 
     def stop(self, number=signal.SIGTERM):
@@ -36,15 +36,15 @@ class SecureNode:
         self.process.stdout.close()
 
     def refused(self, *words):
-        """What a start says that fails."""
+        """The standard error of a start that must fail."""
         done = ottla("node", "--set", f"log.dirs={self.data}", "--set", f"listeners={self.listeners}", *words)
         assert done.returncode != 0
         return done.stderr
 
     def topics(self, file=None):
-        done = ottla("topic", "list", "--config", file or self.login, "--json")
+        done = ottla("topic", "list", "--command-config", file or self.admin_config, "--json")
         return set(re.findall(r'"topic":"([^"]+)"', done.stdout)) if done.returncode == 0 else done.stderr
 
     def create(self, topic, file=None):
-        done = ottla("topic", "create", topic, "--config", file or self.login, "--bootstrap", f"127.0.0.1:{self.port}")
+        done = ottla("topic", "create", topic, "--command-config", file or self.admin_config, "--bootstrap-server", f"127.0.0.1:{self.port}")
         assert done.returncode == 0, done.stderr

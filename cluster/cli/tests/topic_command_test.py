@@ -1,85 +1,85 @@
-"""`ottla topic`: against three real nodes, and against nodes that tell of copies that are behind."""
+"""`ottla topic`: against three real nodes, and against fake nodes that report lagging replicas."""
 
 import json
 
 import pytest
 
-from node_program import eventually, ottla, said
+from node_program import eventually, ottla, output_of
 from raw_client import batch
-from told_node import ToldNode, replica, told
+from fake_node import FakeNode, cluster_state, replica
 
 
 def described(*arguments):
-    return [json.loads(line) for line in said("topic", "describe", "--json", *arguments).splitlines()]
+    return [json.loads(line) for line in output_of("topic", "describe", "--json", *arguments).splitlines()]
 
 
 def test_three_nodes_and_the_loss_of_one(three):
-    at = ["--bootstrap", f"127.0.0.1:{three[0].port}"]
-    assert said("topic", "list", *at) == said("topic", "describe", *at) == "There are no topics.\n"
+    at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
+    assert output_of("topic", "list", *at) == output_of("topic", "describe", *at) == "There are no topics.\n"
     with three[0].client() as client:
-        assert client.create_topic("orders", partitions=3, copies=3, settings=[("min.insync.replicas", "3")]) == 0
+        assert client.create_topic("orders", partitions=3, replication_factor=3, settings=[("min.insync.replicas", "3")]) == 0
         assert client.create_topic("single") == 0
-    assert eventually(lambda: "Nothing is wrong." in said("topic", "describe", *at))
+    assert eventually(lambda: "Nothing is wrong." in output_of("topic", "describe", *at))
     [first] = [partition for partition in described("orders", *at) if partition["partition"] == 0]
     with three[first["leader"] - 1].client() as client:
         assert eventually(lambda: client.produce("orders", batch([b"x"] * 100))[0] == 0)
-    copies = [{"node": id, "inSync": True, "logEndOffset": 100, "lag": 0} for id in (1, 2, 3)]
-    assert eventually(lambda: sorted(described("orders", *at)[0]["copies"], key=lambda copy: copy["node"]) == copies)
-    assert [json.loads(line)["copies"] for line in said("topic", "list", "--json", *at).splitlines()] == [3, 1]
+    replicas = [{"node": id, "inSync": True, "logEndOffset": 100, "lag": 0} for id in (1, 2, 3)]
+    assert eventually(lambda: sorted(described("orders", *at)[0]["replicas"], key=lambda each: each["node"]) == replicas)
+    assert [json.loads(line)["replicationFactor"] for line in output_of("topic", "list", "--json", *at).splitlines()] == [3, 1]
 
     gone = next(id for id in (2, 3) if id != described("single", *at)[0]["leader"])
     three[gone - 1].process.kill()
 
-    def tells_what_is_wrong():
-        text = " ".join(said("topic", "describe", "orders", *at).split())
+    def reports_the_problems():
+        text = " ".join(output_of("topic", "describe", "orders", *at).split())
         refusal = "3 partitions (orders-0, orders-1, orders-2) refuse writes with acks=all"
-        return text.count(f"node {gone} (unknown)") == 3 and f"Node {gone} is down" in text and refusal in text
+        return text.count(f"node {gone}: unknown") == 3 and f"Node {gone} is down" in text and refusal in text
 
-    assert eventually(tells_what_is_wrong)
-    assert "Nothing is wrong." in said("topic", "describe", "single", *at)
+    assert eventually(reports_the_problems)
+    assert "Nothing is wrong." in output_of("topic", "describe", "single", *at)
 
 
 def log_end(offset):
     return {"topics": [{"name": "t", "partitions": [{"partitionIndex": 0, "offset": offset}]}]}
 
 
-def test_shows_how_far_copies_are_behind():
-    state = told([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2, 3], [1, 2])], min_in_sync=2)
-    nodes = [ToldNode({**state, "ListOffsets": log_end(end)}) for end in (500, 500, 380)]
+def test_shows_the_lag_of_replicas():
+    state = cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2, 3], [1, 2])], min_isr=2)
+    nodes = [FakeNode({**state, "ListOffsets": log_end(end)}) for end in (500, 500, 380)]
     for broker, node in zip(state["DescribeCluster"]["brokers"], nodes):
         broker.update(host="127.0.0.1", port=int(node.address.split(":")[1]))
-    assert said("topic", "describe", "t", "--bootstrap", nodes[0].address) == (
-        "PARTITION  LEADER  EPOCH  COPIES ON  IN SYNC  LOG END  BEHIND\n"
-        "t-0             1     -1  1, 2, 3    1, 2         500  node 3 by 120\n"
+    assert output_of("topic", "describe", "t", "--bootstrap-server", nodes[0].address) == (
+        "PARTITION  LEADER  EPOCH  REPLICAS  ISR   LOG-END-OFFSET  LAG\n"
+        "t-0             1     -1  1, 2, 3   1, 2             500  node 3: 120\n"
         "\n"
-        "! Partition t-0 has a copy that is behind, on node 3.\n"
-        "  Copies catch up by themselves while their node runs.\n"
+        "! Partition t-0 is under-replicated: the ISR lacks node 3.\n"
+        "  Replicas catch up by themselves while their node runs.\n"
     )
-    assert said("topic", "list", "--bootstrap", nodes[0].address).startswith(
-        "TOPIC  PARTITIONS  COPIES  OFFLINE  BEHIND\n"
-        "t               1       3        0       1\n"
+    assert output_of("topic", "list", "--bootstrap-server", nodes[0].address).startswith(
+        "TOPIC  PARTITIONS  REPLICATION-FACTOR  OFFLINE  UNDER-REPLICATED\n"
+        "t               1                   3        0                 1\n"
     )
     for node in nodes:
         node.close()
 
 
-# The addresses that nodes tell others may not lead anywhere from here.
+# The advertised addresses may be unreachable from here.
 def test_shows_what_one_node_knows_when_others_cannot_be_reached():
-    state = told([replica(1), replica(2)], partitions=[(1, [1, 2], [1, 2])])
+    state = cluster_state([replica(1), replica(2)], partitions=[(1, [1, 2], [1, 2])])
     for broker in state["DescribeCluster"]["brokers"]:
         broker.update(host="127.0.0.1", port=1)
-    node = ToldNode(state)
-    assert "t-0             1     -1  1, 2       1, 2           ?       -\n" in said("topic", "describe", "--bootstrap", node.address)
+    node = FakeNode(state)
+    assert "t-0             1     -1  1, 2      1, 2               ?    -\n" in output_of("topic", "describe", "--bootstrap-server", node.address)
     node.close()
 
 
 @pytest.mark.parametrize("name", ["ordres", "no such name"])
-def test_complains_of_an_unknown_topic(node, name):
-    at = ["--bootstrap", f"127.0.0.1:{node().port}"]
+def test_fails_for_an_unknown_topic(node, name):
+    at = ["--bootstrap-server", f"127.0.0.1:{node().port}"]
     done = ottla("topic", "describe", name, *at)
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr == f'ottla: there is no topic "{name}". `ottla topic list` shows all that there are\n'
-    assert said("topic", "list", *at) == "There are no topics.\n"  # asking has made none
+    assert output_of("topic", "list", *at) == "There are no topics.\n"  # the request has not created it
 
 
 def test_needs_a_command():

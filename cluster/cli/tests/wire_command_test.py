@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla")
+PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")
 GOLDEN = pathlib.Path(__file__).parents[3] / "core/wire/tests/testdata/golden"
 EVERY = 9  # only one golden line in nine goes through the program, since core_wire_test checks them all
 
@@ -18,8 +18,8 @@ def ottla(*arguments, text="", ok=True):
     return done.stdout if ok else done.stderr
 
 
-def wire(verb, *arguments, **more):
-    return ottla("wire", verb, *arguments, **more)
+def wire(subcommand, *arguments, **more):
+    return ottla("wire", subcommand, *arguments, **more)
 
 
 def golden_lines():
@@ -33,7 +33,7 @@ def golden_lines():
     return lines[::EVERY]
 
 
-def how_to_ask(name, version):
+def options_for(name, version):
     for suffix, flag in (("Request", "--request"), ("Response", "--response")):
         if name.endswith(suffix):
             return ["--api", name[: -len(suffix)], "--version", version, flag]
@@ -43,11 +43,11 @@ def how_to_ask(name, version):
 def test_prints_and_writes_messages_as_kafka_does():
     tried = 0
     for name, version, hexadecimal, text in golden_lines():
-        asked = how_to_ask(name, version)
-        if asked is None:
+        chosen = options_for(name, version)
+        if chosen is None:
             continue
-        assert json.loads(wire("decode", *asked, "--compact", text=hexadecimal)) == json.loads(text), (name, version)
-        assert wire("encode", *asked, text=text).strip() == hexadecimal, (name, version)
+        assert json.loads(wire("decode", *chosen, "--compact", text=hexadecimal)) == json.loads(text), (name, version)
+        assert wire("encode", *chosen, text=text).strip() == hexadecimal, (name, version)
         tried += 1
     assert tried > 300
 
@@ -61,8 +61,8 @@ def test_decodes_frames_that_follow_one_another():
 
 def test_decodes_frames_of_responses():
     frame = {"header": {"correlationId": 9}, "body": {"throttleTimeMs": 1, "errorCode": 25}}
-    asked = ["--api", "Heartbeat", "--version", "4", "--response", "--header"]
-    assert json.loads(wire("decode", *asked, wire("encode", *asked, json.dumps(frame)))) == frame
+    chosen = ["--api", "Heartbeat", "--version", "4", "--response", "--header"]
+    assert json.loads(wire("decode", *chosen, wire("encode", *chosen, json.dumps(frame)))) == frame
 
 
 def test_records_carry_their_version():
@@ -79,11 +79,11 @@ def test_metadata_records_carry_their_frame():
 
 
 def test_binary_in_and_out():
-    asked = [PROGRAM, "wire"]
+    chosen = [PROGRAM, "wire"]
     options = ["--api", "Heartbeat", "--version", "0", "--request", "--binary"]
-    made = subprocess.run([*asked, "encode", *options], input=b'{"groupId":"g","generationId":1,"memberId":"m"}', capture_output=True, check=True).stdout
+    made = subprocess.run([*chosen, "encode", *options], input=b'{"groupId":"g","generationId":1,"memberId":"m"}', capture_output=True, check=True).stdout
     assert made == b"\0\1g\0\0\0\1\0\1m"
-    assert json.loads(subprocess.run([*asked, "decode", *options], input=made, capture_output=True, check=True).stdout)["generationId"] == 1
+    assert json.loads(subprocess.run([*chosen, "decode", *options], input=made, capture_output=True, check=True).stdout)["generationId"] == 1
 
 
 @pytest.mark.parametrize(
@@ -112,8 +112,8 @@ def test_binary_in_and_out():
     ],
 )
 def test_errors_say_what_is_wrong_and_what_is_expected(arguments, text, expected):
-    complaint = ottla("wire", *arguments, text=text, ok=False)
-    assert complaint.startswith("ottla: ") and expected in complaint
+    error = ottla("wire", *arguments, text=text, ok=False)
+    assert error.startswith("ottla: ") and expected in error
 
 
 def test_a_string_too_long_for_an_old_version_is_refused():

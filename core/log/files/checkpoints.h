@@ -20,6 +20,8 @@ namespace ottla {
 
 inline constexpr std::string_view kRecoveryPointFile = "recovery-point-offset-checkpoint";
 inline constexpr std::string_view kLogStartFile = "log-start-offset-checkpoint";
+// Apache Kafka's brokers write this file whenever they run, and Ottla's start removes it.
+inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
 inline constexpr std::string_view kCleanerSumFile = "ottla.cleaned";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
