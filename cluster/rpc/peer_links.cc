@@ -169,7 +169,7 @@ void PeerLinks::with_address(const std::string& text, GoOn go_on) {
       std::find_if(lookups_.begin(), lookups_.end(), [&](const Lookup& lookup) { return lookup.address == text; });
   if (same != lookups_.end()) {
     // Calls are repeated while a name server is slow, and the oldest ones have given up.
-    if (same->waiting.size() == limits::kPeerStrangersMax) same->waiting.pop_front();
+    if (same->waiting.size() == limits::kUnauthenticatedPeersMax) same->waiting.pop_front();
     return same->waiting.push_back(std::move(go_on));
   }
   lookups_.push_back({text, {std::move(go_on)}});
@@ -275,7 +275,7 @@ void PeerLinks::drop_a_stranger() {
 }
 
 void PeerLinks::take(AcceptedSocket connection) {
-  if (strangers_.size() >= limits::kPeerStrangersMax) drop_a_stranger();
+  if (strangers_.size() >= limits::kUnauthenticatedPeersMax) drop_a_stranger();
   set_keepalive_timeout(connection.socket, kSilenceMax);
   const PeerConnection& opened = open_connection(std::move(connection.socket), PeerStream::Side::callee);
   strangers_.emplace(

@@ -41,7 +41,7 @@ bool PeerLinks::has_untold_loss(BrokerId peer) const {
 void PeerLinks::say(Peer& peer, const PeerMessage& message) {
   if (peer.link == nullptr) return;  // it has just ended
   Link& link = *peer.link;
-  if (link.control->unanswered_size() + link.data->unanswered_size() > limits::kPeerUnansweredMax) {
+  if (link.control->unanswered_size() + link.data->unanswered_size() > limits::kPeerInFlightSizeMax) {
     sink_.warn("a node takes no messages, so its link is closed", {{"node", peer.id.value()}});
     return link_ended(peer);
   }
@@ -84,7 +84,7 @@ void PeerLinks::heard(PeerConnection& connection, uint64_t number, peer::Message
   const size_t size = said.totalSize().wordCount * sizeof(capnp::word);
   // The one that the others wait for is always welcome.
   const bool is_too_early = number != link.heard + 1 && (link.early.size() >= limits::kPeerEarlyMax ||
-                                                         link.early_size > limits::kPeerUnansweredMax);
+                                                         link.early_size > limits::kPeerInFlightSizeMax);
   if (!message.has_value() || number <= link.heard || is_too_early ||
       !link.early.emplace(number, Early{std::move(*message), size}).second) {
     sink_.warn("a node breaks the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});

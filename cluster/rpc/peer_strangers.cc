@@ -21,7 +21,7 @@ void PeerLinks::visit(const std::string& address, std::function<void(PeerConnect
     // The rest is for those who call this node.
     const auto asked =
         std::ranges::count_if(strangers_, [](const auto& each) { return each.second.failed != nullptr; });
-    if (static_cast<size_t>(asked) >= limits::kPeerStrangersMax / 2) return failed("too many others are asked");
+    if (static_cast<size_t>(asked) >= limits::kUnauthenticatedPeersMax / 2) return failed("too many others are asked");
     auto socket = connect_to(*found, kSilenceMax);
     if (!socket.ok()) return failed(std::strerror(socket.error()));
     PeerConnection& connection = open_connection(std::move(*socket), PeerStream::Side::caller);
@@ -116,7 +116,7 @@ kj::Promise<void> PeerLinks::called_for_id(PeerConnection& connection, EnrollCon
 
 // The broker hears the question as one of node -1, and its answer goes to that node.
 kj::Promise<PeerMessage> PeerLinks::register_newcomer(PeerMessage question) {
-  KJ_REQUIRE(listener_ != nullptr && newcomers_.size() < limits::kPeerStrangersMax, "ask again");
+  KJ_REQUIRE(listener_ != nullptr && newcomers_.size() < limits::kUnauthenticatedPeersMax, "ask again");
   auto answer = kj::newPromiseAndFulfiller<PeerMessage>();
   question.question = ++last_number_;
   newcomers_.emplace(last_number_, kj::mv(answer.fulfiller));

@@ -55,8 +55,8 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
       is_held_(next_tls_ != nullptr),
       is_stranger_(side == Side::callee),
       greeting_left_(side == Side::callee ? kPeerGreeting.size() : 0),
-      message_size_max_(limits::kPeerStrangerSizeMax),
-      received_max_(limits::kPeerStrangerSizeMax) {
+      message_size_max_(limits::kUnauthenticatedPeerSizeMax),
+      received_max_(limits::kUnauthenticatedPeerSizeMax) {
   if (side == Side::caller) written_.append({kPeerGreeting.data(), kPeerGreeting.size()});
   if (is_held_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
 }
@@ -95,7 +95,7 @@ std::string PeerStream::trouble() const {
 
 void PeerStream::allow(size_t message_size_max) {
   // Cap'n Proto adds an envelope to each message. This leaves room for it.
-  message_size_max_ = message_size_max + limits::kPeerStrangerSizeMax;
+  message_size_max_ = message_size_max + limits::kUnauthenticatedPeerSizeMax;
   received_max_ = SIZE_MAX;
   is_stranger_ = false;
 }

@@ -46,7 +46,7 @@ SaslStep PlainServer::begin(std::string_view message) {
 SaslStep PlainServer::check(std::string_view stored_key) {
   if (!credential_ || !constant_time_equal(BytesView::of(stored_key), BytesView::of(credential_->stored_key)))
     return SaslStep::refuse("wrong user or password");
-  if (known_.size() >= limits::kKnownPasswordsMax) known_.clear();
+  if (known_.size() >= limits::kCachedPasswordsMax) known_.clear();
   known_[user_] = hash_;
   return {SaslStep::Outcome::done, {}, {}};
 }

@@ -9,7 +9,7 @@ namespace {
 
 void warn_if_overridden(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
   if (!is_shared_setting(name)) return;
-  const auto own = node.said_by(SettingOrigin::start);
+  const auto own = node.values_from(SettingOrigin::start);
   const auto at = own.find(name);
   if (at == own.end() || at->second == value) return;
   sink.warn(
@@ -21,7 +21,7 @@ void warn_if_overridden(const SettingValues& node, std::string_view name, std::s
 
 bool apply(SettingValues& node, const ConfigMap* wanted, SettingOrigin origin, LogSink& sink) {
   bool changed = false;
-  const auto current = node.said_by(origin);
+  const auto current = node.values_from(origin);
   for (const auto& [name, value] : current) {
     if (wanted == nullptr || !wanted->contains(name)) changed |= node.unset(name, origin);
   }

@@ -135,7 +135,7 @@ Result<void, SettingError> ClientSettings::check() const {
         "transactional.id belongs to one producer, not to the connection; name it when you open the producer"});
   }
   if (producer_.origin(settings::kSecurityProtocol.name) == SettingOrigin::default_value) {
-    for (const auto& [name, value] : producer_.said_by(SettingOrigin::start)) {
+    for (const auto& [name, value] : producer_.values_from(SettingOrigin::start)) {
       if (!is_about_security(name)) continue;
       return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
                                                                  "neither TLS nor authentication"});
@@ -163,7 +163,7 @@ Result<void, SettingError> ClientSettings::check() const {
 std::vector<std::string> ClientSettings::warnings() const {
   std::vector<std::string> found;
   for (const SettingValues* values : {&producer_, &consumer_}) {
-    for (const auto& [name, value] : values->said_by(SettingOrigin::start)) {
+    for (const auto& [name, value] : values->values_from(SettingOrigin::start)) {
       const Setting* row = find_setting(values->scope(), name);
       // The client reads stores of either type. Files for Java's clients must name it, so that deserves no warning.
       if (row == nullptr || name.ends_with("store.type")) continue;

@@ -245,7 +245,7 @@ MetadataResult<> MetadataDelta::on(const wire::TopicRecord& record) {
   auto topic = std::make_shared<TopicImage>();
   topic->name = record.name.view();
   topic->id = id;
-  topic->default_replication_factor = record.ottla_default_copies;
+  topic->default_replication_factor = record.ottla_default_replication_factor;
   topic_places_[id] = topics_.size();
   topics_.push_back({nullptr, std::move(topic), {}});
   return {};

@@ -100,7 +100,7 @@ RecordList snapshot(const MetadataImage& image) {
     wire::TopicRecord record;
     record.name = std::string_view(topic.name);
     record.topic_id = topic.id;
-    record.ottla_default_copies = topic.default_replication_factor;
+    record.ottla_default_replication_factor = topic.default_replication_factor;
     records.add(record);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       add_partition(topic.id, PartitionIndex(static_cast<int32_t>(index)), topic.partitions[index], records);

@@ -16,7 +16,7 @@ inline constexpr size_t kMiB = 1024 * kKiB;
 // --- Frames and requests
 
 inline constexpr size_t kFrameSizeMax = 100 * kMiB;             // one request; socket.request.max.bytes cannot be more
-inline constexpr size_t kFrameSizeBeforeLoginMax = 512 * kKiB;  // from unknown clients: SASL tokens and ApiVersions fit
+inline constexpr size_t kUnauthenticatedFrameSizeMax = 512 * kKiB;  // from unknown clients: SASL tokens and ApiVersions fit
 inline constexpr size_t kClientIdSizeMax = 32767;
 
 // Memory that decoding one request may use beside its frame. Honest requests need up to 16 times their size,
@@ -69,11 +69,11 @@ inline constexpr size_t kTopicNameSizeMax = 249;  // "-<partition>" and Kafka's 
 inline constexpr size_t kFileNameSizeMax = 255;
 inline constexpr size_t kPrincipalSizeMax = kStringSizeMax;
 inline constexpr size_t kScramSaltMax = 1024;
-inline constexpr size_t kAccessRulesMax = 100'000;
-inline constexpr size_t kLoginsMax = 1000;             // connections whose clients are not known yet
-inline constexpr size_t kRequestsBeforeLoginMax = 16;  // of a connection; more answers would not fit its socket
+inline constexpr size_t kAclsMax = 100'000;
+inline constexpr size_t kPendingAuthenticationsMax = 1000;             // connections whose clients are not known yet
+inline constexpr size_t kUnauthenticatedRequestsMax = 16;  // of a connection; more answers would not fit its socket
 inline constexpr size_t kPasswordSizeMax = 4 * kKiB;
-inline constexpr size_t kKnownPasswordsMax = 10'000;  // users whose next login by PLAIN is quick
+inline constexpr size_t kCachedPasswordsMax = 10'000;  // users whose next login by PLAIN is quick
 inline constexpr size_t kTokenSizeMax = 32 * kKiB;
 inline constexpr size_t kInvitationsMax = 100;  // that are open at one time
 inline constexpr size_t kCertificateNamesMax = 100;
@@ -158,11 +158,11 @@ inline constexpr size_t kQuorumVotersMax = 9;  // four of them may fail; more wo
 
 inline constexpr size_t kPeerControlSizeMax = 64 * kKiB;               // larger messages take the data connection
 inline constexpr size_t kPeerMessageSizeMax = kFrameSizeMax + kMiB;    // a forwarded request is the largest
-inline constexpr size_t kPeerStrangerSizeMax = 64 * kKiB;              // all that a connection sends unknown
+inline constexpr size_t kUnauthenticatedPeerSizeMax = 64 * kKiB;              // all that a connection sends unknown
 inline constexpr size_t kPeersMax = 10'000;                            // nodes that a node has heard of
-inline constexpr size_t kPeerStrangersMax = 64;                        // such connections
+inline constexpr size_t kUnauthenticatedPeersMax = 64;                        // such connections
 inline constexpr size_t kPeerPartitionsMax = 100;                      // in a question about a transaction
-inline constexpr size_t kPeerUnansweredMax = 2 * kPeerMessageSizeMax;  // bytes on their way to one node
+inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // bytes on their way to one node
 inline constexpr size_t kPeerEarlyMax = 10'000;                        // messages of a node that have overtaken others
 
 // --- Settings and their files
@@ -198,7 +198,7 @@ inline constexpr size_t kUniformRoundsMax = 16;  // Kafka's number; another one 
 
 // --- Relations between the limits
 
-static_assert(kFrameSizeBeforeLoginMax < kFrameSizeMax);
+static_assert(kUnauthenticatedFrameSizeMax < kFrameSizeMax);
 static_assert(kArenaSizeMin < kArenaSizeMax);
 static_assert(arena_size_max(0) == kArenaSizeMin && arena_size_max(kFrameSizeMax) == kArenaSizeMax);
 static_assert(kArenaSizePerFrameByte * kFrameSizeMax > kArenaSizeMax,

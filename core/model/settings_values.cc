@@ -58,7 +58,7 @@ std::string_view origin_name(SettingOrigin origin) {
   OTTLA_UNREACHABLE("an origin without a name");
 }
 
-std::map<std::string, std::string, std::less<>> SettingValues::said_by(SettingOrigin origin) const {
+std::map<std::string, std::string, std::less<>> SettingValues::values_from(SettingOrigin origin) const {
   std::map<std::string, std::string, std::less<>> said;
   for (const Entry& entry : entries_) {
     if (entry.origin == origin) said.emplace(entry.name, *entry.value);

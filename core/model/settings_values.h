@@ -90,7 +90,7 @@ class SettingValues {
   }
 
   // All values from `origin` by name, sensitive ones included.
-  [[nodiscard]] std::map<std::string, std::string, std::less<>> said_by(SettingOrigin origin) const;
+  [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(SettingOrigin origin) const;
 
   // The source of the value that applies.
   [[nodiscard]] SettingOrigin origin(std::string_view name) const;

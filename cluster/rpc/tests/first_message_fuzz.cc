@@ -107,6 +107,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const FileDescriptor caller(ends[0]);
   FileDescriptor called(ends[1]);
   if (::send(caller.number(), kPeerGreeting.data(), kPeerGreeting.size(), 0) < 0) abort();
-  callee.serve(std::move(called), caller, {data, std::min(size, limits::kPeerStrangerSizeMax)});
+  callee.serve(std::move(called), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
   return 0;
 }

@@ -422,7 +422,7 @@ TEST_F(HostileLinks, survive_frames_that_lie) {
 }
 
 TEST_F(HostileLinks, leave_room_for_nodes_beside_silent_strangers) {
-  for (size_t i = 0; i <= limits::kPeerStrangersMax; ++i) {
+  for (size_t i = 0; i <= limits::kUnauthenticatedPeersMax; ++i) {
     clients_.push_back(std::make_unique<TestClient>(one_->port()));
     clients_.back()->send(kGreeting);
     loop_.run_for(Duration::from_ms(1));  // else too many would wait to be accepted

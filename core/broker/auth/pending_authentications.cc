@@ -19,9 +19,9 @@ void PendingAuthentications::erase(ConnectionId connection) {
 
 std::optional<ConnectionId> PendingAuthentications::evict_one(Instant now) {
   if (next_deadline() <= now) return remove(entries_.begin());
-  if (entries_.size() <= limits::kLoginsMax) return std::nullopt;
+  if (entries_.size() <= limits::kPendingAuthenticationsMax) return std::nullopt;
   const auto has_fewer = [](const Entry& a, const Entry& b) { return a.address->second < b.address->second; };
-  return remove(std::max_element(entries_.begin() + limits::kLoginsMax / 2, entries_.end(), has_fewer));
+  return remove(std::max_element(entries_.begin() + limits::kPendingAuthenticationsMax / 2, entries_.end(), has_fewer));
 }
 
 PendingAuthentications::Iterator PendingAuthentications::find(ConnectionId connection) {

@@ -52,7 +52,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   // Whether a client that is not known yet may send this request.
   static bool is_allowed_api(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
   // Counts a request. False: the client has sent too many.
-  [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kRequestsBeforeLoginMax; }
+  [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kUnauthenticatedRequestsMax; }
 
  private:
   const std::string address_;

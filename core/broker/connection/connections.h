@@ -36,7 +36,7 @@ class Connections {
   struct Options {
     size_t frame_size_max = limits::kFrameSizeMax;
     std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
-    size_t unauthenticated_frame_size_max = limits::kFrameSizeBeforeLoginMax;
+    size_t unauthenticated_frame_size_max = limits::kUnauthenticatedFrameSizeMax;
     Duration failed_authentication_delay{};  // until the client gets the answer, and its connection is closed
   };
 

@@ -69,7 +69,7 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
     StandardAcl rule;
     Refusal refusal = read(request.creations[i], rule);
     const bool exists = std::ranges::any_of(there, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
-    if (!refusal && !exists && there.size() >= limits::kAccessRulesMax)
+    if (!refusal && !exists && there.size() >= limits::kAclsMax)
       refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " ACLs already."};
     refusal.write_to(results[i], operation);
     if (refusal || exists) continue;

@@ -230,7 +230,7 @@ class Creation {
     wire::TopicRecord record;
     record.name = std::string_view(topic.name);
     record.topic_id = topic.id;
-    record.ottla_default_copies = topic.default_replication_factor;
+    record.ottla_default_replication_factor = topic.default_replication_factor;
     operation_.records.add(record);
     add_changes(operation_, {ConfigResource::Type::topic, topic.name}, changes);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {

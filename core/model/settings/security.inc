@@ -71,7 +71,7 @@ node("sasl.mechanism.controller.protocol", string, "GSSAPI", "Login mechanism fr
 node("connections.max.reauth.ms", int64, "0", "How long a login is valid; 0: for ever.").any_listener()
     .refused(kNoSasl),
 node("sasl.server.max.receive.size", int32, "524288", "Largest request before a client is authenticated.")
-    .between(1, limits::kFrameSizeBeforeLoginMax),
+    .between(1, limits::kUnauthenticatedFrameSizeMax),
 node("sasl.jaas.config", password, nullptr, "The identity and the secret for logins.").per_broker().any_listener()
     .refused(kNoSasl),
 clients("sasl.jaas.config", password, nullptr,

@@ -196,8 +196,8 @@ TEST(SettingValues, values_can_be_listed_by_origin) {
   EXPECT_TRUE(node.set("message.max.bytes", "1000", SettingOrigin::this_broker).ok());
   const std::map<std::string, std::string, std::less<>> said = {{"log.retention.ms", "7"},
                                                                 {"message.max.bytes", "1000"}};
-  EXPECT_EQ(node.said_by(SettingOrigin::this_broker), said);
-  EXPECT_TRUE(node.said_by(SettingOrigin::all_brokers).empty());
+  EXPECT_EQ(node.values_from(SettingOrigin::this_broker), said);
+  EXPECT_TRUE(node.values_from(SettingOrigin::all_brokers).empty());
 }
 
 }  // namespace

@@ -11,12 +11,12 @@ struct TopicRecord {
 
   String name;
   Uuid topic_id;
-  bool ottla_default_copies = false;  // nobody said how many copies there should be
+  bool ottla_default_replication_factor = false;  // nobody said how many copies there should be
 
   static constexpr auto fields() {
     using M = TopicRecord;
     return wire::fields(
-        field<&M::name>(), field<&M::topic_id>(), field<&M::ottla_default_copies>().tagged(kFirstOwnTag));
+        field<&M::name>(), field<&M::topic_id>(), field<&M::ottla_default_replication_factor>().tagged(kFirstOwnTag));
   }
 };
 

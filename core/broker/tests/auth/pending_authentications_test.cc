@@ -7,7 +7,7 @@
 namespace ottla::pending_authentications_test {
 namespace {
 
-constexpr uint64_t kCapacity = limits::kLoginsMax;
+constexpr uint64_t kCapacity = limits::kPendingAuthenticationsMax;
 const Instant kStart = Instant() + Duration::from_s(1);
 
 TEST(PendingAuthentications, counts_the_time_of_a_handshake_and_of_the_login_together) {

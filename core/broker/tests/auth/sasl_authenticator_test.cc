@@ -173,7 +173,7 @@ TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
   host.pass(Duration::from_s(2));
   EXPECT_TRUE(host.closed(slow));
   EXPECT_FALSE(host.closed(known));
-  std::vector<ConnectionId> many(limits::kLoginsMax);
+  std::vector<ConnectionId> many(limits::kPendingAuthenticationsMax);
   for (ConnectionId& one : many) one = connect();
   host.settle();
   EXPECT_FALSE(host.closed(many[many.size() / 2]));
@@ -187,7 +187,7 @@ TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
 // Otherwise a stranger could make the broker keep a megabyte of answers that nobody reads.
 TEST_F(SaslAuthenticatorTest, takes_only_a_few_requests_before_the_login) {
   const ConnectionId unauthenticated = connect();
-  for (size_t i = 0; i < limits::kRequestsBeforeLoginMax; ++i)
+  for (size_t i = 0; i < limits::kUnauthenticatedRequestsMax; ++i)
     EXPECT_EQ(host.call<wire::ApiVersionsResponse>(unauthenticated, wire::ApiVersionsRequest(), 0).error_code, 0);
   host.send(unauthenticated, wire::ApiVersionsRequest(), 0);
   host.settle();
