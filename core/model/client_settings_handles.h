@@ -15,7 +15,7 @@ inline constexpr IntegerSetting kReconnectBackoffMs{SettingScope::producer, "rec
 inline constexpr IntegerSetting kRequestTimeoutMs{SettingScope::producer, "request.timeout.ms"};
 inline constexpr IntegerSetting kRetryBackoffMs{SettingScope::producer, "retry.backoff.ms"};
 
-// --- Who the client is, and whom it believes
+// --- Authentication and TLS
 
 inline constexpr TextSetting kSaslJaasConfig{SettingScope::producer, "sasl.jaas.config"};
 inline constexpr TextSetting kSaslMechanism{SettingScope::producer, "sasl.mechanism"};

@@ -1,12 +1,12 @@
-// Names in data directories that several rooms know.
+// Names in data directories that several modules know.
 #pragma once
 
 #include <string_view>
 
 namespace ottla {
 
-// A secure node keeps its certificates here (cluster/node/security/secure_files.h). They are there before the directory has
-// anything else.
+// A secure node keeps its certificates here (cluster/node/security/secure_files.h). They are there before the directory
+// has anything else.
 inline constexpr std::string_view kSecureFolder = "ottla.secure";
 
 // What a directory may have before a node has ever used it.

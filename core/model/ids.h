@@ -1,4 +1,4 @@
-// Ids and places that all rooms use. They do not convert to each other, and to a plain number only through value().
+// Ids and offsets that all modules use. They do not convert to each other, and to a plain number only through value().
 #pragma once
 
 #include <compare>
@@ -17,8 +17,8 @@ using ProducerId = StrongId<struct ProducerIdTag, int64_t>;
 using ProducerEpoch = StrongOrdinal<struct ProducerEpochTag, int16_t>;
 using Sequence = StrongId<struct SequenceTag, int32_t>;  // wraps at 2^31 - 1, so it has no arithmetic of its own
 
-using Offset = StrongOrdinal<struct OffsetTag, int64_t>;              // a place in a partition
-using FilePosition = StrongOrdinal<struct FilePositionTag, int64_t>;  // a byte place in a file
+using Offset = StrongOrdinal<struct OffsetTag, int64_t>;              // a record's position in a partition
+using FilePosition = StrongOrdinal<struct FilePositionTag, int64_t>;  // a byte position in a file
 using LeaderEpoch = StrongOrdinal<struct LeaderEpochTag, int32_t>;
 
 inline constexpr BrokerId kNoBroker{-1};
@@ -29,7 +29,8 @@ inline constexpr LeaderEpoch kNoLeaderEpoch{-1};
 
 using TopicId = Uuid;
 
-// A partition by its topic's name, as in folder names, log lines and requests. Protocol state uses topic ids instead.
+// A partition by its topic's name, as in directory names, log lines and requests. Protocol state uses topic ids
+// instead.
 struct TopicPartition {
   std::string topic;
   PartitionIndex partition;

@@ -1,5 +1,5 @@
 // All limits on sizes, counts and depths that a client, a peer or a file could otherwise drive up. There is a
-// section for each room. The static_asserts at the end check the limits against each other.
+// section for each module. The static_asserts at the end check the limits against each other.
 //
 // Limits that an operator may change are settings (core/model/settings.h). The constants here are the widest
 // range of those settings, and fixed.
@@ -15,8 +15,9 @@ inline constexpr size_t kMiB = 1024 * kKiB;
 
 // --- Frames and requests
 
-inline constexpr size_t kFrameSizeMax = 100 * kMiB;             // one request; socket.request.max.bytes cannot be more
-inline constexpr size_t kUnauthenticatedFrameSizeMax = 512 * kKiB;  // from unknown clients: SASL tokens and ApiVersions fit
+inline constexpr size_t kFrameSizeMax = 100 * kMiB;  // one request; socket.request.max.bytes cannot be more
+inline constexpr size_t kUnauthenticatedFrameSizeMax =
+    512 * kKiB;  // before authentication: SASL tokens and ApiVersions fit
 inline constexpr size_t kClientIdSizeMax = 32767;
 
 // Memory that decoding one request may use beside its frame. Honest requests need up to 16 times their size,
@@ -49,14 +50,14 @@ inline constexpr size_t kArenaKeptMax =
 
 inline constexpr size_t kStringSizeMax = 32767;    // an int16 length, as old versions encode it
 inline constexpr int kMessageNestingMax = 6;       // fixed by the message types, none of which is recursive
-inline constexpr size_t kSliceSizeMin = 4 * kKiB;  // smaller pieces are copied into an answer instead of referenced
+inline constexpr size_t kSliceSizeMin = 4 * kKiB;  // smaller pieces are copied into a response instead of referenced
 
 // Largest batch of a producer that is decompressed on the loop, and largest one that is compressed again there, which
 // takes gzip and zstd many times as long. Larger batches are jobs.
 inline constexpr size_t kInlineUncompressedMax = 64 * kKiB;
 inline constexpr size_t kInlineConvertedMax = 16 * kKiB;
-// Refused records that one answer to Produce lists. The producer takes the other records of such a batch for valid
-// ones, and hears of them when it sends them again.
+// Record errors that one Produce response lists. The producer treats the other records of such a batch as valid, and
+// gets their errors when it sends them again.
 inline constexpr size_t kRecordErrorsMax = 10'000;
 // Producers that have to send a refused batch again before their next ones are taken, in all partitions together.
 inline constexpr size_t kRefusedBatchesMax = 10'000;
@@ -70,10 +71,10 @@ inline constexpr size_t kFileNameSizeMax = 255;
 inline constexpr size_t kPrincipalSizeMax = kStringSizeMax;
 inline constexpr size_t kScramSaltMax = 1024;
 inline constexpr size_t kAclsMax = 100'000;
-inline constexpr size_t kPendingAuthenticationsMax = 1000;             // connections whose clients are not known yet
-inline constexpr size_t kUnauthenticatedRequestsMax = 16;  // of a connection; more answers would not fit its socket
+inline constexpr size_t kPendingAuthenticationsMax = 1000;  // connections that have not authenticated yet
+inline constexpr size_t kUnauthenticatedRequestsMax = 16;   // of a connection; more responses would not fit its socket
 inline constexpr size_t kPasswordSizeMax = 4 * kKiB;
-inline constexpr size_t kCachedPasswordsMax = 10'000;  // users whose next login by PLAIN is quick
+inline constexpr size_t kCachedPasswordsMax = 10'000;  // users whose next PLAIN authentication is fast
 inline constexpr size_t kTokenSizeMax = 32 * kKiB;
 inline constexpr size_t kInvitationsMax = 100;  // that are open at one time
 inline constexpr size_t kCertificateNamesMax = 100;
@@ -100,7 +101,7 @@ inline constexpr size_t kReceiveBufferMin = 16 * kKiB;
 inline constexpr size_t kReceiveBufferExpectedMax = kMiB + 128 * kKiB;
 inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
 inline constexpr size_t kFrameCopiedMax = 4 * kKiB;  // smaller frames are copied out of the receive buffer
-inline constexpr size_t kRequestsInFlightMax = 32;   // begun but not answered; per connection
+inline constexpr size_t kRequestsInFlightMax = 32;   // begun, without a response yet; per connection
 inline constexpr size_t kOutputUnsentMax = kMiB;     // per connection; beyond it no further request is begun
 inline constexpr size_t kBlocksKeptMax = 16 * kMiB;  // free in the pool of buffers
 inline constexpr size_t kRequestsKeptMax = 256;      // free in the pool of requests
@@ -156,14 +157,14 @@ inline constexpr size_t kQuorumVotersMax = 9;  // four of them may fail; more wo
 
 // --- Links between nodes (cluster/rpc/peer.capnp)
 
-inline constexpr size_t kPeerControlSizeMax = 64 * kKiB;               // larger messages take the data connection
-inline constexpr size_t kPeerMessageSizeMax = kFrameSizeMax + kMiB;    // a forwarded request is the largest
-inline constexpr size_t kUnauthenticatedPeerSizeMax = 64 * kKiB;              // all that a connection sends unknown
-inline constexpr size_t kPeersMax = 10'000;                            // nodes that a node has heard of
-inline constexpr size_t kUnauthenticatedPeersMax = 64;                        // such connections
-inline constexpr size_t kPeerPartitionsMax = 100;                      // in a question about a transaction
-inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // bytes on their way to one node
-inline constexpr size_t kPeerEarlyMax = 10'000;                        // messages of a node that have overtaken others
+inline constexpr size_t kPeerControlSizeMax = 64 * kKiB;                 // larger messages take the data connection
+inline constexpr size_t kPeerMessageSizeMax = kFrameSizeMax + kMiB;      // a forwarded request is the largest
+inline constexpr size_t kUnauthenticatedPeerSizeMax = 64 * kKiB;         // all that it sends before it authenticates
+inline constexpr size_t kPeersMax = 10'000;                              // nodes that a node knows
+inline constexpr size_t kUnauthenticatedPeersMax = 64;                   // connections that have not authenticated yet
+inline constexpr size_t kPeerPartitionsMax = 100;                        // in a request about a transaction
+inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
+inline constexpr size_t kPeerEarlyMax = 10'000;  // messages of a node that have overtaken others
 
 // --- Settings and their files
 
@@ -192,9 +193,9 @@ inline constexpr size_t kTransactionalIdsMax = 1'000'000;  // per coordinator
 // --- Assignors
 
 // Steps that the sticky assignor takes to balance unequal subscriptions. They are counted and not timed, so that
-// every machine gives the same answer. A group that needs more steps gets a valid answer that is less balanced.
+// every machine computes the same assignment. A group that needs more steps gets a valid one that is less balanced.
 inline constexpr int64_t kAssignorWorkMax = 50'000'000;
-inline constexpr size_t kUniformRoundsMax = 16;  // Kafka's number; another one would give other answers
+inline constexpr size_t kUniformRoundsMax = 16;  // Kafka's number; another one would give other assignments
 
 // --- Relations between the limits
 
@@ -203,10 +204,10 @@ static_assert(kArenaSizeMin < kArenaSizeMax);
 static_assert(arena_size_max(0) == kArenaSizeMin && arena_size_max(kFrameSizeMax) == kArenaSizeMax);
 static_assert(kArenaSizePerFrameByte * kFrameSizeMax > kArenaSizeMax,
               "the cap on the arena is what bounds large frames");
-static_assert(kTopicNameSizeMax + sizeof("-99999") - 1 <= kFileNameSizeMax, "a partition's folder is a file name");
+static_assert(kTopicNameSizeMax + sizeof("-99999") - 1 <= kFileNameSizeMax, "a partition directory is a file name");
 static_assert(kTopicNameSizeMax <= kStringSizeMax);
 static_assert(kPeerPartitionsMax * (kTopicNameSizeMax + 64) + kStringSizeMax < kPeerControlSizeMax,
-              "questions about a transaction do not take the data connection");
+              "requests about a transaction do not take the data connection");
 static_assert(size_t{kPartitionsMax} * (kTopicNameSizeMax + 128) <= kCheckpointFileSizeMax, "all can be remembered");
 static_assert(size_t{kPartitionsMax} <= kRequestElementsMax, "one request may name all");
 static_assert(2 * kGroupTextSizeMax < kStringSizeMax, "a member's id is made of its client's or instance's");
@@ -222,7 +223,7 @@ static_assert(kClientIdSizeMax + 16 < kReceivedBeforeHeaderMax, "every header wi
 static_assert(kFrameCopiedMax < kReceiveBufferMin);
 static_assert(kFrameSizeMax <= INT32_MAX, "sizes on the wire are int32");
 static_assert(kFrameSizeMax <= kMessageSizeMax && kMessageSizeMax + kFetchSizeMax + kBatchSizeMax <= INT32_MAX,
-              "an answer has its records and one batch that is larger than it should be");
+              "a response has its records and one batch that is larger than it should be");
 static_assert(kSettingNameSizeMax + kSettingValueSizeMax < kPropertiesSizeMax, "the longest setting fits a file");
 
 }  // namespace ottla::limits

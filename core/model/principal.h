@@ -12,9 +12,9 @@ struct Principal {
   std::string type;
   std::string name;
 
-  // A client that did not log in, as on every PLAINTEXT connection.
+  // A client that did not authenticate, as on every PLAINTEXT connection.
   static Principal anonymous() { return {"User", "ANONYMOUS"}; }
-  // All principals of the type, in rules: "User:*".
+  // All principals of the type, in ACLs: "User:*".
   static Principal everyone() { return {"User", "*"}; }
 
   // Reads "type:name"; the name may contain colons. Nothing when a part is empty or the text is too long.

@@ -50,11 +50,11 @@ bool ResourcePattern::covers(ResourceType resource, std::string_view resource_na
   return pattern == PatternType::prefixed && resource_name.starts_with(name);
 }
 
-bool ResourcePatternFilter::matches(const ResourcePattern& rule) const {
-  if (type != ResourceType::any && type != rule.type) return false;
-  if (pattern == PatternType::match) return !name || rule.covers(rule.type, *name);
-  if (pattern != PatternType::any && pattern != rule.pattern) return false;
-  return !name || *name == rule.name;
+bool ResourcePatternFilter::matches(const ResourcePattern& acl) const {
+  if (type != ResourceType::any && type != acl.type) return false;
+  if (pattern == PatternType::match) return !name || acl.covers(acl.type, *name);
+  if (pattern != PatternType::any && pattern != acl.pattern) return false;
+  return !name || *name == acl.name;
 }
 
 bool operation_allows(AclOperation granted, AclOperation wanted) {

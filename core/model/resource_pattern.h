@@ -1,4 +1,4 @@
-// The vocabulary of access rules: resources, named exactly or by a prefix, and the operations on them. The numbers are
+// The vocabulary of ACLs: resources, named exactly or by a prefix, and the operations on them. The numbers are
 // Kafka's, as in requests and in the metadata log.
 #pragma once
 
@@ -55,24 +55,24 @@ inline constexpr std::string_view kClusterResourceName = "kafka-cluster";
 // As the name of a literal pattern it means all resources of the type.
 inline constexpr std::string_view kAnyResourceName = "*";
 
-// The resources that a rule applies to.
+// The resources that an ACL applies to.
 struct ResourcePattern {
   ResourceType type = ResourceType::unknown;
   PatternType pattern = PatternType::literal;
   std::string name;
 
-  // Whether the rule applies to this resource.
+  // Whether the ACL applies to this resource.
   [[nodiscard]] bool covers(ResourceType resource, std::string_view resource_name) const;
   friend auto operator<=>(const ResourcePattern&, const ResourcePattern&) = default;
 };
 
-// Selects rules to list or to delete. Without a name it selects rules with any name.
+// Selects ACLs to list or to delete. Without a name it selects ACLs with any name.
 struct ResourcePatternFilter {
   ResourceType type = ResourceType::any;
   PatternType pattern = PatternType::any;
   std::optional<std::string> name;
 
-  [[nodiscard]] bool matches(const ResourcePattern& rule) const;
+  [[nodiscard]] bool matches(const ResourcePattern& acl) const;
 };
 
 // Whether a permission for `granted` also allows `wanted`: those for read, write, delete and alter include describe.

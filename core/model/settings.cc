@@ -12,10 +12,10 @@ namespace ottla {
 namespace {
 
 constexpr bool is_blank_character(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f'; }
-constexpr char small(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 bool same_any_case(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return small(x) == small(y); });
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_lower(x) == to_lower(y); });
 }
 
 // Whether `value` is one of `words`, which are separated by spaces.
@@ -68,8 +68,8 @@ bool is_valid(const Setting& setting, std::string_view value) {
   return setting.rule == nullptr || setting.rule->holds(value);
 }
 
-// Whether the value asks for what Kafka does by default. It promises nothing then, so old files that have it keep
-// working.
+// Whether the value asks for what Kafka does by default. Nobody relies on the setting then, so old files that have it
+// keep working.
 bool is_kafka_default(const Setting& setting, std::string_view value) {
   const std::string_view text = setting.kafka_default.text().value_or("");
   if (setting.type == SettingType::boolean) return read_boolean(value) == read_boolean(text);
@@ -88,7 +88,7 @@ std::string_view unit_of(std::string_view name) {
   return {};
 }
 
-std::string spoken(std::string_view words) {
+std::string comma_separated(std::string_view words) {
   std::string result;
   for (const char c : words) {
     if (c == ' ') {
@@ -153,7 +153,7 @@ std::optional<double> read_double(std::string_view text) {
 std::string expected_value(const Setting& setting) {
   if (setting.rule != nullptr) return std::string(setting.rule->expects);
   if (!setting.words.empty()) {
-    return (setting.type == SettingType::list ? "a list of " : "one of ") + spoken(setting.words);
+    return (setting.type == SettingType::list ? "a list of " : "one of ") + comma_separated(setting.words);
   }
   if (setting.type == SettingType::boolean) return "true or false";
   if (setting.type == SettingType::list) return "a list, separated by commas, without empty parts";
@@ -189,7 +189,7 @@ Result<void, SettingError> check_setting(const Setting& setting, std::string_vie
   if (!setting.allowed.empty() && !is_none && !all_among(setting, trim_blanks(value), setting.allowed)) {
     return Failure(SettingError{ErrorCode::unsupported_setting, std::string(name) + ": " + shown + " is refused: " +
                                                                     std::string(setting.allowed_reason) +
-                                                                    "; allowed: " + spoken(setting.allowed)});
+                                                                    "; allowed: " + comma_separated(setting.allowed)});
   }
   return {};
 }

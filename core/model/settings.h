@@ -9,7 +9,7 @@
 //   supported   does what its meaning says; a test fails when no code reads it
 //   not_yet     checked and kept, but the part it governs is not built; the log warns the person who set it
 //   no_effect   checked, but there is nothing here that it could govern; the log warns likewise
-//   refused     the start, or the change, fails with the reason. Kafka's default is let through, because it promises nothing
+//   refused     the start, or the change, fails with the reason. Kafka's default is let through, because it enables nothing
 //
 // This header describes settings and checks single values. settings_values.h holds the values that were set,
 // settings_load.h reads them from files.

@@ -11,7 +11,7 @@ namespace {
 
 SettingError bad(std::string text) { return {ErrorCode::bad_setting, std::move(text)}; }
 
-char large(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
+char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 bool contains(SettingList list, std::string_view name) {
   while (const auto part = list.next()) {
@@ -27,7 +27,7 @@ void check_listener(const SettingValues& node, const ListenerText& listener, std
     errors.push_back(bad("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
     return;
   }
-  const bool logs_in = protocol.starts_with("SASL_");
+  const bool uses_sasl = protocol.starts_with("SASL_");
   const bool is_encrypted = protocol.ends_with("SSL");
   if (protocol != "PLAINTEXT" && contains(node.get(settings::kControllerListenerNames), listener.name)) {
     errors.push_back({ErrorCode::unsupported_setting, "listeners: " + name + " is refused: its protocol is " +
@@ -36,23 +36,24 @@ void check_listener(const SettingValues& node, const ListenerText& listener, std
                                                           "links between nodes, and needs no such listener"});
     return;
   }
-  if (logs_in && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
-    errors.push_back(bad("listeners: clients log in at " + name +
-                         ", but sasl.enabled.mechanisms says by no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
+  if (uses_sasl && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
+    errors.push_back(bad("listeners: clients authenticate with SASL at " + name +
+                         ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
   }
   const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
                              contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
-  if (logs_in && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
+  if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
     errors.push_back(bad("listeners: " + name +
                          " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
                          "on the way; expects SASL_SSL"));
     return;
   }
-  const bool knows_clients = logs_in || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
-  // Each protocol has another danger where strangers can reach it.
-  const std::string danger = !knows_clients  ? "who can reach it may read and write"
-                             : !is_encrypted ? "on the way may read and change what is sent"
-                                             : "";
+  const bool authenticates_clients =
+      uses_sasl || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
+  // Each protocol has another danger on an untrusted network.
+  const std::string danger = !authenticates_clients ? "who can reach it may read and write"
+                             : !is_encrypted        ? "on the way may read and change what is sent"
+                                                    : "";
   if (!danger.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
     errors.push_back({ErrorCode::unsupported_setting,
                       "listeners: " + name + " is refused: it is " + std::string(protocol) +
@@ -178,20 +179,20 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
   check_listener_roles(node, errors);
   check_voters(node, errors);
   const size_t servers = count(node.get(settings::kControllerQuorumBootstrapServers));
-  const bool is_founder = count(node.get(settings::kControllerQuorumVoters)) + servers > 0;
+  const bool bootstraps = count(node.get(settings::kControllerQuorumVoters)) + servers > 0;
   const bool joins = count(node.get(settings::kJoin)) > 0;
   if (has_role(node, "controller") && servers > limits::kQuorumVotersMax) {
     errors.push_back(bad("controller.quorum.bootstrap.servers: names more than " +
                          std::to_string(limits::kQuorumVotersMax) + " nodes"));
   }
-  if (joins && is_founder) {
+  if (joins && bootstraps) {
     errors.push_back(
-        bad("ottla.join: cannot stand beside controller.quorum.voters or "
-            "controller.quorum.bootstrap.servers, which found a cluster"));
+        bad("ottla.join: cannot be combined with controller.quorum.voters or "
+            "controller.quorum.bootstrap.servers, which bootstrap a cluster"));
   }
-  if (!joins && !is_founder && !has_role(node, "controller")) {
+  if (!joins && !bootstraps && !has_role(node, "controller")) {
     errors.push_back(
-        bad("process.roles: a node that is only a broker cannot found a cluster; expects the address of "
+        bad("process.roles: a node that is only a broker cannot bootstrap a cluster; expects the address of "
             "another node in controller.quorum.bootstrap.servers, controller.quorum.voters or ottla.join"));
   }
 }
@@ -212,7 +213,7 @@ void check_listener_prefixes(const SettingValues& node, std::vector<SettingError
 }  // namespace
 
 bool same_listener(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return large(x) == large(y); });
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_upper(x) == to_upper(y); });
 }
 
 std::string_view listener_protocol(const SettingValues& node, std::string_view listener) {

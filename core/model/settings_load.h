@@ -24,7 +24,7 @@ SettingReport load_settings(SettingValues& values, const std::vector<Property>& 
 //   - a required setting is missing, or node.id and broker.id differ;
 //   - a listener has no protocol, or one that is not built, or two listeners have the same name;
 //   - a listener is open to the network without encryption, and ottla.insecure.listeners does not allow that;
-//   - the node's roles do not fit its listeners, or the nodes with which it is to found a cluster or to join one.
+//   - the node's roles do not fit its listeners, or the nodes with which it is to bootstrap a cluster or to join one.
 std::vector<SettingError> check_node_settings(const SettingValues& node);
 
 // The listener's security protocol; empty if the settings do not name one.

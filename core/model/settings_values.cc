@@ -59,11 +59,11 @@ std::string_view origin_name(SettingOrigin origin) {
 }
 
 std::map<std::string, std::string, std::less<>> SettingValues::values_from(SettingOrigin origin) const {
-  std::map<std::string, std::string, std::less<>> said;
+  std::map<std::string, std::string, std::less<>> given;
   for (const Entry& entry : entries_) {
-    if (entry.origin == origin) said.emplace(entry.name, *entry.value);
+    if (entry.origin == origin) given.emplace(entry.name, *entry.value);
   }
-  return said;
+  return given;
 }
 
 std::vector<SettingValues::Entry>::const_iterator SettingValues::first_of(std::string_view name) const {

@@ -1,4 +1,4 @@
-// Rules for topic names. Folders of partitions have the topic's name, and metrics have it with '_' in place of '.'.
+// Rules for topic names. Partition directories have the topic's name, and metrics have it with '_' in place of '.'.
 #pragma once
 
 #include <cstdint>

@@ -16,7 +16,7 @@ clients("client.id", string, "", "The client's name in logs, metrics and quotas.
 producer_and_consumer("client.rack", string, "", "The client's rack, named as in broker.rack.").built(),
 clients("metadata.max.age.ms", int64, "300000", "Age at which the client fetches metadata again.").at_least(0).built(),
 clients("metadata.recovery.strategy", string, "rebootstrap",
-        "What the client does when no known broker answers: start again from the bootstrap servers, or go on trying.")
+        "What the client does when no known broker responds: start again from the bootstrap servers, or go on trying.")
     .one_of_any_case("rebootstrap none"),
 clients("metadata.recovery.rebootstrap.trigger.ms", int64, "300000",
         "How long the client goes without metadata before it starts again from the bootstrap servers.").at_least(0),
@@ -33,7 +33,7 @@ clients("reconnect.backoff.max.ms", int64, "1000", "Longest pause between attemp
     .at_least(0).built(),
 clients("retry.backoff.ms", int64, "100", "Pause before the first retry of a failed request.").at_least(0).built(),
 clients("retry.backoff.max.ms", int64, "1000", "Longest pause between retries of a failed request.").at_least(0),
-clients("request.timeout.ms", int32, "30000", "How long the client waits for an answer.").at_least(0).built(),
+clients("request.timeout.ms", int32, "30000", "How long the client waits for a response.").at_least(0).built(),
 consumer_and_admin("default.api.timeout.ms", int32, "60000", "Timeout of calls that do not set one.")
     .at_least(0),
 producer_and_consumer("connections.max.idle.ms", int64, "540000",

@@ -39,16 +39,16 @@ consumer("auto.offset.reset", string, "latest",
 consumer("isolation.level", string, "read_uncommitted",
          "Whether the consumer sees records of open and aborted transactions.")
     .one_of("read_committed read_uncommitted")
-    .ours("read_committed", "a reader should not see what was never done")
+    .ours("read_committed", "a consumer should not see aborted records")
     .built(),
 consumer("allow.auto.create.topics", boolean, "true",
          "Lets the broker create a topic that the consumer subscribes to."),
 consumer("exclude.internal.topics", boolean, "true", "Excludes internal topics from subscriptions by expression."),
-consumer("fetch.min.bytes", int32, "1", "Number of bytes that a broker waits for before it answers.")
+consumer("fetch.min.bytes", int32, "1", "Number of bytes that a broker waits for before it responds.")
     .at_least(0).built(),
-consumer("fetch.max.bytes", int32, "52428800", "Maximum number of bytes of an answer.").at_least(0).built(),
+consumer("fetch.max.bytes", int32, "52428800", "Maximum number of bytes of a response.").at_least(0).built(),
 consumer("fetch.max.wait.ms", int32, "500", "How long a broker waits for fetch.min.bytes at most.").at_least(0).built(),
-consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum number of bytes of one partition in an answer.")
+consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum number of bytes of one partition in a response.")
     .at_least(0).built(),
 consumer("check.crcs", boolean, "true", "Compares the checksums of records that arrive.").built(),
 consumer("key.deserializer", class_name, kRequired, "A class that decodes keys.")

@@ -57,7 +57,7 @@ group("streams.session.timeout.ms", int32, "45000",
 group("streams.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of a streams group's members.")
     .at_least(1).falls_back_to("group.streams.heartbeat.interval.ms").no_effect(kNoStreamsGroups)
     .limited_by("group.streams.min.heartbeat.interval.ms", "group.streams.max.heartbeat.interval.ms"),
-group("streams.num.standby.replicas", int32, "0", "Number of standby copies of a task.").at_least(0)
+group("streams.num.standby.replicas", int32, "0", "Number of standby replicas of a task.").at_least(0)
     .falls_back_to("group.streams.num.standby.replicas").no_effect(kNoStreamsGroups)
     .limited_by("", "group.streams.max.standby.replicas"),
 group("streams.initial.rebalance.delay.ms", int32, "3000",
@@ -72,14 +72,14 @@ group("streams.task.offset.interval.ms", int32, "60000",
       "Time between reports of members about the offsets of their tasks.")
     .at_least(1).falls_back_to("group.streams.task.offset.interval.ms").no_effect(kNoStreamsGroups)
     .limited_by("group.streams.min.task.offset.interval.ms", ""),
-group("streams.num.warmup.replicas", int32, "2", "Number of task copies that catch up before tasks move to them.")
+group("streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas that catch up before tasks move to them.")
     .at_least(0)
     .falls_back_to("group.streams.num.warmup.replicas").no_effect(kNoStreamsGroups)
     .limited_by("", "group.streams.max.warmup.replicas"),
 group("streams.rack.aware.assignment.tags", list, "", "Tags of members; standby tasks are spread over their values.")
     .follows(setting_rules::kDistinct).falls_back_to("group.streams.rack.aware.assignment.tags")
     .no_effect(kNoStreamsGroups),
-group("streams.acceptable.recovery.lag", int64, "10000", "Lag below which a copy of a task counts as caught up.")
+group("streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")
     .at_least(0)
     .falls_back_to("group.streams.acceptable.recovery.lag").no_effect(kNoStreamsGroups),
 group("streams.assignor.name", string, nullptr, "The task assignor of a streams group.")

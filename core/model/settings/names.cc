@@ -23,7 +23,7 @@ constexpr FormerName kFormerNames[] = {
     {"confluent.", "it belongs to another product"},
     {"rsm.config.", "tiered storage is not built; data is on local disks only"},
     {"rlmm.config.", "tiered storage is not built; data is on local disks only"},
-    {"config.providers.", "values are read as they stand; no provider is asked"},
+    {"config.providers.", "values are used as they are written; no provider is called"},
     {"producer.", "it is a setting of clients, not of the node"},
     {"consumer.", "it is a setting of clients or of a group, not of the node"},
     {"admin.", "it is a setting of clients, not of the node"},
@@ -40,7 +40,7 @@ constexpr FormerName kFormerNames[] = {
     {"broker.id.generation.enable", "Kafka 4 dropped it; node.id must be set"},
     {"reserved.broker.max.id", "Kafka 4 dropped it; node.id must be set"},
     {"control.plane.listener.name", "Kafka 4 dropped it; use controller.listener.names"},
-    {"offsets.commit.required.acks", "Kafka 4 dropped it; commits wait for the in-sync set"},
+    {"offsets.commit.required.acks", "Kafka 4 dropped it; commits wait for the ISR"},
     {"delegation.token.master.key", "Kafka 4 dropped it; delegation tokens are not built"},
 };
 
@@ -82,13 +82,13 @@ size_t distance(std::string_view a, std::string_view b, size_t bound) {
   return std::min(rows[a.size() % 3][b.size()], bound);
 }
 
-// Compares words between dots. They count as the same when one begins with the other, or when a single slip separates
+// Compares words between dots. They count as the same when one begins with the other, or when a single typo separates
 // them.
 bool is_same_word(std::string_view a, std::string_view b) {
-  constexpr size_t kTelling = 3;  // letters; shorter beginnings fit too many words
+  constexpr size_t kPrefixMin = 3;  // letters; shorter beginnings fit too many words
   const size_t shorter = std::min(a.size(), b.size());
-  if (shorter >= kTelling && a.substr(0, shorter) == b.substr(0, shorter)) return true;
-  return a == b || (shorter > kTelling && distance(a, b, 2) < 2);
+  if (shorter >= kPrefixMin && a.substr(0, shorter) == b.substr(0, shorter)) return true;
+  return a == b || (shorter > kPrefixMin && distance(a, b, 2) < 2);
 }
 
 std::string_view take_word(std::string_view& rest) {
@@ -97,15 +97,17 @@ std::string_view take_word(std::string_view& rest) {
   return word;
 }
 
-struct Kinship {
+struct WordOverlap {
   size_t shared = 0;
   size_t words = 0;  // in both names
   // Whether a larger share of the words is common.
-  [[nodiscard]] bool is_closer_than(const Kinship& other) const { return shared * other.words > other.shared * words; }
+  [[nodiscard]] bool is_closer_than(const WordOverlap& other) const {
+    return shared * other.words > other.shared * words;
+  }
 };
 
-Kinship kinship(std::string_view a, std::string_view b) {
-  Kinship found;
+WordOverlap word_overlap(std::string_view a, std::string_view b) {
+  WordOverlap found;
   for (std::string_view rest = b; !rest.empty(); take_word(rest)) ++found.words;
   while (!a.empty()) {
     const std::string_view word = take_word(a);
@@ -120,12 +122,12 @@ Kinship kinship(std::string_view a, std::string_view b) {
 // Finds the setting that shares most words with the name, for people who remember words and not spelling. More than
 // half of the words of both names must be common.
 std::string_view nearest_by_words(SettingScope scope, std::string_view name) {
-  Kinship best{1, 4};
+  WordOverlap best{1, 4};
   std::string_view nearest;
   if (name.size() > kComparedMax) return nearest;
   for (const Setting& setting : all_settings()) {
     if (!setting.in(scope)) continue;
-    const Kinship found = kinship(name, setting.name);
+    const WordOverlap found = word_overlap(name, setting.name);
     if (!found.is_closer_than(best)) continue;
     best = found;
     nearest = setting.name;
@@ -192,7 +194,7 @@ Result<SettingName, SettingError> read_listener_setting(std::string_view whole, 
 }  // namespace
 
 std::string_view nearest_setting(SettingScope scope, std::string_view name) {
-  size_t best = std::clamp<size_t>(name.size() / 4 + 1, 3, 6);  // more is no slip of the hand
+  size_t best = std::clamp<size_t>(name.size() / 4 + 1, 3, 6);  // a larger distance is no typo
   std::string_view nearest;
   for (const Setting& setting : all_settings()) {
     if (!setting.in(scope)) continue;

@@ -4,7 +4,7 @@ node("process.roles", list, kRequired, "The roles of the node: broker, controlle
     .one_of("broker controller")
     .ours("broker,controller", "a single node needs both roles"),
 node("node.id", int32, kRequired, "The node's number in the cluster.").at_least(0)
-    .ours("1", "a node that founds a cluster needs no particular number. One that joins gets a free number from the "
+    .ours("1", "a node that bootstraps a cluster needs no particular number. One that joins gets a free number from the "
                "cluster, and every node keeps the one that its data directory names"),
 node("broker.id", int32, "-1", "The older name of node.id.").at_least(-1)
     .no_effect("node.id replaces it; the node does not start when the two differ"),
@@ -13,8 +13,8 @@ node("broker.rack", string, nullptr,
 node("controller.listener.names", list, kRequired, "Names of the listeners for the quorum. Only nodes use them.")
     .follows(setting_rules::kListenerNames).ours("CONTROLLER", "the name that Kafka's examples use"),
 node("controller.quorum.voters", list, "",
-     "The nodes that found the cluster together, each as id@host:port. They vote on metadata at first. A node that "
-     "founds a cluster alone needs none.")
+     "The nodes that bootstrap the cluster together, each as id@host:port. They vote on metadata at first. A node that "
+     "bootstraps a cluster alone needs none.")
     .follows(setting_rules::kVoters),
 node("controller.quorum.bootstrap.servers", list, "",
      "The same as controller.quorum.voters, each as host:port; the nodes are asked for their ids. To a node that is only "
@@ -24,16 +24,16 @@ node("controller.quorum.election.timeout.ms", int32, "1000", "Longest wait for v
     .at_least(1)
     .not_yet(kOneNode),
 node("controller.quorum.fetch.timeout.ms", int32, "2000",
-     "Time without an answer from the quorum's leader after which a voter starts an election.").at_least(1)
+     "Time without a response from the quorum's leader after which a voter starts an election.").at_least(1)
     .not_yet(kOneNode),
 node("controller.quorum.election.backoff.max.ms", int32, "1000",
      "Longest random pause after an election without a winner.").at_least(0)
     .not_yet(kOneNode),
 node("controller.quorum.append.linger.ms", int32, "25",
      "How long the leader collects metadata records before it writes them.").at_least(0)
-    .ours("0", "records that arrive during a sync share the next one, so waiting would only delay answers")
+    .ours("0", "records that arrive during a sync share the next one, so waiting would only delay responses")
     .not_yet(kOneNode),
-node("controller.quorum.request.timeout.ms", int32, "2000", "Longest wait for an answer from another voter.")
+node("controller.quorum.request.timeout.ms", int32, "2000", "Longest wait for a response from another voter.")
     .at_least(1)
     .not_yet(kOneNode),
 node("controller.quorum.retry.backoff.ms", int32, "20", "Pause before a failed request to the quorum is sent again.")
@@ -42,20 +42,20 @@ node("controller.quorum.retry.backoff.ms", int32, "20", "Pause before a failed r
 node("controller.quorum.auto.join.enable", boolean, "false", "Lets a controller that is not a voter ask to become one.")
     .not_yet(kOneNode),
 node("controller.quorum.fetch.snapshot.max.bytes", int32, "1048576",
-     "Maximum number of bytes of a snapshot in one answer.")
+     "Maximum number of bytes of a snapshot in one response.")
     .at_least(1)
     .not_yet(kOneNode),
 node("controller.quorum.fetch.max.bytes", int32, "1048576",
-     "Maximum number of bytes of the metadata log in one answer.")
+     "Maximum number of bytes of the metadata log in one response.")
     .at_least(1)
     .not_yet(kOneNode),
 node("initial.broker.registration.timeout.ms", int32, "60000",
      "How long a starting broker tries to register while another node has its id.").at_least(1),
 node("broker.heartbeat.interval.ms", int32, "2000", "Time between a broker's heartbeats to the controller.")
-    .at_least(1).ours("500", "a node that falls silent is missed after 1.5 s"),
+    .at_least(1).ours("500", "an unresponsive node is detected after 1.5 s"),
 node("broker.session.timeout.ms", int32, "9000", "Time without a heartbeat after which the controller fences a broker.")
-    .at_least(1).ours("1500", "others take over from a silent node sooner. A controller that was late itself does not hold "
-                              "that against others"),
+    .at_least(1).ours("1500", "failover from an unresponsive node is faster. A controller that was paused itself does "
+                              "not count that time against others"),
 node("server.max.startup.time.ms", int64, kNever, "Longest time a start may take.").at_least(1)
     .not_yet(kOneNode),
 node("controller.performance.sample.period.ms", int64, "60000",

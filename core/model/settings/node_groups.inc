@@ -24,7 +24,7 @@ node("offsets.topic.replication.factor", int16, "3",
      "Number of replicas of __consumer_offsets; never more than there are brokers.").at_least(1),
 node("offsets.topic.num.partitions", int32, "50",
      "Number of partitions of __consumer_offsets; cannot change once the topic exists.").at_least(1)
-    .embedded("4", "fewer folders, so that an embedded cluster starts in milliseconds"),
+    .embedded("4", "fewer partition directories, so that an embedded cluster starts in milliseconds"),
 node("offsets.topic.segment.bytes", int32, "104857600", "Size at which __consumer_offsets starts a new segment.")
     .at_least(1),
 node("offsets.topic.compression.codec", int32, "0",
@@ -90,7 +90,7 @@ node("group.streams.max.heartbeat.interval.ms", int32, "15000",
      "Highest value that a group can set streams.heartbeat.interval.ms to.").at_least(1).no_effect(kNoStreamsGroups),
 node("group.streams.max.size", int32, kUnlimited, "Maximum number of members of a streams group.").at_least(1)
     .no_effect(kNoStreamsGroups),
-node("group.streams.num.standby.replicas", int32, "0", "Number of standby copies of a task.").at_least(0)
+node("group.streams.num.standby.replicas", int32, "0", "Number of standby replicas of a task.").at_least(0)
     .no_effect(kNoStreamsGroups),
 node("group.streams.max.standby.replicas", int32, "2",
      "Highest value that a group can set streams.num.standby.replicas to.")
@@ -111,7 +111,7 @@ node("group.streams.task.offset.interval.ms", int32, "60000",
     .at_least(1).no_effect(kNoStreamsGroups),
 node("group.streams.min.task.offset.interval.ms", int32, "15000",
      "Lowest value that a group can set streams.task.offset.interval.ms to.").at_least(1).no_effect(kNoStreamsGroups),
-node("group.streams.num.warmup.replicas", int32, "2", "Number of task copies that catch up before tasks move to them.")
+node("group.streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas that catch up before tasks move to them.")
     .at_least(0)
     .no_effect(kNoStreamsGroups),
 node("group.streams.max.warmup.replicas", int32, "20",
@@ -122,6 +122,6 @@ node("group.streams.rack.aware.assignment.tags", list, "",
     .no_effect(kNoStreamsGroups),
 node("group.streams.topology.description.plugin.class", class_name, nullptr,
      "A class that keeps descriptions of topologies.").refused(kNoJava),
-node("group.streams.acceptable.recovery.lag", int64, "10000", "Lag below which a copy of a task counts as caught up.")
+node("group.streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")
     .at_least(0)
     .no_effect(kNoStreamsGroups),

@@ -7,7 +7,7 @@ node("log.dir", list, "/tmp/kafka-logs", "A data directory; log.dirs takes prece
 node("log.dirs", list, nullptr, "Data directories, separated by commas.").follows(setting_rules::kNotEmpty)
     .falls_back_to("log.dir"),
 node("cordoned.log.dirs", list, "", "Data directories that get no new partitions; *: all.").per_broker()
-    .not_yet("the node does not tell the controller about cordoned directories yet"),
+    .not_yet("the node does not report cordoned directories to the controller yet"),
 node("num.partitions", int32, "1", "Number of partitions of topics that are created without one.").at_least(1),
 node("auto.create.topics.enable", boolean, "true", "Creates a topic when a client asks for one that does not exist."),
 node("create.topic.policy.class.name", class_name, nullptr, "A class that can refuse new topics.")
@@ -52,7 +52,7 @@ node("log.index.interval.bytes", int32, "4096", "Number of bytes of records betw
     .at_least(0)
     .cluster_wide(),
 node("log.flush.interval.messages", int64, kNever,
-     "Number of records after which a log is synced; 1 makes a topic's durability persisted. The founder's value holds "
+     "Number of records after which a log is synced; 1 makes a topic's durability persisted. The bootstrapping node's value holds "
      "for the whole cluster.")
     .at_least(1).cluster_wide(),
 node("log.flush.interval.ms", int64, nullptr, "Time after which new records of a log are synced.")
@@ -78,7 +78,7 @@ node("log.message.timestamp.after.max.ms", int64, "3600000",
      "How far in the future the timestamp of a new record can be.")
     .at_least(0).cluster_wide(),
 node("min.insync.replicas", int32, "1",
-     "Minimum number of in-sync replicas for writes with acks=all. The founder's value holds for the whole cluster.")
+     "Minimum number of in-sync replicas for writes with acks=all. The bootstrapping node's value holds for the whole cluster.")
     .at_least(1).cluster_wide(),
 node("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").cluster_wide(),

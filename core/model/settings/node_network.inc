@@ -6,7 +6,7 @@ node("listeners", list, "PLAINTEXT://:9092", "Addresses clients connect to, each
           "unencrypted listeners stay on loopback unless ottla.insecure.listeners allows others. Other nodes call a node "
           "at the listener of controller.listener.names, or at the first if there is none. Embedded clusters use a free "
           "port"),
-node("advertised.listeners", list, nullptr, "Addresses that clients are told, if they differ from listeners.")
+node("advertised.listeners", list, nullptr, "Addresses that are advertised to clients, if they differ from listeners.")
     .follows(setting_rules::kListeners).falls_back_to("listeners"),
 node("listener.security.protocol.map", string,
      "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
@@ -19,7 +19,7 @@ node("socket.receive.buffer.bytes", int32, "102400",
     .ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
 node("socket.request.max.bytes", int32, "104857600", "Largest request.").between(1, limits::kFrameSizeMax),
 node("socket.listen.backlog.size", int32, "50", "Number of connections that can wait to be accepted.").at_least(1)
-    .ours("4096", "a client that finds no room waits a second before it tries again, and so would another node"),
+    .ours("4096", "a client that finds the backlog full waits a second before it tries again, and so would another node"),
 node("max.connections", int32, kUnlimited, "Maximum number of client connections to the node, or to one listener.")
     .at_least(0)
     .cluster_wide().any_listener(),
@@ -32,7 +32,7 @@ node("max.connection.creation.rate", int32, kUnlimited,
     .at_least(0).cluster_wide().any_listener(),
 node("connections.max.idle.ms", int64, "600000", "Time without requests after which a client connection is closed."),
 node("connection.failed.authentication.delay.ms", int32, "100",
-     "Pause before the answer to a failed login, to slow down guessing. A login takes ten seconds at most.")
+     "Pause before the response to a failed authentication, to slow down guessing. An authentication takes ten seconds at most.")
     .at_least(0),
 node("num.network.threads", int32, "3", "Threads that read and write sockets.").at_least(1).cluster_wide()
     .any_listener().no_effect(kOneLoop),
@@ -45,7 +45,7 @@ node("queued.max.request.bytes", int64, "-1", "Number of bytes in requests that 
     .no_effect(kOneLoop),
 node("message.max.bytes", int32, "1048588", "Largest batch for topics that do not set max.message.bytes.")
     .between(0, limits::kBatchSizeMax).cluster_wide(),
-node("request.timeout.ms", int32, "30000", "How long the node waits for an answer from another node.").at_least(1)
+node("request.timeout.ms", int32, "30000", "How long the node waits for a response from another node.").at_least(1)
     .not_yet(kOneNode),
 everywhere("socket.connection.setup.timeout.ms", int64, "10000", "Timeout of the first attempt to connect.").at_least(0)
     .not_yet(kOneNode),
@@ -54,7 +54,7 @@ everywhere("socket.connection.setup.timeout.max.ms", int64, "30000",
     .not_yet(kOneNode),
 node("max.incremental.fetch.session.cache.slots", int32, "1000", "Number of fetch sessions that the node keeps.")
     .at_least(0),
-node("fetch.max.bytes", int32, "57671680", "Maximum number of bytes in an answer to a consumer.")
+node("fetch.max.bytes", int32, "57671680", "Maximum number of bytes in a response to a consumer.")
     .at_least(1024),
 node("max.request.partition.size.limit", int32, "2000", "Maximum number of partitions that one request can describe.")
     .at_least(1),

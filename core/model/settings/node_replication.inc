@@ -2,16 +2,16 @@
 
 node("default.replication.factor", int32, "1", "Number of replicas of topics that are created without one.")
     .at_least(1).ours("3", "a record survives the loss of a node. Where nobody sets this, a cluster with fewer nodes has "
-                           "as many copies as nodes"),
+                           "as many replicas as nodes"),
 node("replica.lag.time.max.ms", int64, "30000",
-     "Time without catching up after which a follower leaves the in-sync set.")
+     "Time without catching up after which a follower leaves the ISR.")
     .at_least(1).ours("3000", "producers wait for a slow follower for that long"),
-node("replica.socket.timeout.ms", int32, "30000", "Longest wait for an answer from a leader.").at_least(1)
+node("replica.socket.timeout.ms", int32, "30000", "Longest wait for a response from a leader.").at_least(1)
     .not_yet(kOneNode),
 node("replica.socket.receive.buffer.bytes", int32, "65536", "Receive buffer of the connection to a leader.")
     .at_least(-1).no_effect("the system adapts the buffers of connections between nodes"),
 node("replica.fetch.max.bytes", int32, "1048576",
-     "Maximum number of bytes of one partition in an answer to a follower.")
+     "Maximum number of bytes of one partition in a response to a follower.")
     .at_least(0)
     .not_yet(kOneNode),
 node("replica.fetch.wait.max.ms", int32, "500",
@@ -19,10 +19,10 @@ node("replica.fetch.wait.max.ms", int32, "500",
     .not_yet(kOneNode),
 node("replica.fetch.backoff.ms", int32, "1000", "Pause of a follower after an error.").at_least(0)
     .not_yet(kOneNode),
-node("replica.fetch.min.bytes", int32, "1", "Number of new bytes after which the leader answers a follower's fetch.")
+node("replica.fetch.min.bytes", int32, "1", "Number of new bytes after which the leader responds to a follower's fetch.")
     .at_least(1)
     .not_yet(kOneNode),
-node("replica.fetch.response.max.bytes", int32, "10485760", "Maximum number of bytes in an answer to a follower.")
+node("replica.fetch.response.max.bytes", int32, "10485760", "Maximum number of bytes in a response to a follower.")
     .at_least(0)
     .not_yet(kOneNode),
 node("num.replica.fetchers", int32, "1", "Threads that fetch from each leader.").at_least(1).cluster_wide()
@@ -33,7 +33,7 @@ node("replica.high.watermark.checkpoint.interval.ms", int64, "5000", "Time betwe
 node("replica.selector.class", string, nullptr,
      "How a consumer's replica is chosen. RackAwareReplicaSelector sends a consumer with client.rack to one in its rack.")
     .one_of("org.apache.kafka.common.replica.LeaderSelector org.apache.kafka.common.replica.RackAwareReplicaSelector"),
-node("controller.socket.timeout.ms", int32, "30000", "Longest wait for an answer between controller and brokers.")
+node("controller.socket.timeout.ms", int32, "30000", "Longest wait for a response between controller and brokers.")
     .at_least(1)
     .not_yet(kOneNode),
 node("fetch.purgatory.purge.interval.requests", int32, "1000",
@@ -47,9 +47,9 @@ node("delete.records.purgatory.purge.interval.requests", int32, "1",
 node("auto.leader.rebalance.enable", boolean, "true", "Returns leaderships to the preferred replicas automatically."),
 node("leader.imbalance.check.interval.seconds", int64, "300",
      "Time between searches for partitions whose leader is not the preferred replica.")
-    .at_least(1).ours("5", "the search costs little, and a node that comes back soon carries its part again"),
+    .at_least(1).ours("5", "the search costs little, and a node that comes back soon leads its partitions again"),
 node("unclean.leader.election.enable", boolean, "false",
-     "Lets an out-of-sync replica become the leader when no other is left. Records can be lost. The founder's value "
+     "Lets an out-of-sync replica become the leader when no other is left. Records can be lost. The bootstrapping node's value "
      "holds for the whole cluster.").cluster_wide(),
 node("unclean.leader.election.interval.ms", int64, "300000", "Time between unclean elections, where they are allowed.")
     .at_least(1)

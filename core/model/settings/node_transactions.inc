@@ -4,7 +4,7 @@ node("transaction.state.log.replication.factor", int16, "3",
      "Number of replicas of __transaction_state; never more than there are brokers.").at_least(1),
 node("transaction.state.log.num.partitions", int32, "50",
      "Number of partitions of __transaction_state; cannot change once the topic exists.")
-    .at_least(1).embedded("4", "fewer folders, so that an embedded cluster starts in milliseconds"),
+    .at_least(1).embedded("4", "fewer partition directories, so that an embedded cluster starts in milliseconds"),
 node("transaction.state.log.min.isr", int32, "2",
      "min.insync.replicas of __transaction_state; never more than it has replicas.").at_least(1),
 node("transaction.state.log.segment.bytes", int32, "104857600",

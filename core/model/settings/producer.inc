@@ -18,7 +18,7 @@ producer("compression.gzip.level", int32, "-1", "Level of gzip; -1: the library'
 producer("compression.lz4.level", int32, "9", "Level of lz4.").between(1, 17),
 producer("compression.zstd.level", int32, "3", "Level of zstd.").between(-131072, 22),
 producer("max.request.size", int32, "1048576", "Largest size of a request, and of a record.").at_least(0).built(),
-producer("max.in.flight.requests.per.connection", int32, "5", "Maximum number of unanswered requests to a broker.")
+producer("max.in.flight.requests.per.connection", int32, "5", "Maximum number of in-flight requests to a broker.")
     .at_least(1).built(),
 producer("max.block.ms", int64, "60000", "How long a send can wait for memory or metadata.").at_least(0).built(),
 producer("delivery.timeout.ms", int32, "120000", "Time after which a record that was not acknowledged has failed.")

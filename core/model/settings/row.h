@@ -36,9 +36,9 @@ inline constexpr std::string_view kNoQuotas = "quotas are not enforced yet";
 
 // Only a part of security is built. A node refuses the settings of the other parts.
 inline constexpr std::string_view kNoTls =
-    "this part of TLS is not built yet; the value would promise a protection that there is not";
+    "this part of TLS is not built yet; the value would suggest a protection that does not exist";
 inline constexpr std::string_view kNoSasl =
-    "this part of SASL is not built yet; the value would promise a login that is never asked for";
+    "this part of SASL is not built yet; the value would suggest an authentication that never happens";
 inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not built yet";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not built; nothing would check them";
 

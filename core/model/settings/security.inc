@@ -1,11 +1,10 @@
-// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, logins and
-// access rules. Each setting of a node is supported or refused (SECURITY.md); only those of clients may be `not_yet`.
+// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, SASL and ACLs. Each setting of a node is supported or refused (SECURITY.md); only those of clients may be `not_yet`.
 
-node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what access rules (ACLs) allow.")
+node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what ACLs allow.")
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
 node("super.users", string, "", "Users who may do everything, as User:alice;User:bob. In a secure cluster it is admin."),
 node("allow.everyone.if.no.acl.found", boolean, "false",
-     "Lets everybody use what no access rule names. The first rule for a resource ends that. Never in a secure cluster."),
+     "Lets everybody use what no ACL names. The first ACL for a resource ends that. Never in a secure cluster."),
 node("principal.builder.class", class_name,
      "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
      "A class that determines the principal of a connection.").per_broker().any_listener().refused(kNoJava),
@@ -58,35 +57,35 @@ everywhere("ssl.secure.random.implementation", string, nullptr, "Java's source o
 everywhere("ssl.engine.factory.class", class_name, nullptr, "A class that makes TLS engines.").per_broker()
     .any_listener().refused(kNoJava),
 
-clients("sasl.mechanism", string, "GSSAPI", "The client's login mechanism.")
+clients("sasl.mechanism", string, "GSSAPI", "The client's SASL mechanism.")
     .ours("SCRAM-SHA-512", "Kerberos is not built").only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built")
     .built(),
-node("sasl.enabled.mechanisms", list, "GSSAPI", "Login mechanisms that clients of SASL listeners can use.")
+node("sasl.enabled.mechanisms", list, "GSSAPI", "SASL mechanisms that clients of SASL listeners can use.")
     .any_listener().ours("SCRAM-SHA-512,SCRAM-SHA-256", "Kerberos is not built")
     .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built"),
-node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "Login mechanism between nodes.").per_broker()
+node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "SASL mechanism between nodes.").per_broker()
     .refused(kNoSasl),
-node("sasl.mechanism.controller.protocol", string, "GSSAPI", "Login mechanism from nodes to the controller.")
+node("sasl.mechanism.controller.protocol", string, "GSSAPI", "SASL mechanism from nodes to the controller.")
     .refused(kNoSasl),
-node("connections.max.reauth.ms", int64, "0", "How long a login is valid; 0: for ever.").any_listener()
+node("connections.max.reauth.ms", int64, "0", "How long an authentication is valid; 0: for ever.").any_listener()
     .refused(kNoSasl),
 node("sasl.server.max.receive.size", int32, "524288", "Largest request before a client is authenticated.")
     .between(1, limits::kUnauthenticatedFrameSizeMax),
-node("sasl.jaas.config", password, nullptr, "The identity and the secret for logins.").per_broker().any_listener()
+node("sasl.jaas.config", password, nullptr, "The identity and the secret for SASL.").per_broker().any_listener()
     .refused(kNoSasl),
 clients("sasl.jaas.config", password, nullptr,
         "The user and the password: `...ScramLoginModule required username=\"alice\" password=\"...\";`. With OAUTHBEARER, "
         "`token=\"...\";`.").built(),
-node("sasl.server.callback.handler.class", class_name, nullptr, "A class that checks logins.").any_listener()
+node("sasl.server.callback.handler.class", class_name, nullptr, "A class that verifies credentials.").any_listener()
     .refused(kNoJava),
-everywhere("sasl.client.callback.handler.class", class_name, nullptr, "A class that answers for the client in a login.")
+everywhere("sasl.client.callback.handler.class", class_name, nullptr, "A class that handles the client's SASL callbacks.")
     .any_listener().refused(kNoJava),
-everywhere("sasl.login.class", class_name, nullptr, "A class that logs in.").per_broker().any_listener()
+everywhere("sasl.login.class", class_name, nullptr, "A class that performs the JAAS login.").per_broker().any_listener()
     .refused(kNoJava),
-everywhere("sasl.login.callback.handler.class", class_name, nullptr, "A class that provides the secrets for a login.")
+everywhere("sasl.login.callback.handler.class", class_name, nullptr, "A class that provides the secrets for the JAAS login.")
     .any_listener().refused(kNoJava),
 everywhere("sasl.login.refresh.window.factor", float64, "0.8",
-           "Share of a token's life after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
+           "Share of a token's lifetime after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.window.jitter", float64, "0.05",
            "Random share of the time after which a token is renewed.").between_reals(0.0, 0.25).any_listener()
@@ -94,11 +93,11 @@ everywhere("sasl.login.refresh.window.jitter", float64, "0.05",
 everywhere("sasl.login.refresh.min.period.seconds", int16, "60", "Minimum time between two tokens.").between(0, 900)
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.buffer.seconds", int16, "300",
-           "Remaining life of a token at which a new one is fetched at the latest.").between(0, 3600).any_listener()
+           "Remaining lifetime of a token at which a new one is fetched at the latest.").between(0, 3600).any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.login.connect.timeout.ms", int32, nullptr, "How long a connection to the token's issuer may take.")
     .any_listener().refused(kNoSaslToTune),
-everywhere("sasl.login.read.timeout.ms", int32, nullptr, "How long the answer of a token's issuer may take.")
+everywhere("sasl.login.read.timeout.ms", int32, nullptr, "How long the response of a token's issuer may take.")
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.retry.backoff.max.ms", int64, "10000",
            "Longest pause between attempts to reach a token's issuer.").any_listener().refused(kNoSaslToTune),
@@ -110,7 +109,7 @@ everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in
 everywhere("sasl.kerberos.kinit.cmd", string, "/usr/bin/kinit", "The program that fetches tickets.").per_broker()
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.window.factor", float64, "0.8",
-           "Share of a ticket's life after which it is renewed.").per_broker().any_listener().refused(kNoSaslToTune),
+           "Share of a ticket's lifetime after which it is renewed.").per_broker().any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.jitter", float64, "0.05",
            "Random share of the time after which a ticket is renewed.").per_broker().any_listener()
     .refused(kNoSaslToTune),
@@ -136,13 +135,13 @@ everywhere("sasl.oauthbearer.assertion.algorithm", string, "RS256", "How the cli
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.aud", string, nullptr, "The assertion's audience.").any_listener()
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.assertion.claim.exp.seconds", int32, "300", "The assertion's life.").between(0, 86400)
+everywhere("sasl.oauthbearer.assertion.claim.exp.seconds", int32, "300", "The assertion's lifetime.").between(0, 86400)
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.iss", string, nullptr, "The assertion's issuer.").any_listener()
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.claim.jti.include", boolean, "false", "The assertion carries an id.")
     .any_listener().refused(kNoSaslToTune),
-everywhere("sasl.oauthbearer.assertion.claim.nbf.seconds", int32, "60", "How far back the assertion's life begins.")
+everywhere("sasl.oauthbearer.assertion.claim.nbf.seconds", int32, "60", "How far back the assertion's lifetime begins.")
     .between(0, 3600).any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.sub", string, nullptr, "The assertion's subject.").any_listener()
     .refused(kNoSasl),
@@ -190,9 +189,9 @@ clients("sasl.oauthbearer.header.urlencode", boolean, "false",
 
 node("delegation.token.secret.key", password, nullptr, "Secret for signing delegation tokens.")
     .refused(kNoTokens),
-node("delegation.token.max.lifetime.ms", int64, "604800000", "Longest life of a delegation token.").at_least(1)
+node("delegation.token.max.lifetime.ms", int64, "604800000", "Longest lifetime of a delegation token.").at_least(1)
     .refused(kNoTokens),
-node("delegation.token.expiry.time.ms", int64, "86400000", "Life of a delegation token that is not renewed.")
+node("delegation.token.expiry.time.ms", int64, "86400000", "Lifetime of a delegation token that is not renewed.")
     .at_least(1).refused(kNoTokens),
 node("delegation.token.expiry.check.interval.ms", int64, "3600000", "How often expired delegation tokens are removed.")
     .at_least(1).refused(kNoTokens),

@@ -6,9 +6,8 @@
 #include "core/model/settings/row.h"
 
 namespace ottla {
+namespace setting_rows {
 namespace {
-
-using namespace setting_rows;
 
 constexpr Setting kSettings[] = {
 // clang-format off
@@ -30,6 +29,13 @@ constexpr Setting kSettings[] = {
 #include "core/model/settings/consumer.inc"
     // clang-format on
 };
+
+}  // namespace
+}  // namespace setting_rows
+
+namespace {
+
+using setting_rows::kSettings;
 
 // Indexes of the rows, sorted by name for binary searches.
 constexpr auto kByName = [] {

@@ -19,7 +19,7 @@ void expect_current(const std::string& name, const std::string& rendered) {
   committed << std::ifstream(path, std::ios::binary).rdbuf();
   EXPECT_TRUE(committed.str() == rendered)
       << path << " is not what the table says. To write it anew:\n"
-      << "  OTTLA_UPDATE_PAGES=1 build/dev/test/core_model_test --gtest_filter='Pages.*'";
+      << "  OTTLA_UPDATE_PAGES=1 build/release/test/core_model_test --gtest_filter='Pages.*'";
 }
 
 TEST(Pages, errors_page_is_up_to_date) { expect_current("ERRORS.md", render_errors_page()); }

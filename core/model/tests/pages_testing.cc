@@ -12,7 +12,7 @@ namespace {
 
 constexpr const char* kRewrite =
     "This page is made from the table in the code. To write it anew, run\n"
-    "`OTTLA_UPDATE_PAGES=1 build/dev/test/core_model_test --gtest_filter='Pages.*'`.\n";
+    "`OTTLA_UPDATE_PAGES=1 build/release/test/core_model_test --gtest_filter='Pages.*'`.\n";
 
 std::string code(std::string_view text) { return "`" + std::string(text) + "`"; }
 

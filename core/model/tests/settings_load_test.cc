@@ -41,7 +41,7 @@ TEST(SettingsLoad, accepts_or_explains_every_line) {
   EXPECT_EQ(loaded.report.errors[1].code, ErrorCode::unsupported_setting);
   EXPECT_EQ(loaded.report.errors[1].text,
             "line 4: ssl.principal.mapping.rules: \"RULE:x\" is refused: this part of TLS is not built yet; the value "
-            "would promise a protection that there is not");
+            "would suggest a protection that does not exist");
   EXPECT_EQ(loaded.report.errors[2].code, ErrorCode::bad_setting);
   ASSERT_EQ(loaded.report.warnings.size(), 1U);
   EXPECT_EQ(loaded.report.warnings[0],
@@ -105,7 +105,7 @@ TEST(SettingsLoad, accepts_an_empty_file_and_a_common_kafka_file) {
             "");
 }
 
-TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_do_not_speak) {
+TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_do_not_support) {
   EXPECT_EQ(checked("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2\n"
                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
             "listeners: CONTROLLER is refused: its protocol is SSL; allowed: PLAINTEXT. `ottla node --secure` encrypts "
@@ -116,7 +116,7 @@ TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_d
 }
 
 // Only a listener with both is safe there.
-TEST(SettingsLoad, wants_encryption_and_logins_where_strangers_can_connect) {
+TEST(SettingsLoad, requires_encryption_and_authentication_on_an_untrusted_network) {
   EXPECT_EQ(checked("listeners=SASL_SSL://10.0.0.1:9093"), "");
   EXPECT_EQ(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=required"), "");
   EXPECT_NE(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=requested"), "");
@@ -198,11 +198,11 @@ TEST(SettingsLoad, finds_roles_that_do_not_fit_the_rest) {
   const auto finds = [](const std::string& text, std::string_view error) {
     EXPECT_NE(checked(text).find(error), std::string::npos) << text << checked(text);
   };
-  finds("process.roles=broker\n", "cannot found a cluster");
+  finds("process.roles=broker\n", "cannot bootstrap a cluster");
   finds("process.roles=broker\ncontroller.quorum.voters=1@localhost:9093\n", "is this node, which never votes");
   finds("process.roles=broker\nottla.join=a:1\nlisteners=CONTROLLER://localhost:1\n", "is the controller's");
   finds("process.roles=controller\nlisteners=PLAINTEXT://localhost:1\n", "is for clients");
-  finds("ottla.join=a:1\ncontroller.quorum.bootstrap.servers=b:1\n", "ottla.join: cannot stand beside");
+  finds("ottla.join=a:1\ncontroller.quorum.bootstrap.servers=b:1\n", "ottla.join: cannot be combined with");
   std::string servers = "controller.quorum.bootstrap.servers=a:1";
   for (int port = 2; port <= 10; ++port) servers += ",a:" + std::to_string(port);
   finds(servers, "names more than 9 nodes");

@@ -154,9 +154,9 @@ TEST(Settings, suggestions_compare_words) {
                                                        {"partitions", "num.partitions"},
                                                        {"log.directories", "log.dir"},
                                                        {"default.replication", "default.replication.factor"}};
-  for (const auto& [said, name] : meant) EXPECT_EQ(nearest_setting(SettingScope::node, said), name) << said;
-  for (const char* said : {"foo", "log.colour", "my.own.setting", "ms", ".", "a..b"}) {
-    EXPECT_EQ(nearest_setting(SettingScope::node, said), "") << said;
+  for (const auto& [given, name] : meant) EXPECT_EQ(nearest_setting(SettingScope::node, given), name) << given;
+  for (const char* given : {"foo", "log.colour", "my.own.setting", "ms", ".", "a..b"}) {
+    EXPECT_EQ(nearest_setting(SettingScope::node, given), "") << given;
   }
 }
 
@@ -175,7 +175,7 @@ TEST(Settings, suggestions_find_names_with_any_single_typing_error) {
     if (find_setting(SettingScope::node, name) != nullptr) return;
     const std::string_view nearest = nearest_setting(SettingScope::node, name);
     RC_ASSERT(!nearest.empty());
-    // Another name may be as near (min and max); it is never farther than one slip.
+    // Another name may be as near (min and max); it is never farther than one typo.
     RC_ASSERT(nearest.size() + 2 >= name.size() && nearest.size() <= name.size() + 2);
   }));
 }
@@ -245,13 +245,13 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
   EXPECT_TRUE(refused(SettingScope::node, "security.inter.broker.protocol", "SSL"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.principal.mapping.rules", "RULE:x"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.scram-sha-256.sasl.jaas.config", "x required;"));
-  // Kafka's defaults promise nothing, so they are accepted.
+  // Kafka's defaults enable nothing, so they are accepted.
   EXPECT_EQ(error_of(SettingScope::node, "ssl.client.auth", "none"), "");
   EXPECT_EQ(error_of(SettingScope::consumer, "security.protocol", "plaintext"), "");
   EXPECT_EQ(error_of(SettingScope::node, "delegation.token.secret.key", ""), "");
 }
 
-// SECURITY.md promises this.
+// SECURITY.md guarantees this.
 TEST(Settings, each_security_setting_of_a_node_is_supported_or_refused) {
   constexpr std::string_view kWords[] = {"ssl.", "sasl.",       "secur", "auth",         "principal",
                                          "acl",  "super.users", "token", "policy.class", "config.providers"};
@@ -279,7 +279,8 @@ TEST(Settings, errors_never_contain_a_password) {
     ++errors;
     EXPECT_EQ(checked.error().text.find("hunter2"), std::string::npos) << checked.error().text;
   }
-  EXPECT_EQ(errors, 4) << "the secrets that are refused: a node's login, two for token requests, one for delegation";
+  EXPECT_EQ(errors, 4)
+      << "the secrets that are refused: a node's JAAS configuration, two for token requests, one for delegation";
 }
 
 TEST(Settings, errors_quote_values_for_a_log_line) {

@@ -149,7 +149,7 @@ TEST(SettingValues, descriptions_have_the_origin_and_all_synonyms) {
   topic.unset("retention.ms", Origin::topic);
   node.unset("log.retention.ms", Origin::all_brokers);
   const SettingDescription hours = topic.describe(*find_setting(SettingScope::topic, "retention.ms"));
-  EXPECT_EQ(hours.value, "86400000") << "told in the unit that was asked for";
+  EXPECT_EQ(hours.value, "86400000") << "given in the unit of the requested setting";
   EXPECT_EQ(hours.origin, Origin::start);
 }
 
@@ -194,9 +194,9 @@ TEST(SettingValues, values_can_be_listed_by_origin) {
   EXPECT_TRUE(node.set("log.retention.ms", "5", SettingOrigin::start).ok());
   EXPECT_TRUE(node.set("log.retention.ms", "7", SettingOrigin::this_broker).ok());
   EXPECT_TRUE(node.set("message.max.bytes", "1000", SettingOrigin::this_broker).ok());
-  const std::map<std::string, std::string, std::less<>> said = {{"log.retention.ms", "7"},
-                                                                {"message.max.bytes", "1000"}};
-  EXPECT_EQ(node.values_from(SettingOrigin::this_broker), said);
+  const std::map<std::string, std::string, std::less<>> given = {{"log.retention.ms", "7"},
+                                                                 {"message.max.bytes", "1000"}};
+  EXPECT_EQ(node.values_from(SettingOrigin::this_broker), given);
   EXPECT_TRUE(node.values_from(SettingOrigin::all_brokers).empty());
 }
 
