@@ -1,4 +1,4 @@
-// Memory for one message at a time: for a decoded frame beside its bytes, or for the answer that a handler builds.
+// Memory for one message at a time: for a decoded frame beside its bytes, or for the response that a handler builds.
 // Single pieces are never freed. reset() frees everything at once and runs no destructors.
 //
 // The arena itself has no limit, and take() never fails. decode() keeps a budget of its own for each frame (limits.h),

@@ -2,7 +2,7 @@
 //
 // Each function exists twice: for a struct, and for a Message with an untyped pointer to such a struct, which suits
 // loops over the registry. The version must be one of the message's. Code that reads a version from the wire must check
-// it first, because the codec cannot decide what to answer to an unknown one.
+// it first, because the codec cannot decide how to respond to an unknown one.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,8 @@
 
 namespace ottla::wire {
 
-// An error in a message: what was wrong, and where. The texts are those of the tables and live for ever. Nothing is
-// allocated until text() is called.
+// An error in a message: what was wrong, and where. The texts are those of the tables and have static lifetime. Nothing
+// is allocated until text() is called.
 struct Error {
   enum class What : uint8_t {
     cut_off,          // the bytes end before the value does

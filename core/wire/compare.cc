@@ -14,7 +14,7 @@ bool equal_bytes(View a, View b) {
 }
 
 // Compares loads of a fixed size. A length that is known only at run time costs several times as much, and every tagged
-// field of every answer is compared with its default.
+// field of every response is compared with its default.
 bool equal_number(Kind kind, const void* a, const void* b) {
   switch (value_size(kind, nullptr)) {
     case 1: return value_at<uint8_t>(a) == value_at<uint8_t>(b);

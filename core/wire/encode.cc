@@ -1,5 +1,5 @@
 // The half of the interpreter that writes, a mirror of decode.cc. The cursor is an argument and a result; null means
-// that writing failed. Room is reserved piece by piece, so that a message is walked only once.
+// that writing failed. Space is reserved piece by piece, so that a message is walked only once.
 #include <algorithm>
 #include <bit>
 
@@ -47,18 +47,18 @@ struct Writing {
   return w.out.data() + used;
 }
 
-inline Cursor room(Writing& w, Cursor at, size_t size) {
+inline Cursor reserve(Writing& w, Cursor at, size_t size) {
   return static_cast<size_t>(w.end - at) >= size ? at : grow(w, at, size);
 }
 
 inline Cursor put_varint(Writing& w, Cursor at, uint32_t value) {
-  at = room(w, at, kVarintMax);
+  at = reserve(w, at, kVarintMax);
   return at + write_unsigned_varint(at, value);
 }
 
 template <class T>
 inline Cursor put_number(Writing& w, Cursor at, T value) {
-  at = room(w, at, sizeof value);
+  at = reserve(w, at, sizeof value);
   store_be(at, value);
   return at + sizeof value;
 }
@@ -80,7 +80,7 @@ inline Cursor put_bytes(Writing& w, Cursor at, View view, bool nullable) {
   }
   at = put_length<flexible, Width>(w, at, view.count);
   if (view.count == 0) return at;
-  at = room(w, at, view.count);
+  at = reserve(w, at, view.count);
   std::memcpy(at, view.data, view.count);
   return at + view.count;
 }
@@ -104,7 +104,7 @@ Cursor put_struct(Writing& w, Cursor at, const Schema& schema, const void* struc
 
 template <class T>
 Cursor put_numbers(Writing& w, Cursor at, View view) {
-  at = room(w, at, sizeof(T) * view.count);
+  at = reserve(w, at, sizeof(T) * view.count);
   const T* numbers = static_cast<const T*>(view.data);
   for (uint32_t i = 0; i < view.count; ++i) store_be(at + sizeof(T) * i, numbers[i]);
   return at + sizeof(T) * view.count;
@@ -117,7 +117,7 @@ Cursor put_elements(Writing& w, Cursor at, const Field& field, View view) {
     case Kind::boolean:
     case Kind::int8:
     case Kind::uuid:
-      at = room(w, at, size * view.count);
+      at = reserve(w, at, size * view.count);
       if (view.count > 0) std::memcpy(at, view.data, size * view.count);
       return at + size * view.count;
     case Kind::int16:
@@ -180,7 +180,7 @@ inline Cursor put_value(Writing& w, Cursor at, const Field& field, const void* m
     case Kind::int64:
     case Kind::float64: return put_number(w, at, value_at<uint64_t>(member));
     case Kind::uuid:
-      at = room(w, at, sizeof(Uuid));
+      at = reserve(w, at, sizeof(Uuid));
       std::memcpy(at, member, sizeof(Uuid));
       return at + sizeof(Uuid);
     case Kind::string:
@@ -234,7 +234,7 @@ Result<void, Error> encode(const Message& message, const void* structure, Versio
   const size_t size_before = out.size();
   const size_t gaps_before = gaps == nullptr ? 0 : gaps->size();
   Writing w{out, out.data() + out.capacity(), gaps, version, size_before, false, {}};
-  Cursor begin = room(w, out.data() + size_before, 1);
+  Cursor begin = reserve(w, out.data() + size_before, 1);
   Cursor at = message.flexible.contains(version) ? put_struct<true>(w, begin, *message.schema, structure)
                                                  : put_struct<false>(w, begin, *message.schema, structure);
   if (at != nullptr && w.too_large) at = fail(w, at, What::frame_size);

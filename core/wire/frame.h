@@ -15,7 +15,7 @@ inline constexpr size_t kFramePrefixSize = 4;
 // beyond `limit` is refused before any of the frame is received.
 Result<std::optional<size_t>, Error> frame_size(BytesView received, size_t limit);
 
-// begin_frame() leaves room for a prefix at the end of `out`, and end_frame() writes it. Everything that was appended
+// begin_frame() leaves space for a prefix at the end of `out`, and end_frame() writes it. Everything that was appended
 // in between is the frame. `elsewhere` is the number of its bytes that will be sent but are not in `out`.
 size_t begin_frame(BytesBuffer& out);
 void end_frame(BytesBuffer& out, size_t begin, size_t elsewhere = 0);

@@ -3,7 +3,7 @@
 //
 //   request   key, version, correlation id, client id with a 16-bit length; then tags if the body is flexible
 //   response  correlation id; then tags if the body is flexible. Never tags in ApiVersions, because clients that do not
-//             know the version yet must be able to read its answer
+//             know the version yet must be able to read its response
 #pragma once
 
 #include <cstdint>
@@ -25,11 +25,11 @@ bool request_header_has_tags(int16_t api_key, Version version);
 bool response_header_has_tags(int16_t api_key, Version version);
 
 // Reads the header of a request's frame and returns the body. Accepts any key and version, because the caller decides
-// what to answer to unknown ones. If the key is unknown, tags may still stand before the body.
+// how to respond to unknown ones. If the key is unknown, tags may still stand before the body.
 Result<BytesView, Error> decode_request_header(BytesView frame, RequestHeader& out);
 Result<void, Error> encode_request_header(const RequestHeader& header, BytesBuffer& out);
 
-// `api_key` and `version` are those of the request that this response answers.
+// `api_key` and `version` are those of the request that this response belongs to.
 Result<BytesView, Error> decode_response_header(int16_t api_key, Version version, BytesView frame,
                                                 int32_t& correlation_id);
 void encode_response_header(int16_t api_key, Version version, int32_t correlation_id, BytesBuffer& out);

@@ -1,5 +1,5 @@
 // Records that brokers write for themselves: in the topics of coordinators, the metadata log, control batches and small
-// files. Also what the consumers of a group tell each other. They are declared like the messages of APIs, and found by
+// files. Also what the consumers of a group exchange. They are declared like the messages of APIs, and found by
 // name or by their bytes.
 //
 // The bytes before a record's fields depend on its family:

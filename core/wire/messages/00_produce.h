@@ -1,19 +1,19 @@
 // Produce (key 0): record batches to append to partitions.
 //
-// The records are stored as they come. With acks 1 the leader answers when it has the records, with acks -1 when every
-// in-sync replica has them, and with acks 0 never. An answer names every partition of the request, each with an error
+// The records are stored as they come. With acks 1 the leader responds when it has the records, with acks -1 when every
+// in-sync replica has them, and with acks 0 never. A response names every partition of the request, each with an error
 // of its own.
 //
 // Versions 0 to 2 carry older message formats and are not served. ApiVersions lists them all the same, because old
-// librdkafka otherwise believes that the broker cannot compress.
+// librdkafka otherwise assumes that the broker cannot compress.
 //
 //   v3   transactional id; record batches
-//   v5   log start offset in the answer
+//   v5   log start offset in the response
 //   v7   zstd is allowed
-//   v8   the answer says which records were refused, and why
+//   v8   the response says which records were refused, and why
 //   v9   flexible
-//   v10  the answer names the partition's new leader, and where it is, after NOT_LEADER_OR_FOLLOWER
-//   v11  may answer TRANSACTION_ABORTABLE
+//   v10  the response names the partition's new leader, and where it is, after NOT_LEADER_OR_FOLLOWER
+//   v11  may return TRANSACTION_ABORTABLE
 //   v12  within a transaction, adds the partition to it; only if transaction.version is 2
 //   v13  topics are known by id
 #pragma once

@@ -1,25 +1,25 @@
 // Fetch (key 1): record batches from partitions, for consumers and (with a replica id) for followers.
 //
-// The broker answers when it has min_bytes or when max_wait_ms has passed. max_bytes and partition_max_bytes are only
-// wishes: the first partition with records gives at least one batch, however large, because a consumer could otherwise
+// The broker responds when it has min_bytes or when max_wait_ms has passed. max_bytes and partition_max_bytes are soft
+// limits: the first partition with records gives at least one batch, however large, because a consumer could otherwise
 // never get past it. Partitions are served in the order of the request.
 //
-// In a session (v7), a request names only the partitions that change, and the answer only those with news.
+// In a session (v7), a request names only the partitions that change, and the response only those with changes.
 // forgotten_topics_data names the partitions that leave the session.
 //
-// Versions 0 to 3 are not served, because their answers cannot carry record batches.
+// Versions 0 to 3 are not served, because their responses cannot carry record batches.
 //
 //   v4   isolation level, stable offset, aborted transactions
-//   v5   log start offset, told by followers and answered
-//   v6   may answer KAFKA_STORAGE_ERROR
+//   v5   log start offset, sent by followers and returned in the response
+//   v6   may return KAFKA_STORAGE_ERROR
 //   v7   sessions
-//   v8   as v7; an answer over quota is sent before the client is muted
+//   v8   as v7; a throttled response is sent before the client is muted
 //   v9   the client's leader epoch fences
 //   v10  zstd may come back
 //   v11  the consumer's rack, and a nearer replica to read from
-//   v12  flexible; divergence found by last_fetched_epoch; the new leader in the answer
+//   v12  flexible; divergence found by last_fetched_epoch; the new leader in the response
 //   v13  topics are known by id
-//   v14  may answer OFFSET_MOVED_TO_TIERED_STORAGE
+//   v14  may return OFFSET_MOVED_TO_TIERED_STORAGE
 //   v15  replica_state, with the follower's epoch, takes over from replica_id
 //   v16  where the named leaders are
 //   v17  the follower's directory id
@@ -51,7 +51,7 @@ struct FetchRequest {
     int64_t log_start_offset = -1;  // a follower's
     int32_t partition_max_bytes = 0;
     Uuid replica_directory_id;
-    int64_t high_watermark = INT64_MAX;  // -1: the follower knows none; INT64_MAX: it does not tell
+    int64_t high_watermark = INT64_MAX;  // -1: the follower knows none; INT64_MAX: it does not report one
 
     static constexpr auto fields() {
       using M = Partition;

@@ -1,6 +1,6 @@
 // ListOffsets (key 2): the offset of the first record at or after a time, or of a named place in the log.
 //
-// The leader answers. Consumers learn where to start and how far behind they are; followers learn where the leader's
+// The leader serves it. Consumers learn where to start and how far behind they are; followers learn where the leader's
 // log starts. The named places are negative timestamps:
 //
 //   -1  the end that the client may read up to: high watermark or stable offset, and for a follower the log end
@@ -15,8 +15,8 @@
 //   v0   several offsets, which are those of segments, newest first; the time is that of a segment's file
 //   v1   one offset, of a record, with its timestamp
 //   v2   isolation level; throttle time
-//   v3   as v2; an answer over quota is sent before the client is muted
-//   v4   the client's leader epoch fences; the record's is answered
+//   v3   as v2; a throttled response is sent before the client is muted
+//   v4   the client's leader epoch fences; the record's is returned
 //   v5   OFFSET_NOT_AVAILABLE while a new leader's high watermark is behind its epoch; before, LEADER_NOT_AVAILABLE
 //   v6   flexible
 //   v7   -3
@@ -58,7 +58,7 @@ struct ListOffsetsRequest {
     }
   };
 
-  int32_t replica_id = 0;      // -1: a consumer; -2: a tool that any replica may answer
+  int32_t replica_id = 0;      // -1: a consumer; -2: a tool that any replica may return
   int8_t isolation_level = 0;  // 0 uncommitted, 1 committed
   Array<Topic> topics;
   int32_t timeout_ms = 0;  // for tiered storage only

@@ -1,21 +1,21 @@
 // Metadata (key 3): the brokers of the cluster, and the leader of every partition.
 //
 // The request names topics or asks for all of them. In v0 an empty list asks for all. Since v1 null asks for all, and
-// an empty list for none: the answer then has only the brokers. Topics stand in no promised order. A requested topic
-// that does not exist is in the answer with an error.
+// an empty list for none: the response then has only the brokers. The order of topics is not defined. A requested topic
+// that does not exist is in the response with an error.
 //
 //   v1   racks, the controller, is_internal; null asks for all topics
 //   v2   cluster id
 //   v3   throttle time
 //   v4   the client says whether a topic it names may be created
 //   v5   offline replicas
-//   v6   as v5; an answer over quota is sent before the client is muted
+//   v6   as v5; a throttled response is sent before the client is muted
 //   v7   leader epochs
 //   v8   authorized operations, if requested
 //   v9   flexible
-//   v10  topic ids in the answer; requests could not use them yet
+//   v10  topic ids in the response; requests could not use them yet
 //   v11  the cluster's authorized operations moved to DescribeCluster
-//   v12  topics may be requested by id, with a null name; in the answer the name of an unknown id is null
+//   v12  topics may be requested by id, with a null name; in the response the name of an unknown id is null
 //   v13  top-level error
 #pragma once
 

@@ -8,7 +8,7 @@
 //   v1   the committing member is named and checked; a commit time for each partition
 //   v2   no commit time; one retention time for all offsets of the request
 //   v3   throttle time
-//   v4   as v3; an answer over quota is sent before the client is muted
+//   v4   as v3; a throttled response is sent before the client is muted
 //   v5   no retention: offsets.retention.minutes alone decides
 //   v6   leader epochs
 //   v7   static members

@@ -7,10 +7,10 @@
 //   v1   looks in __consumer_offsets
 //   v2   null asks for all partitions; a top-level error
 //   v3   throttle time
-//   v4   as v3; an answer over quota is sent before the client is muted
+//   v4   as v3; a throttled response is sent before the client is muted
 //   v5   leader epochs
 //   v6   flexible
-//   v7   require_stable: an offset that an open transaction may still change is answered with UNSTABLE_OFFSET_COMMIT
+//   v7   require_stable: an offset that an open transaction may still change gives UNSTABLE_OFFSET_COMMIT
 //   v8   several groups
 //   v9   a member of the consumer protocol is named and checked: UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH
 //   v10  topics by id, no longer by name

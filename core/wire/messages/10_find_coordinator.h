@@ -1,11 +1,11 @@
 // FindCoordinator (key 10): which broker coordinates a group, a transactional id or a share partition.
 //
 // A key hashes to a partition of an internal topic, whose leader is the coordinator. The request may create that topic.
-// Until the partition has a leader, the answer is COORDINATOR_NOT_AVAILABLE.
+// Until the partition has a leader, the response is COORDINATOR_NOT_AVAILABLE.
 //
 //   v0  groups only
 //   v1  kinds of keys, error message, throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  flexible
 //   v4  several keys of one kind
 //   v5  the error may be TRANSACTION_ABORTABLE

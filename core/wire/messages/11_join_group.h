@@ -1,17 +1,17 @@
 // JoinGroup (key 11): joins a group of the classic protocol, or joins it again when it rebalances.
 //
-// The answer is parked until all known members have joined or the rebalance timeout has passed. Then the coordinator
+// The response is parked until all known members have joined or the rebalance timeout has passed. Then the coordinator
 // picks a leader, and a protocol that all members offer. Only the leader gets the members and their metadata. It
 // computes the assignment and sends it with SyncGroup. Metadata and assignments belong to the clients (for consumers:
 // records/consumer_protocol.h); the coordinator only stores and forwards them.
 //
 //   v1  rebalance timeout; before, the session timeout bounded the rebalance too
 //   v2  throttle time
-//   v3  as v2; an answer over quota is sent before the client is muted
+//   v3  as v2; a throttled response is sent before the client is muted
 //   v4  a new member is first refused with MEMBER_ID_REQUIRED, and gets an id to join with
 //   v5  static members
 //   v6  flexible
-//   v7  the answer names the protocol type; if there is none, type and protocol are null
+//   v7  the response names the protocol type; if there is none, type and protocol are null
 //   v8  the reason for joining, for logs
 //   v9  the leader may be told to skip the assignment: if it is a static member that returned to an unchanged group
 #pragma once

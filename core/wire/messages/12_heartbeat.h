@@ -1,9 +1,9 @@
-// Heartbeat (key 12): tells the coordinator that a member of a classic group is alive. The answer tells the member
+// Heartbeat (key 12): tells the coordinator that a member of a classic group is alive. The response tells the member
 // about rebalances: REBALANCE_IN_PROGRESS asks it to join again. UNKNOWN_MEMBER_ID and ILLEGAL_GENERATION mean that the
 // group went on without it.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  static members
 //   v4  flexible
 #pragma once

@@ -5,7 +5,7 @@
 // id, several at once, with an empty member id.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  several members, each by member id or instance id, each with its own error
 //   v4  flexible
 //   v5  the reason for leaving, for logs

@@ -1,12 +1,12 @@
 // SyncGroup (key 14): the second half of a classic rebalance. The leader sends everybody's assignment, and each member
-// gets its own as the answer. The answers are parked until the leader's request arrives. Other members send no
+// gets its own as the response. The responses are parked until the leader's request arrives. Other members send no
 // assignments.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  static members
 //   v4  flexible
-//   v5  protocol type and name: if the client expects others, the answer is INCONSISTENT_GROUP_PROTOCOL
+//   v5  protocol type and name: if the client expects others, the response is INCONSISTENT_GROUP_PROTOCOL
 #pragma once
 
 #include "core/wire/fields.h"

@@ -2,7 +2,7 @@
 // ConsumerGroupDescribe, ShareGroupDescribe, StreamsGroupDescribe.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  authorized operations, if requested
 //   v4  instance ids of static members
 //   v5  flexible

@@ -2,10 +2,10 @@
 // broker.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  flexible
-//   v4  states in the answer, and a filter for them
-//   v5  types in the answer, and a filter for them
+//   v4  states in the response, and a filter for them
+//   v5  types in the response, and a filter for them
 #pragma once
 
 #include "core/wire/fields.h"

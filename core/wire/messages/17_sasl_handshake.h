@@ -1,4 +1,4 @@
-// SaslHandshake (key 17): names the SASL mechanism that the client wants; the answer lists the enabled ones.
+// SaslHandshake (key 17): names the SASL mechanism that the client wants; the response lists the enabled ones.
 //
 // This is the first request on a SASL connection; only ApiVersions may come before it. A client sends it again to renew
 // its authentication. There is no v2, because clients up to 2.4 use the broker's highest version without checking

@@ -1,15 +1,15 @@
 // ApiVersions (key 18): the APIs and versions that a broker understands. Almost every connection begins with it, before
 // the client knows which versions it may use.
 //
-// This needs two exceptions. If the broker does not know the version, it answers in version 0 with the error
+// This needs two exceptions. If the broker does not know the version, it responds in version 0 with the error
 // UNSUPPORTED_VERSION and the versions of this API. And the response header never has tags, so that the client can read
-// the answer before it knows its version.
+// the response before it knows its version.
 //
 //   v1   throttle time
-//   v2   as v1; an answer over quota is sent before the client is muted
+//   v2   as v1; a throttled response is sent before the client is muted
 //   v3   flexible; the client names its software; features
 //   v4   a feature's lowest supported version may be 0 (until v3 such features are left out)
-//   v5   the client names the cluster and the node that it wants to reach; if they are wrong, the answer is
+//   v5   the client names the cluster and the node that it wants to reach; if they are wrong, the response is
 //        REBOOTSTRAP_REQUIRED
 #pragma once
 

@@ -6,9 +6,9 @@
 //
 //   v1  the request may ask only for a validation; error messages
 //   v2  throttle time
-//   v3  as v2; an answer over quota is sent before the client is muted
+//   v3  as v2; a throttled response is sent before the client is muted
 //   v4  -1 without assignments asks for the cluster's defaults
-//   v5  flexible; the answer describes the created topic and its settings
+//   v5  flexible; the response describes the created topic and its settings
 //   v6  a topic over controller_mutation_rate is refused, THROTTLING_QUOTA_EXCEEDED; before, the client was slowed down
 //   v7  topic ids
 #pragma once

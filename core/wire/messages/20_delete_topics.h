@@ -3,7 +3,7 @@
 // Success means that the cluster has forgotten the topic. Brokers delete its files later.
 //
 //   v1  throttle time
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  TOPIC_DELETION_DISABLED if delete.topic.enable is false; before, INVALID_REQUEST
 //   v4  flexible
 //   v5  error messages; over controller_mutation_rate a topic is refused, THROTTLING_QUOTA_EXCEEDED

@@ -1,9 +1,9 @@
 // DeleteRecords (key 21): moves the log start of partitions forward, so that earlier records are never read again.
 //
-// The leader answers when the log start of every live replica has moved, or at the timeout. An offset beyond the high
+// The leader responds when the log start of every live replica has moved, or at the timeout. An offset beyond the high
 // watermark gives OFFSET_OUT_OF_RANGE. One before the log start changes nothing.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 #pragma once
 

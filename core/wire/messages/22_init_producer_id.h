@@ -1,15 +1,15 @@
 // InitProducerId (key 22): gives a producer its id and epoch.
 //
-// Without a transactional id, any broker answers, and every call gets a new id. With one, its coordinator answers. The
+// Without a transactional id, any broker serves it, and every call gets a new id. With one, its coordinator does. The
 // id then stays the same and the epoch rises, which fences the producer that used the id before. If that one left a
-// transaction open, the coordinator aborts it first, and answers CONCURRENT_TRANSACTIONS until that is done.
+// transaction open, the coordinator aborts it first, and responses CONCURRENT_TRANSACTIONS until that is done.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  a producer may send its id and epoch, to get a higher epoch instead of a new start
 //   v4  a fenced producer gets PRODUCER_FENCED; before, INVALID_PRODUCER_EPOCH
 //   v5  the error may be TRANSACTION_ABORTABLE
-//   v6  two-phase commit (KIP-939); not stable in Kafka 4.4, which does not offer it unless told to
+//   v6  two-phase commit (KIP-939); not stable in Kafka 4.4, which does not offer it by default
 #pragma once
 
 #include "core/wire/fields.h"

@@ -1,13 +1,13 @@
 // OffsetForLeaderEpoch (key 23): the offset at which a leader epoch ends in the leader's log.
 //
 // After a change of leader, a consumer asks this before it reads on, to find out whether its position was truncated. A
-// follower asks where to truncate its own log, unless it uses Fetch v12, whose answers include this.
+// follower asks where to truncate its own log, unless it uses Fetch v12, whose responses include this.
 //
-// The answer is for the largest known epoch that does not exceed the requested one. An epoch ends where the next one
-// starts, and the newest ends at the log end. If the requested epoch is older than all known ones, the answer repeats
+// The response is for the largest known epoch that does not exceed the requested one. An epoch ends where the next one
+// starts, and the newest ends at the log end. If the requested epoch is older than all known ones, the response repeats
 // it, with the start of the first known one.
 //
-//   v1  the answer names its epoch
+//   v1  the response names its epoch
 //   v2  the client's current leader epoch fences; throttle time
 //   v3  replica id; in older versions, which have none, it counts as -2
 //   v4  flexible

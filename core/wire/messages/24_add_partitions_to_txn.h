@@ -3,9 +3,9 @@
 // This key has two requests. Up to v3 producers send it, for one transaction, in the members whose names say
 // v3_and_below. Since v4 brokers send it, for several transactions. The leader of a partition asks whether the
 // partition is in the transaction (verify_only) or, for producers of transactions v2, adds it. Clients must not send
-// these versions, which need the right to CLUSTER_ACTION.
+// these versions, which need the CLUSTER_ACTION permission.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  a fenced producer gets PRODUCER_FENCED; before, INVALID_PRODUCER_EPOCH
 //   v3  flexible
 //   v4  from brokers: several transactions, verification, a top-level error

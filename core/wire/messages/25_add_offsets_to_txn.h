@@ -2,7 +2,7 @@
 // holds the group's commits. The commits themselves follow as TxnOffsetCommit to the group's coordinator. Producers of
 // transactions v2 leave this step out.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  a fenced producer gets PRODUCER_FENCED; before, INVALID_PRODUCER_EPOCH
 //   v3  flexible
 //   v4  the error may be TRANSACTION_ABORTABLE

@@ -1,13 +1,13 @@
-// EndTxn (key 26): commits or aborts a transaction. The answer comes when the decision is in the log of transactions
+// EndTxn (key 26): commits or aborts a transaction. The response comes when the decision is in the log of transactions
 // and can no longer be undone. The markers are written afterwards, and until then the producer's next step may get
 // CONCURRENT_TRANSACTIONS.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  a fenced producer gets PRODUCER_FENCED; before, INVALID_PRODUCER_EPOCH
 //   v3  flexible
 //   v4  the error may be TRANSACTION_ABORTABLE
-//   v5  transactions v2 (KIP-890): every transaction ends with a higher epoch, which is in the answer. When the
-//       epochs are used up, the answer also has a new producer id
+//   v5  transactions v2 (KIP-890): every transaction ends with a higher epoch, which is in the response. When the
+//       epochs are used up, the response also has a new producer id
 #pragma once
 
 #include "core/wire/fields.h"

@@ -2,7 +2,7 @@
 // Until then, a reader that asks for stable offsets has to wait. The request goes to the coordinator of the group, not
 // of the transaction.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  leader epochs
 //   v3  flexible; the committing member is named and checked, so that one that lost its partitions is fenced
 //   v4  the error may be TRANSACTION_ABORTABLE

@@ -1,6 +1,6 @@
-// DescribeAcls (key 29): the access rules that match all parts of a filter, listed by resource.
+// DescribeAcls (key 29): the ACLs that match all parts of a filter, listed by resource.
 //
-// All requests about access rules use these numbers:
+// All requests about ACLs use these numbers:
 //
 //   resource types  1 any, 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user
 //   pattern types   1 any, 2 match, 3 literal, 4 prefixed
@@ -11,12 +11,12 @@
 //
 // Any and match are only for filters. With any, the name must equal the pattern's. With match, the name is a
 // resource's, and the filter finds every pattern that covers it: its own name, prefixes of it, and "*". The operation
-// "all" is a value that rules have, not a wildcard.
+// "all" is a value that ACLs have, not a wildcard.
 //
 //   v0  literal patterns only
-//   v1  pattern types; an answer over quota is sent before the client is muted
+//   v1  pattern types; a throttled response is sent before the client is muted
 //   v2  flexible
-//   v3  users are resources: rules say who may create and see delegation tokens of others
+//   v3  users are resources: ACLs say who may create and see delegation tokens of others
 #pragma once
 
 #include "core/wire/fields.h"

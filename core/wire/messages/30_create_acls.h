@@ -1,10 +1,9 @@
-// CreateAcls (key 30): adds access rules. Each succeeds or fails independently, and the results have the order of the
-// rules.
+// CreateAcls (key 30): adds ACLs. Each succeeds or fails independently, and the results have the order of the ACLs.
 //
-// Creating a rule that exists succeeds. DescribeAcls lists the numbers; any and match are refused here.
+// Creating an ACL that exists succeeds. DescribeAcls lists the numbers; any and match are refused here.
 //
 //   v0  literal patterns only
-//   v1  pattern types; an answer over quota is sent before the client is muted
+//   v1  pattern types; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  users are resources
 #pragma once

@@ -1,9 +1,9 @@
-// DeleteAcls (key 31): removes the access rules that match any of the filters, and lists them in the answer.
+// DeleteAcls (key 31): removes the ACLs that match any of the filters, and lists them in the response.
 //
 // The results have the order of the filters. Filters and numbers are those of DescribeAcls.
 //
 //   v0  literal patterns only
-//   v1  pattern types; an answer over quota is sent before the client is muted
+//   v1  pattern types; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  users are resources
 #pragma once

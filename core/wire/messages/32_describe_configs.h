@@ -1,6 +1,6 @@
 // DescribeConfigs (key 32): settings of topics, brokers and others, and where each value comes from.
 //
-// Only the broker itself answers for its own settings; any broker answers for all others. A broker with an empty name
+// Only the broker itself describes its own settings; any broker describes all others. A broker with an empty name
 // means the settings that were changed for all brokers while they ran.
 //
 // The synonyms of a value are the places where it is looked for, in the order in which they decide. For a topic's
@@ -8,7 +8,7 @@
 //
 //   v0  is_default, in place of a source
 //   v1  sources; synonyms, if requested
-//   v2  as v1; an answer over quota is sent before the client is muted
+//   v2  as v1; a throttled response is sent before the client is muted
 //   v3  types; documentation, if requested
 //   v4  flexible
 #pragma once

@@ -4,7 +4,7 @@
 // A client therefore has to read, change and write all settings, and overwrites what others changed meanwhile.
 // IncrementalAlterConfigs replaced it for that reason. For a broker's settings, ask that broker.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 #pragma once
 

@@ -1,10 +1,10 @@
 // AlterReplicaLogDirs (key 34): moves replicas between the directories of the broker that gets the request.
 //
-// The answer means that the move has begun. The broker copies the log next to the one in use, and swaps them when the
-// copy has caught up. If the replica does not exist yet, it will be created in that directory, although the answer is
-// REPLICA_NOT_AVAILABLE.
+// The response means that the move has begun. The broker copies the log next to the one in use, and swaps them when the
+// future replica has caught up. If the replica does not exist yet, it will be created in that directory, although the
+// response is REPLICA_NOT_AVAILABLE.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // A replica that is being moved (see AlterReplicaLogDirs) is listed in both directories.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  top-level error
 //   v4  size of the volume and the free space on it
@@ -40,8 +40,8 @@ struct DescribeLogDirsResponse {
   struct Partition {
     int32_t partition_index = 0;
     int64_t partition_size = 0;  // bytes
-    int64_t offset_lag = 0;      // behind the high watermark, or for a copy behind its original; -1: unknown
-    bool is_future_key = false;  // the copy of a move
+    int64_t offset_lag = 0;  // behind the high watermark, or for a future replica behind the current one; -1: unknown
+    bool is_future_key = false;  // the future replica of a move between directories
 
     static constexpr auto fields() {
       using M = Partition;

@@ -1,6 +1,6 @@
 // SaslAuthenticate (key 36): one step of the exchange that SaslHandshake v1 began. The mechanism defines the bytes.
 //
-// If the authentication fails, the answer is SASL_AUTHENTICATION_FAILED and the connection is closed.
+// If the authentication fails, the response is SASL_AUTHENTICATION_FAILED and the connection is closed.
 //
 //   v1  session lifetime: the client must authenticate again on this connection before it ends
 //   v2  flexible

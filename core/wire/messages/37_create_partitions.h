@@ -2,7 +2,7 @@
 // never be removed. Records stay where they are, but keys move, because a key's partition depends on the number of
 // partitions.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  a topic over controller_mutation_rate is refused, THROTTLING_QUOTA_EXCEEDED; before, the client was slowed down
 #pragma once

@@ -2,11 +2,11 @@
 //
 // The token id and the HMAC (in base64) then serve as user and password for SCRAM. All four token requests need a
 // connection that is authenticated, and not by a token: a token must not create tokens. Others get
-// DELEGATION_TOKEN_REQUEST_NOT_ALLOWED. In the answers, the throttle time comes last.
+// DELEGATION_TOKEN_REQUEST_NOT_ALLOWED. In the responses, the throttle time comes last.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
-//   v3  a token for another owner; the answer names the requester
+//   v3  a token for another owner; the response names the requester
 #pragma once
 
 #include "core/wire/fields.h"

@@ -1,7 +1,7 @@
 // RenewDelegationToken (key 39): moves the end of a token to a period from now, but never past its maximum. The owner
 // may do this, and the renewers that were named when it was created.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 #pragma once
 

@@ -1,7 +1,7 @@
 // DescribeDelegationToken (key 41): tokens with their secrets. The client gets those that it owns, may renew or may
 // describe.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  the requester of the token, if that was not its owner
 #pragma once

@@ -1,7 +1,7 @@
 // DeleteGroups (key 42): removes groups with everything that they committed. A group that has members is refused with
 // NON_EMPTY_GROUP.
 //
-//   v1  as v0; an answer over quota is sent before the client is muted
+//   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible
 //   v3  an error message for each group
 #pragma once

@@ -2,7 +2,7 @@
 //
 // The preferred leader is the first of the replicas, and must be in sync. If no replica in sync is left, an unclean
 // election takes any live one, and records that it does not have are lost. A partition that needs no election gives
-// ELECTION_NOT_NEEDED; if the request asked for all partitions, the answer leaves it out.
+// ELECTION_NOT_NEEDED; if the request asked for all partitions, the response leaves it out.
 //
 //   v0  preferred leaders only; the API was called ElectPreferredLeaders
 //   v1  election types; top-level error

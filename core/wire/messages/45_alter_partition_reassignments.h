@@ -1,10 +1,10 @@
-// AlterPartitionReassignments (key 45): moves partitions to other brokers, or cancels such a move.
+// AlterPartitionReassignments (key 45): reassigns partitions to other brokers, or cancels a reassignment.
 //
-// The answer means that the move has begun. First the new replicas catch up, and once all of them are in sync the old
-// ones are removed. ListPartitionReassignments shows the progress. If a move is cancelled, the partition returns to its
-// earlier replicas. If there is none, the answer is NO_REASSIGNMENT_IN_PROGRESS.
+// The response means that the reassignment has begun. First the new replicas catch up, and once all of them are in sync
+// the old ones are removed. ListPartitionReassignments shows the progress. If a reassignment is cancelled, the
+// partition returns to its earlier replicas. If there is none, the response is NO_REASSIGNMENT_IN_PROGRESS.
 //
-//   v1  may refuse a move that would change the number of replicas
+//   v1  may refuse a reassignment that would change the replication factor
 #pragma once
 
 #include "core/wire/fields.h"
@@ -16,7 +16,7 @@ struct AlterPartitionReassignmentsRequest {
 
   struct Partition {
     int32_t partition_index = 0;
-    Nullable<Array<int32_t>> replicas;  // the first is the preferred leader; null: cancel the move
+    Nullable<Array<int32_t>> replicas;  // the first is the preferred leader; null: cancel the reassignment
 
     static constexpr auto fields() {
       using M = Partition;

@@ -1,7 +1,7 @@
 // OffsetDelete (key 47): deletes a group's committed offsets for some partitions. If members of the group subscribe to
-// the topic, the answer is GROUP_SUBSCRIBED_TO_TOPIC.
+// the topic, the response is GROUP_SUBSCRIBED_TO_TOPIC.
 //
-// There is one version, which is not flexible. In its answer, unlike in others, the throttle time comes after the
+// There is one version, which is not flexible. In its response, unlike in others, the throttle time comes after the
 // error.
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // This API replaces the cluster's authorized operations in Metadata. It says nothing about topics.
 //
-//   v1  a controller can be asked for the controllers; a broker then answers MISMATCHED_ENDPOINT_TYPE
+//   v1  a controller can be asked for the controllers; a broker then returns MISMATCHED_ENDPOINT_TYPE
 //   v2  fenced brokers, if requested
 #pragma once
 

@@ -1,4 +1,4 @@
-// DescribeProducers (key 61): the producers that a partition remembers. Its leader answers. Use this to find a
+// DescribeProducers (key 61): the producers that a partition remembers. Its leader responds. Use this to find a
 // transaction that hangs.
 #pragma once
 

@@ -1,4 +1,4 @@
-// DescribeTransactions (key 65): the details of transactions. Their coordinator answers.
+// DescribeTransactions (key 65): the details of transactions. Their coordinator responds.
 #pragma once
 
 #include "core/wire/fields.h"

@@ -3,7 +3,7 @@
 //
 // A member joins with epoch 0 and leaves with -1. A static member that will return leaves with -2. Otherwise it sends
 // the epoch that it got last. When it joins, it sends everything. Later it sends null or -1 for whatever has not
-// changed, so the coordinator must remember it. In the same way, an answer has an assignment only if that is new. A
+// changed, so the coordinator must remember it. In the same way, a response has an assignment only if that is new. A
 // member owns the partitions that it lists in topic_partitions. It gets a partition of another member only after that
 // one has given it up.
 //

@@ -1,5 +1,5 @@
 // GetTelemetrySubscriptions (key 71): the metrics that a client should push, how often and in which form (KIP-714). The
-// first request has a zero id, and the answer gives the client its id.
+// first request has a zero id, and the response gives the client its id.
 #pragma once
 
 #include "core/wire/fields.h"

@@ -1,7 +1,7 @@
 // ListConfigResources (key 74): the names of resources that may have settings. DescribeConfigs then describes them.
 //
 //   v0  client metrics only; the API was called ListClientMetricsResources
-//   v1  types in request and answer
+//   v1  types in request and response
 #pragma once
 
 #include "core/wire/fields.h"

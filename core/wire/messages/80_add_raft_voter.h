@@ -1,7 +1,7 @@
 // AddRaftVoter (key 80): adds a voter to the metadata quorum. The voter must be running and caught up. Only one change
 // of voters is possible at a time.
 //
-//   v1  the time of the answer can be chosen
+//   v1  the time of the response can be chosen
 #pragma once
 
 #include "core/wire/fields.h"
@@ -27,7 +27,7 @@ struct AddRaftVoterRequest {
   int32_t voter_id = 0;
   Uuid voter_directory_id;
   Array<Listener> listeners;
-  bool ack_when_committed = true;  // false: answer as soon as it is written
+  bool ack_when_committed = true;  // false: respond as soon as it is written
 
   static constexpr auto fields() {
     using M = AddRaftVoterRequest;

@@ -1,5 +1,5 @@
 // StreamsGroupTopologyDescriptionUpdate (key 93): the topology of a Streams application in a form for people. A member
-// sends it if the answer to its heartbeat has topology_description_required.
+// sends it if the response to its heartbeat has topology_description_required.
 #pragma once
 
 #include "core/wire/fields.h"

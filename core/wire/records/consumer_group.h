@@ -225,7 +225,7 @@ struct ConsumerGroupCurrentMemberAssignmentValue {
   };
 
   int32_t member_epoch = 0;           // the epoch of its current assignment
-  int32_t previous_member_epoch = 0;  // still accepted: the answer that raised the epoch may have been lost
+  int32_t previous_member_epoch = 0;  // still accepted: the response that raised the epoch may have been lost
   int8_t state = 0;                   // 0 stable, 1 must give up partitions, 2 waits for partitions of others
   Array<TopicPartitions> assigned_partitions;
   Array<TopicPartitions> partitions_pending_revocation;

@@ -1,4 +1,4 @@
-// Access rules, SCRAM credentials and delegation tokens in the metadata log. The numbers are those of the requests: see
+// ACLs, SCRAM credentials and delegation tokens in the metadata log. The numbers are those of the requests: see
 // messages/29_describe_acls.h and messages/50_describe_user_scram_credentials.h.
 #pragma once
 

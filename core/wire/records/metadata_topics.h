@@ -11,7 +11,7 @@ struct TopicRecord {
 
   String name;
   Uuid topic_id;
-  bool ottla_default_replication_factor = false;  // nobody said how many copies there should be
+  bool ottla_default_replication_factor = false;  // the topic was created without a replication factor
 
   static constexpr auto fields() {
     using M = TopicRecord;

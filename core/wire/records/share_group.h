@@ -140,7 +140,7 @@ struct ShareGroupCurrentMemberAssignmentValue {
   };
 
   int32_t member_epoch = 0;           // the epoch of its current assignment
-  int32_t previous_member_epoch = 0;  // still accepted: the answer that raised the epoch may have been lost
+  int32_t previous_member_epoch = 0;  // still accepted: the response that raised the epoch may have been lost
   int8_t state = 0;                   // 0 stable
   Array<TopicPartitions> assigned_partitions;
 
@@ -188,7 +188,7 @@ struct ShareGroupStatePartitionMetadataValue {
     }
   };
 
-  Array<TopicPartitionsInfo> initializing_topics;  // the share coordinator was asked but has not answered yet
+  Array<TopicPartitionsInfo> initializing_topics;  // the share coordinator has not responded to the request yet
   Array<TopicPartitionsInfo> initialized_topics;
   Array<TopicInfo> deleting_topics;  // likewise
 

@@ -60,10 +60,10 @@ TEST(Allocation, decoding_a_produce_request_allocates_nothing) {
   EXPECT_EQ(allocation_count, before);
 }
 
-TEST(Allocation, building_and_writing_an_answer_allocates_nothing) {
+TEST(Allocation, building_and_writing_a_response_allocates_nothing) {
   Arena arena;
   BytesBuffer out;
-  const auto answer = [&] {
+  const auto respond = [&] {
     arena.reset();
     out.clear();
     const auto partitions = arena.array<ProduceResponse::Partition>(10);
@@ -75,9 +75,9 @@ TEST(Allocation, building_and_writing_an_answer_allocates_nothing) {
     response.responses = topics;
     return encode_response(response, 9, 7, out).ok();
   };
-  ASSERT_TRUE(answer());
+  ASSERT_TRUE(respond());
   const size_t before = allocation_count;
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(answer());
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(respond());
   EXPECT_EQ(allocation_count, before);
 }
 

@@ -80,14 +80,14 @@ void measure_fetch(Arena& arena) {
   measure("Fetch v12 request, 100 partitions", request, 12);
 
   const std::vector<uint8_t> records(16 * 1024, 0x5a);
-  const auto answered = arena.array<FetchResponse::Partition>(100);
-  for (size_t i = 0; i < answered.size(); ++i) {
-    answered[i].partition_index = static_cast<int32_t>(i);
-    answered[i].records = BytesView(records);
+  const auto fetched = arena.array<FetchResponse::Partition>(100);
+  for (size_t i = 0; i < fetched.size(); ++i) {
+    fetched[i].partition_index = static_cast<int32_t>(i);
+    fetched[i].records = BytesView(records);
   }
   const auto responses = arena.array<FetchResponse::Topic>(1);
   responses[0].topic = "orders";
-  responses[0].partitions = answered;
+  responses[0].partitions = fetched;
   FetchResponse response;
   response.responses = responses;
   measure("Fetch v12 response, 100 partitions, 16 KiB each", response, 12, true);

@@ -71,7 +71,7 @@ TEST(Golden, bytes_decode_to_the_same_json_and_encode_to_the_same_bytes) {
   }
 }
 
-TEST(Golden, a_message_that_is_cut_or_too_long_is_refused) {
+TEST(Golden, a_message_that_is_truncated_or_too_long_is_refused) {
   for (const GoldenLine& line : golden_lines()) {
     const Message& message = *golden_message(line);
     Arena arena;

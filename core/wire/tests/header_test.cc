@@ -63,7 +63,7 @@ TEST(Header, reads_and_writes_kafkas_golden_headers) {
   EXPECT_GT(responses, 5U);
 }
 
-TEST(Header, tags_follow_the_bodys_version_but_never_in_the_answer_of_api_versions) {
+TEST(Header, tags_follow_the_bodys_version_but_never_in_the_response_of_api_versions) {
   EXPECT_FALSE(request_header_has_tags(3, 8));
   EXPECT_TRUE(request_header_has_tags(3, 9));
   EXPECT_TRUE(response_header_has_tags(3, 9));
@@ -98,7 +98,7 @@ TEST(Header, reads_the_correlation_id_of_an_unknown_version) {
   EXPECT_TRUE(header.client_id.is_null());
 }
 
-TEST(Header, a_header_that_is_cut_is_refused) {
+TEST(Header, a_truncated_header_is_refused) {
   const auto request = from_hex("0003 0009 00000001 0002 6162 02 05 01 aa 07 02 bbcc");
   const auto response = from_hex("00000001 02 05 01 aa 07 02 bbcc");
   RequestHeader header;

@@ -328,7 +328,7 @@ TEST(Writing, fields_that_the_version_does_not_have_are_dropped) {
 }
 
 // Two thousand references to the same megabyte. A request of some kilobytes can ask for them, and nobody could send the
-// answer.
+// response.
 TEST(Writing, a_message_that_is_too_large_is_an_error_before_it_is_made) {
   const std::string megabyte(1 << 20, 'x');
   std::vector<ProduceRequest::Partition> partitions(2000);
@@ -346,12 +346,12 @@ TEST(Writing, a_message_that_is_too_large_is_an_error_before_it_is_made) {
   EXPECT_LE(out.capacity(), 4 * limits::kMessageSizeMax);
 
   // Records in a file count as soon as their size is known, because the prefix of 32 bits has to hold the sum.
-  std::vector<FetchResponse::Partition> answers(3);
-  for (FetchResponse::Partition& answer : answers) answer.records = Records::elsewhere(1 << 30);
-  std::vector<FetchResponse::Topic> told(1);
-  told[0].partitions = answers;
+  std::vector<FetchResponse::Partition> huge_partitions(3);
+  for (FetchResponse::Partition& huge : huge_partitions) huge.records = Records::elsewhere(1 << 30);
+  std::vector<FetchResponse::Topic> huge_topics(1);
+  huge_topics[0].partitions = huge_partitions;
   FetchResponse response;
-  response.responses = told;
+  response.responses = huge_topics;
   out.clear();
   std::vector<Gap> gaps;
   EXPECT_EQ(encode_response(response, 12, 1, out, &gaps).error().what, What::frame_size);
