@@ -21,7 +21,7 @@ inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 struct LeadershipProbe {
   LogNumber log;
   LeaderEpoch epoch;    // in which this broker leads
-  uint64_t number = 0;  // as Replica::ask_whether_leading() returned it
+  uint64_t number = 0;  // as Replica::request_leadership_check() returned it
 };
 enum class LeadershipStatus : uint8_t { unknown, confirmed, lost };
 inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {

@@ -84,7 +84,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
     const BrokerId broker = note_contact(request, decision);
     decision.response.applied_end = decision.until;
     const bool needs_check = !decision.wrote && options_.check != nullptr;
-    const uint64_t leadership_check = needs_check ? options_.check->ask_whether_leading() : 0;
+    const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
     waiting_.push(decision.until, now_ + timeout_of(request),
                   {{id, std::move(decision.response)},
                    decision.wrote,

@@ -135,7 +135,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   const Authorizer* rules();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
   [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
-    return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_question();
+    return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_leadership_check();
   }
   Decision decide(const ControllerRequest& request);
   BrokerId note_contact(const ControllerRequest& request, const Decision& decision);

@@ -20,9 +20,9 @@ class LeadershipCheck {
  public:
   // Begins to ask the other nodes, and returns the question's number; 0 if there is nobody to ask. The questions of one
   // turn go out together.
-  virtual uint64_t ask_whether_leading() = 0;
+  virtual uint64_t request_leadership_check() = 0;
   // The newest question that a majority has answered. This node led when that question began.
-  [[nodiscard]] virtual uint64_t confirmed_question() const = 0;
+  [[nodiscard]] virtual uint64_t confirmed_leadership_check() const = 0;
   [[nodiscard]] virtual FormerLeader former_leader() const = 0;
   // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change
   // that makes it a voter is in the log, so whatever is appended then commits after that change.

@@ -81,7 +81,7 @@ void Quorum::check_majority() {
 
 // A follower answers only to the leader of the latest epoch that it knows, and no later leader is elected without one
 // of those that have answered.
-uint64_t Quorum::confirmed_question() const {
+uint64_t Quorum::confirmed_leadership_check() const {
   std::array<uint64_t, limits::kQuorumVotersMax + 1> answered{question_};
   size_t count = 1;
   for (const Follower& follower : followers_) {
@@ -100,7 +100,7 @@ FormerLeader Quorum::former_leader() const {
   return silence < options_.silence_max * 2 ? FormerLeader{.node = followed_, .silence = silence} : FormerLeader();
 }
 
-uint64_t Quorum::ask_whether_leading() {
+uint64_t Quorum::request_leadership_check() {
   if (is_alone()) return 0;
   if (!asks_) ++question_;
   asks_ = true;

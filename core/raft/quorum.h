@@ -129,8 +129,8 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void observe(Observer* observer) override;
 
   // --- LeadershipCheck
-  uint64_t ask_whether_leading() override;
-  [[nodiscard]] uint64_t confirmed_question() const override;
+  uint64_t request_leadership_check() override;
+  [[nodiscard]] uint64_t confirmed_leadership_check() const override;
   [[nodiscard]] FormerLeader former_leader() const override;
   [[nodiscard]] bool is_becoming_voter(BrokerId node) const override;
 

@@ -149,7 +149,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
   known(*one).ends = progress.ends;
-  one->confirmed_question = progress.leadership_check;
+  one->confirmed_leadership_check = progress.leadership_check;
   measure_lag(*one, local);
   return true;
 }
@@ -165,17 +165,17 @@ bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
   });
 }
 
-uint64_t PartitionLeader::ask_whether_leading() {
+uint64_t PartitionLeader::request_leadership_check() {
   if (std::ranges::none_of(followers_, [&](const Follower& one) { return may_lead(one); })) return 0;
   const bool is_sent = std::ranges::any_of(followers_, [&](const Follower& one) { return one.sent_check == check_; });
   if (is_sent) ++check_;
   return check_;
 }
 
-uint64_t PartitionLeader::confirmed_question() const {
+uint64_t PartitionLeader::confirmed_leadership_check() const {
   uint64_t least = check_;
   for (const Follower& one : followers_) {
-    if (may_lead(one)) least = std::min(least, one.confirmed_question);
+    if (may_lead(one)) least = std::min(least, one.confirmed_leadership_check);
   }
   return least;
 }

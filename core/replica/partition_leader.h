@@ -81,9 +81,9 @@ class PartitionLeader {
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const;
   // Starts a leadership check: every replica that may have been elected has to confirm that it still follows. Returns
   // the check's number; 0: there is no such replica. The calls of one turn share a check.
-  uint64_t ask_whether_leading();
+  uint64_t request_leadership_check();
   // The newest check that all of them have confirmed.
-  [[nodiscard]] uint64_t confirmed_question() const;
+  [[nodiscard]] uint64_t confirmed_leadership_check() const;
 
   // Calls wake(follower, window, update, is_new) for each follower that must be sent something and is not queued in the
   // right window (then `is_new`), or has a more urgent update now. The window changes when a follower joins the ISR,
@@ -148,7 +148,7 @@ class PartitionLeader {
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
-    uint64_t confirmed_question = 0;
+    uint64_t confirmed_leadership_check = 0;
     std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
     PendingUpdate queued_with = PendingUpdate::none;
     // Since when the follower has been behind; never: it has caught up. `catch_up_target` is where the log ended at

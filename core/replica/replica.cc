@@ -235,18 +235,18 @@ PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow 
 
 void Replica::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress) {
   if (as_leader_ == nullptr || !ready()) return;
-  const uint64_t confirmed = as_leader_->confirmed_question();
+  const uint64_t confirmed = as_leader_->confirmed_leadership_check();
   if (!as_leader_->on_progress(follower, progress, local_state())) return;
   const Offset before = high_watermark_;
   advance();
-  if (high_watermark_ > before || as_leader_->confirmed_question() > confirmed) return mark_changed();
+  if (high_watermark_ > before || as_leader_->confirmed_leadership_check() > confirmed) return mark_changed();
   poll();  // the follower may join
 }
 
-uint64_t Replica::ask_whether_leading() {
+uint64_t Replica::request_leadership_check() {
   if (as_leader_ == nullptr) return 0;
   mark_changed();
-  return as_leader_->ask_whether_leading();
+  return as_leader_->request_leadership_check();
 }
 
 void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall) {

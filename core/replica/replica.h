@@ -96,9 +96,9 @@ class Replica {
   // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
   // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice
   // when a check is confirmed.
-  uint64_t ask_whether_leading();
+  uint64_t request_leadership_check();
   [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
-    return as_leader_ == nullptr || as_leader_->confirmed_question() >= leadership_check;
+    return as_leader_ == nullptr || as_leader_->confirmed_leadership_check() >= leadership_check;
   }
   // Whether a consumer that wants the record at `offset` can be sent to this follower.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const {

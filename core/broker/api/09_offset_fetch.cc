@@ -127,7 +127,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     if (access.loading && !last_attempt)
       return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
-    const uint64_t probe_number = replica == nullptr ? 0 : replica->ask_whether_leading();
+    const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
     if (probe_number == 0) continue;
     probes.push_back({access.log, replica->leader_epoch(), probe_number});
   }

@@ -76,7 +76,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       partitions[j].error_code = static_cast<int16_t>(error);
       partitions[j].low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
-      const uint64_t probe_number = depends ? access.replica->ask_whether_leading() : 0;
+      const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
       if (probe_number == 0) continue;
       probes.push_back({access.number, access.replica->leader_epoch(), probe_number});
       unconfirmed.push_back(&partitions[j]);

@@ -20,7 +20,7 @@ void report_when_confirmed(Services& services, LogNumber log, ErrorCode error, R
   std::vector<LeadershipProbe> probes;
   if (is_non_retriable(error)) {
     Replica* replica = services.replicas->find(log);
-    const uint64_t probe_number = replica == nullptr ? 0 : replica->ask_whether_leading();
+    const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
     if (probe_number != 0) probes.push_back({log, replica->leader_epoch(), probe_number});
   }
   respond_when_confirmed(services, std::move(probes), kConfirmationWait, true,

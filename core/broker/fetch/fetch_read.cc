@@ -31,7 +31,7 @@ bool may_be_replaced(Replica& replica, FetchItem& item) {
   if (!is_ahead || !replica.leads()) return false;
   if (item.probe_epoch != replica.leader_epoch()) {
     item.probe_epoch = replica.leader_epoch();
-    item.probe_number = replica.ask_whether_leading();
+    item.probe_number = replica.request_leadership_check();
   }
   return !replica.has_confirmed(item.probe_number);
 }

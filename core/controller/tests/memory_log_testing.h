@@ -24,8 +24,8 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] bool wants_snapshot() const override { return wants_snapshot_; }
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override { observer_ = observer; }
-  uint64_t ask_whether_leading() override { return ++check_; }
-  [[nodiscard]] uint64_t confirmed_question() const override { return leading_ && !is_cut_off_ ? check_ : 0; }
+  uint64_t request_leadership_check() override { return ++check_; }
+  [[nodiscard]] uint64_t confirmed_leadership_check() const override { return leading_ && !is_cut_off_ ? check_ : 0; }
   [[nodiscard]] FormerLeader former_leader() const override { return former_; }
   [[nodiscard]] bool is_becoming_voter(BrokerId) const override { return false; }
 

@@ -66,23 +66,23 @@ TEST(Quorum, confirms_that_its_leader_leads_and_no_other_node) {
   ASSERT_TRUE(cluster.run_until_led());
   const size_t old = *cluster.leader();
   Quorum& leader = *cluster[old].quorum;
-  const uint64_t asked = leader.ask_whether_leading();
-  EXPECT_LT(leader.confirmed_question(), asked);
+  const uint64_t asked = leader.request_leadership_check();
+  EXPECT_LT(leader.confirmed_leadership_check(), asked);
   cluster.run(Duration::from_ms(100));
-  EXPECT_GE(leader.confirmed_question(), asked);
+  EXPECT_GE(leader.confirmed_leadership_check(), asked);
 
   cluster.isolate(old);
   cluster.run(Duration::from_ms(1));
-  const uint64_t asked_alone = leader.ask_whether_leading();
+  const uint64_t asked_alone = leader.request_leadership_check();
   ASSERT_GT(asked_alone, asked);
   for (int i = 0; i < 3000 && cluster.leader() == old; ++i) {
     cluster.run(Duration::from_ms(1));
-    EXPECT_LT(leader.confirmed_question(), asked_alone);
+    EXPECT_LT(leader.confirmed_leadership_check(), asked_alone);
   }
   EXPECT_NE(cluster.leader(), old);
   cluster.isolate(old, false);
   cluster.run(Duration::from_s(1));
-  EXPECT_LT(leader.confirmed_question(), asked_alone);
+  EXPECT_LT(leader.confirmed_leadership_check(), asked_alone);
 }
 
 TEST(Quorum, knows_when_no_majority_is_left) {

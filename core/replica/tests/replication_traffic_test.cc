@@ -107,12 +107,12 @@ TEST_F(ReplicationTrafficTest, includes_the_pending_isr_in_a_leadership_check) {
   world.create_topic("t", 1);
   world.assign("t", 0, {1, 2}, {1});
   Replica& replica = world.ready("t");
-  EXPECT_EQ(replica.ask_whether_leading(), 0U);
+  EXPECT_EQ(replica.request_leadership_check(), 0U);
   follow(1);
   sent<ReplicationResponse>();
   report_progress(0, {Offset(0), Offset(0)});
   ASSERT_EQ(world.replicas().take_alter_isr_requests().size(), 1U);
-  const uint64_t leadership_check = replica.ask_whether_leading();
+  const uint64_t leadership_check = replica.request_leadership_check();
   ASSERT_NE(leadership_check, 0U);
   const auto messages_sent = sent<ReplicationBatches>();
   ASSERT_EQ(messages_sent.size(), 1U);
@@ -163,7 +163,7 @@ TEST_F(ReplicationTrafficTest, sends_a_new_log_start_together_with_the_next_lead
   Replica& replica = world.ready("t");
   ASSERT_EQ(replica.high_watermark(), Offset(1));
   ASSERT_TRUE(replica.delete_records(Offset(1)).ok());
-  const uint64_t leadership_check = replica.ask_whether_leading();
+  const uint64_t leadership_check = replica.request_leadership_check();
   const auto messages_sent = sent<ReplicationBatches>();
   ASSERT_EQ(messages_sent.size(), 1U);
   EXPECT_EQ(messages_sent.front().leadership_check, leadership_check);
