@@ -55,7 +55,7 @@ struct FilterCounts {
   uint64_t records_kept = 0;
   uint64_t batches_read = 0;
   uint64_t batches_verbatim = 0;
-  Offset forgotten_end{};  // after the last tombstone or marker that was dropped
+  Offset removed_tombstones_end{};  // after the last tombstone or marker that was dropped
 };
 
 class BatchFilter {
@@ -89,7 +89,7 @@ class BatchFilter {
   Result<std::optional<ControlRecordType>, BatchFlaw> control_type(const BatchView& batch);
   Result<Survey, BatchRefusal> survey(const BatchView& batch);
   [[nodiscard]] bool keeps(const BatchView& batch, const RecordView& record);
-  void forget(Offset offset) { counts_.forgotten_end = std::max(counts_.forgotten_end, offset + 1); }
+  void forget(Offset offset) { counts_.removed_tombstones_end = std::max(counts_.removed_tombstones_end, offset + 1); }
   [[nodiscard]] bool is_last_of_producer(const BatchView& batch) const;
   Result<BytesView, BatchRefusal> rebuild(const BatchView& batch, std::optional<Timestamp> horizon, BytesBuffer& out);
   Outcome pass_on(const BatchView& batch, BytesBuffer& out);

@@ -305,7 +305,7 @@ CompactedGroup CompactionPass::take_group() {
   CompactedGroup result{.first = content_->base(),
                         .end = input_.sources[group().end - 1].facts.end,
                         .segment = {.content = std::move(*content_), .verified = true, .sealed = false},
-                        .forgotten_end = filter_->counts().forgotten_end};
+                        .removed_tombstones_end = filter_->counts().removed_tombstones_end};
   for (size_t i = group().first; i < group().end; ++i) result.size_before += input_.sources[i].facts.size;
   content_.reset();
   ++group_index_;

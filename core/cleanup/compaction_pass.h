@@ -75,7 +75,7 @@ struct CompactedGroup {
   Offset end;
   LoadedSegment segment;
   int64_t size_before = 0;
-  Offset forgotten_end{};  // after the last tombstone or marker that was dropped so far
+  Offset removed_tombstones_end{};  // after the last tombstone or marker that was dropped so far
 };
 
 class CompactionPass {

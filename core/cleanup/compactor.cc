@@ -260,7 +260,7 @@ bool Compactor::take_up(Log& log, CompactionJob& done, Instant at) {
     states_[partition_].not_before = at + options_.retry_after;
     return false;
   }
-  log.forgot(group.forgotten_end);
+  log.forgot(group.removed_tombstones_end);
   if (at < resume_at_) {
     paused_ = std::move(pass);
   } else {

@@ -157,12 +157,12 @@ class Log {
   // not know of transactions that ended above the high watermark, and does not stop before them.)
   [[nodiscard]] Offset stable_end(Offset high_watermark) const;
   // The high watermark never falls, so transactions that ended below it can be forgotten.
-  void high_watermark_rose(Offset high_watermark) {
+  void advance_high_watermark(Offset high_watermark) {
     high_watermark_ = high_watermark;
     producers_.forget_decided(high_watermark);
   }
   // The latest that was told. After a start it is that of the last checkpoint. A cut may have left less.
-  [[nodiscard]] Offset noted_high_watermark() const { return std::min(high_watermark_, log_end_); }
+  [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
 
   // --- Durability (log_sync.cc)
@@ -221,8 +221,8 @@ class Log {
   LogResult<> replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now);
   // Compaction may have dropped tombstones and transaction markers below this offset. A copy that ends lower may lack
   // them, and keep what they would have removed. After a start nobody knows, and all closed segments count.
-  [[nodiscard]] Offset forgotten_end() const { return forgotten_end_; }
-  void forgot(Offset end) { forgotten_end_ = std::max(forgotten_end_, end); }
+  [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
+  void forgot(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
   // Damage was found. Logged once; nothing is served from here on.
   void quarantine(std::string what);
 
@@ -301,7 +301,7 @@ class Log {
   Offset log_end_;
   Offset high_watermark_;
   std::vector<std::unique_ptr<Segment>> segments_;  // by base; a ready log has at least one
-  Offset forgotten_end_;
+  Offset removed_tombstones_end_;
   LeaderEpochs epochs_;
   ProducerState producers_;
 

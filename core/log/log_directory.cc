@@ -70,7 +70,7 @@ LogResult<> LogDirectory::remove(const TopicPartition& partition) {
   return {};
 }
 
-LogResult<std::string> LogDirectory::set_aside(const TopicPartition& partition) {
+LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition) {
   std::string aside = stray_folder_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(let_go(partition, aside));
   return aside;
@@ -110,7 +110,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
   }
   // Lazy logs never ask for a sync, so they are synced here.
   lazy_due_ = true;
-  sync_promised();
+  sync_due();
   write_checkpoints();
   short_of_space = false;
 }
@@ -139,10 +139,10 @@ void LogDirectory::unlink_what_is_due() {
 
 void LogDirectory::sync() {
   lazy_due_ = true;
-  sync_promised();
+  sync_due();
 }
 
-void LogDirectory::sync_promised() {
+void LogDirectory::sync_due() {
   if (round_.empty()) start_promised_round();
   flushes_.take_due(flush_now_, now_, [this](LogNumber number) { return find(number); });
   if (lazy_round_.has_value()) return;

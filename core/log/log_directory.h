@@ -85,7 +85,7 @@ class LogDirectory final : public LogHost {
   LogResult<> remove(const TopicPartition& partition);
   // The same, but keeps the files: the folder gets Kafka's name for a stray one, and stays for people to look at.
   // Returns that name.
-  LogResult<std::string> set_aside(const TopicPartition& partition);
+  LogResult<std::string> mark_stray(const TopicPartition& partition);
   // The stop before this start was clean, so the ends of dormant logs are exact.
   [[nodiscard]] bool started_clean() const { return started_clean_; }
 
@@ -96,7 +96,7 @@ class LogDirectory final : public LogHost {
   void sync();
   // Begins the rounds that are due: over `persisted` logs, and over closed segments of lazy ones, or over all of those
   // when a checkpoint is due or too many files are kept open. To be called after a turn's appends.
-  void sync_promised();
+  void sync_due();
   // How long the last round over `persisted` logs took, once after it has ended.
   std::optional<Duration> take_round_time() { return std::exchange(round_time_, std::nullopt); }
   [[nodiscard]] bool syncing() const { return !round_.empty() || lazy_round_.has_value(); }

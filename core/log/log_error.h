@@ -36,7 +36,7 @@ class LogError {
     invalid_transaction,  // a batch that the producer's open transaction does not allow
     too_many_producers,   // the limit is reached, and none has expired
     // what the partition's replicas allow
-    not_enough_in_sync,  // fewer replicas than min.insync.replicas would have the batch
+    not_enough_replicas,  // fewer replicas than min.insync.replicas would have the batch
   };
 
   // NOLINTNEXTLINE(google-explicit-constructor): `return Failure(LogError::not_ready);` is the point

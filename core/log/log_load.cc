@@ -211,7 +211,7 @@ void Log::take_up_segments(LoadJob& job) {
     segments.push_back(std::move(segment));
   }
   segments_ = std::move(segments);
-  forgotten_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
+  removed_tombstones_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
   // A process that was killed may have reserved room here.
   if (!dormant_.is_exact() && active().size() > settings_->reserve_from) {
     active_segment().reserved_end = active().size();

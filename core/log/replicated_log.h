@@ -64,7 +64,7 @@ class ReplicatedLog {
 
   // Appends one batch, which gets its offsets here. It is committed in `expected_epoch` or not at all, and
   // Observer::committed(end) beyond last_offset says that it was. Fails with epoch_too_old when this node does not lead
-  // in that epoch, with not_ready when the log takes nothing for a moment, and with not_enough_in_sync when too few
+  // in that epoch, with not_ready when the log takes nothing for a moment, and with not_enough_replicas when too few
   // replicas would have it (min.insync.replicas). A batch with a producer id is checked like a client's, and a
   // duplicate returns the original offsets.
   virtual LogResult<Appended> append(LeaderEpoch expected_epoch, Bytes batch) = 0;

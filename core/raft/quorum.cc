@@ -126,7 +126,7 @@ bool Quorum::turn() {
   commit();
   if (step_ == Step::running) role_ == Role::leader ? push_to_all() : tell_progress();
   // The broker syncs at the end of each turn, but not before this log leads. So the log syncs itself until then.
-  if (!leads_ && step_ != Step::failed) leader_ == kNoBroker ? directory_.sync() : directory_.sync_promised();
+  if (!leads_ && step_ != Step::failed) leader_ == kNoBroker ? directory_.sync() : directory_.sync_due();
   return tell();
 }
 

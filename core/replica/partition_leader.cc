@@ -128,7 +128,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   response.epoch_end = log.epoch_end(request.last_epoch);
   if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) ||
       (is_empty && request.log_end > empty_end_max) ||
-      (!is_empty && !one->in_isr_or_elr && request.log_end < log.forgotten_end())) {
+      (!is_empty && !one->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty &&
              (response.epoch_end.epoch != request.last_epoch || response.epoch_end.end_offset < request.log_end)) {
@@ -138,7 +138,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
     one->stream = request.stream.number;
     one->log_start = request.log_start;
     one->sent_end = request.log_end;
-    one->forgotten_end = log.forgotten_end();
+    one->removed_tombstones_end = log.removed_tombstones_end();
   }
   return response;
 }

@@ -144,7 +144,7 @@ class PartitionLeader {
     int64_t broker_epoch = -1;   // when it opened the stream
     Offset log_start{};          // the follower's, when the stream began
     Offset sent_end{};
-    Offset forgotten_end{};  // in the leader's log, when the stream began
+    Offset removed_tombstones_end{};  // in the leader's log, when the stream began
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
@@ -161,7 +161,7 @@ class PartitionLeader {
 
   // Whether the follower would miss tombstones that were dropped before they were sent to it.
   [[nodiscard]] static bool misses_tombstones(const Follower& follower, const Log& log) {
-    return follower.sent_end < log.forgotten_end() && follower.forgotten_end < log.forgotten_end();
+    return follower.sent_end < log.removed_tombstones_end() && follower.removed_tombstones_end < log.removed_tombstones_end();
   }
   // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {

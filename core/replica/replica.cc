@@ -137,7 +137,7 @@ void Replica::begin_epoch() {
   if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ =
-      std::clamp(std::max(high_watermark_, log_.noted_high_watermark()), log_.log_start(), log_.log_end());
+      std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (leads() && !epoch_begun_) {
     if (const auto begun = log_.begin_epoch(leader_epoch_); !begun.ok()) {
       if (begun.error() == LogError::epoch_too_old) {
@@ -170,7 +170,7 @@ void Replica::raise_high_watermark(Offset offset) {
   OTTLA_ASSERT(offset > high_watermark_, offset, high_watermark_);
   OTTLA_ASSERT(offset <= log_.log_end(), offset, log_.log_end());
   high_watermark_ = offset;
-  log_.high_watermark_rose(offset);
+  log_.advance_high_watermark(offset);
 }
 
 void Replica::mark_changed() {

@@ -12,7 +12,7 @@ LogResult<ReplicatedLog::Appended> ReplicaLog::append_marker(LeaderEpoch expecte
   if (!replica_.leads() || replica_.leader_epoch() != expected_epoch) return Failure(LogError::epoch_too_old);
   if (!replica_.ready()) return Failure(LogError::not_ready);
   // State machines count a record as written when it is committed, as producers with acks=all do.
-  if (!replica_.has_min_isr()) return Failure(LogError::not_enough_in_sync);
+  if (!replica_.has_min_isr()) return Failure(LogError::not_enough_replicas);
   const auto view = BatchView::only(batch);
   if (!view.ok()) return Failure(LogError::batch_malformed);
   const TimestampType timestamp_type = view->attributes().timestamp_type();

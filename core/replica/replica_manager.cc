@@ -136,7 +136,7 @@ Instant ReplicaManager::next_deadline() const {
 }
 
 void ReplicaManager::sync() {
-  for (const Directory& directory : directories_) directory.logs->sync_promised();
+  for (const Directory& directory : directories_) directory.logs->sync_due();
 }
 
 bool ReplicaManager::completed(JobId id, JobResult&& result) {
@@ -273,15 +273,15 @@ void ReplicaManager::adopt_logs() {
 }
 
 void ReplicaManager::adopt(size_t directory, Log& log) {
-  // set_aside() destroys the log.
+  // mark_stray() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const TopicImage* topic = image_->find_topic(partition.topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.partition);
-  if (image == nullptr) return set_aside(directory, log, "no such partition");
-  if (!image->has_replica(options_.self)) return set_aside(directory, log, "not on this broker");
-  if (belongs_to_other_topic(directory, log, topic->id)) return set_aside(directory, log, "another topic of that name");
+  if (image == nullptr) return mark_stray(directory, log, "no such partition");
+  if (!image->has_replica(options_.self)) return mark_stray(directory, log, "not on this broker");
+  if (belongs_to_other_topic(directory, log, topic->id)) return mark_stray(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
-  if (place_of(*topic, partition.partition).log != &log) return set_aside(directory, log, "in two data directories");
+  if (place_of(*topic, partition.partition).log != &log) return mark_stray(directory, log, "in two data directories");
   log.set_settings(settings_of(*topic)->log);
 }
 
@@ -300,10 +300,10 @@ bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const To
 
 // Kafka calls such a partition stray. Its topic may have been deleted while this broker was down; but a wrong or a lost
 // metadata log looks the same, so nothing is deleted.
-void ReplicaManager::set_aside(size_t directory, Log& log, std::string_view why) {
-  // set_aside() destroys the log.
+void ReplicaManager::mark_stray(size_t directory, Log& log, std::string_view why) {
+  // mark_stray() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
-  const auto aside = directories_[directory].logs->set_aside(partition);
+  const auto aside = directories_[directory].logs->mark_stray(partition);
   if (aside.ok()) {
     sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *aside}});
   } else {
@@ -396,7 +396,7 @@ ReplicaManager::Place ReplicaManager::create_log(const TopicImage& topic, Partit
   if (directories_[chosen].logs->stopping()) return {};
   // A log of that name may be left from an earlier topic, if it could be neither deleted nor set aside.
   if (Log* other = directories_[chosen].logs->find(partition); other != nullptr) {
-    set_aside(chosen, *other, "another topic of that name");
+    mark_stray(chosen, *other, "another topic of that name");
     if (directories_[chosen].logs->find(partition) != nullptr) return {};
   }
   const auto made = directories_[chosen].logs->create(partition, topic.id, settings_of(topic)->log);

@@ -135,7 +135,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void on_first_image();
   void adopt_logs();
   void adopt(size_t directory, Log& log);
-  void set_aside(size_t directory, Log& log, std::string_view why);
+  void mark_stray(size_t directory, Log& log, std::string_view why);
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
   void warn_of_missing_directories(const MetadataDelta& delta);
   void apply_partition(const TopicImage& topic, PartitionIndex index);

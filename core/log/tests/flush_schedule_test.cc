@@ -15,7 +15,7 @@ LogSettings unpersisted() {
 void pass(LogWorld& world, Duration time) {
   world.now = world.now + time;
   world.directory().tick(world.now, world.wall);
-  world.directory().sync_promised();
+  world.directory().sync_due();
   world.run_jobs();
 }
 

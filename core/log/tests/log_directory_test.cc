@@ -92,7 +92,7 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   ASSERT_TRUE(log.roll().ok());
   world.append(log, {"b"});
   world.append(promised, {"1"});
-  world.directory().sync_promised();
+  world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 2U) << "the round over persisted logs, with the new name";
   world.run_jobs();
   EXPECT_EQ(promised.durable_end(), Offset(1));
@@ -104,12 +104,12 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   world.now = world.now + Duration::from_s(10);
   world.directory().tick(world.now, world.wall);
   world.append(promised, {"2"});
-  world.directory().sync_promised();
+  world.directory().sync_due();
   ASSERT_EQ(world.jobs.count(), 2U);
   finish_oldest();
   EXPECT_EQ(promised.durable_end(), Offset(2));
   world.append(promised, {"3"});
-  world.directory().sync_promised();
+  world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 2U) << "the closed segment's round still runs, and delays nobody";
   finish_oldest();
   EXPECT_EQ(log.synced_end(), Offset(1)) << "the closed segment";
@@ -117,7 +117,7 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   world.run_jobs();
   world.now = world.now + Duration::from_s(61);
   world.append(promised, {"4"});
-  world.directory().sync_promised();
+  world.directory().sync_due();
   world.directory().tick(world.now, world.wall);
   world.run_jobs();
   EXPECT_EQ(log.synced_end(), Offset(2)) << "the checkpoint syncs it, whatever else runs";
@@ -126,7 +126,7 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   settings.persisted = true;
   log.set_settings(std::make_shared<const LogSettings>(settings));
   world.append(log, {"c"});
-  world.directory().sync_promised();
+  world.directory().sync_due();
   world.run_jobs();
   EXPECT_EQ(log.durable_end(), Offset(3));
 }

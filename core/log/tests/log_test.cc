@@ -236,7 +236,7 @@ TEST(Log, warns_when_a_truncation_takes_committed_records) {
   LogWorld world(1);
   Log& log = world.create();
   for (const char* value : {"a", "b", "c"}) world.append(log, {value});
-  log.high_watermark_rose(Offset(2));
+  log.advance_high_watermark(Offset(2));
   world.truncate(log, Offset(2));
   EXPECT_EQ(world.lines.count_of("below its high watermark"), 0U);
   world.truncate(log, Offset(1));

@@ -20,7 +20,7 @@ bool has_file(LogWorld& world, int64_t base) {
 void pass(LogWorld& world, Duration time) {
   world.now = world.now + time;
   world.directory().tick(world.now, world.wall);
-  world.directory().sync_promised();
+  world.directory().sync_due();
   world.run_jobs();
 }
 

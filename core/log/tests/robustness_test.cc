@@ -120,10 +120,10 @@ TEST(LogRobustness, transactions_that_ended_below_the_high_watermark_are_forgott
   }
   EXPECT_EQ(log.producers().decided_count(), 100U);
   EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
-  log.high_watermark_rose(Offset(101));
+  log.advance_high_watermark(Offset(101));
   EXPECT_EQ(log.producers().decided_count(), 50U);
   EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
-  log.high_watermark_rose(log.log_end());
+  log.advance_high_watermark(log.log_end());
   EXPECT_EQ(log.producers().decided_count(), 0U);
   EXPECT_EQ(log.stable_end(log.log_end()), log.log_end());
 }

@@ -192,7 +192,7 @@ void QuorumCluster::live(size_t node) {
   if (!std::exchange(machine.is_awake, false)) return;
   while (quorum.turn()) {
   }
-  machine.directory->sync_promised();
+  machine.directory->sync_due();
   for (QuorumEnvelope& letter : quorum.take_messages()) {
     const auto to = static_cast<size_t>(letter.to.value()) - 1;
     std::string said;

@@ -176,7 +176,7 @@ TEST(Replica, needs_no_more_in_sync_replicas_than_the_partition_has) {
   // State machines are refused, as producers with acks=all are.
   ReplicatedLog& log = world.find("t")->replicated();
   const Bytes batch = replica_testing::batch_of({"a"}, {}, world.wall);
-  EXPECT_EQ(log.append(world.find("t")->leader_epoch(), batch).error(), LogError::not_enough_in_sync);
+  EXPECT_EQ(log.append(world.find("t")->leader_epoch(), batch).error(), LogError::not_enough_replicas);
   EXPECT_EQ(log.log_end(), Offset(0));
 }
 
