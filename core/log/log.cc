@@ -31,7 +31,7 @@ Log::Log(LogHost& host, LogNumber number, LogOrigin origin, LogSettingsPtr setti
       dormant_(DormantLog::found(origin)),
       // After an unclean stop the checkpoints' content is uncertain until they are written again: some of the three
       // files may be older than others.
-      cut_(origin.exact.has_value() ? origin.recovery_point : Offset(INT64_MAX)),
+      pending_load_(origin.exact.has_value() ? origin.recovery_point : Offset(INT64_MAX)),
       sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {}
 
 Log::~Log() {
@@ -56,7 +56,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     encode_partition_metadata(topic_id, bytes);
     // The first round syncs it. If a crash before that leaves it empty, nothing that was promised is lost.
     if (const auto written = (*file)->write(0, bytes.view()); !written.ok()) return Failure(LogError(written.error()));
-    log->cut_.checkpointed(start);
+    log->pending_load_.checkpointed(start);
     log->sync_.folder_created(host.files, *file);
     log->producers_.set_map_end(start);
     log->state_ = LogState::ready;
@@ -78,7 +78,7 @@ void Log::set_settings(LogSettingsPtr settings) {
   if (!persists_now) return;
   // Memory did not keep what was appended before: until that is synced, a failed sync cannot be repaired. (After a
   // failed sync memory has all of it.)
-  if (!cut_.plan().rewrite && log_end_ > synced_end()) sync_.batches().forget(log_end_);
+  if (!pending_load_.plan().rewrite && log_end_ > synced_end()) sync_.batches().forget(log_end_);
   // The round for what is promised must see this log.
   if (dirty()) host_.became_dirty(*this);
 }
@@ -130,7 +130,7 @@ void Log::quarantine(std::string what) {
 void Log::give_up(LogState state, std::string why) {
   trouble_ = std::move(why);
   ++generation_;
-  cut_.give_up();
+  pending_load_.give_up();
   // No sync is asked for any more, so no file has to stay open to hear how one went.
   sync_.give_up();
   condemned_.close();

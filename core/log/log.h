@@ -21,7 +21,7 @@
 // Jobs never touch a Log. They get values, and completed() takes up their results. A result is dropped when the log was
 // truncated, or rewritten after a failed sync, since the job began: its generation is over.
 //
-// The parts: DormantLog (what is known while no file is open), PendingCut (a load or truncation that is planned or
+// The parts: DormantLog (what is known while no file is open), PendingLoad (a load or truncation that is planned or
 // runs), SyncProgress (what the disk has), Unsealed (what is not written beside the batches yet), CondemnedSegments
 // (files that wait to be unlinked). Log itself keeps segments, epochs and producers.
 #pragma once
@@ -181,10 +181,10 @@ class Log {
   [[nodiscard]] PartitionCheckpoint checkpoint() const;
   // The recovery point that the checkpoints on the disk may have. Set when they begin to be written, and when all of
   // them are.
-  void checkpointed(Offset recovery_point) { cut_.checkpointed(recovery_point); }
-  [[nodiscard]] Offset checkpointed_recovery_point() const { return cut_.checkpointed(); }
+  void checkpointed(Offset recovery_point) { pending_load_.checkpointed(recovery_point); }
+  [[nodiscard]] Offset checkpointed_recovery_point() const { return pending_load_.checkpointed(); }
   // The checkpoints were written again, as LogHost::lower_recovery_point() asked.
-  void recovery_point_lowered() { begin_cut(); }
+  void recovery_point_lowered() { maybe_start_load(); }
 
   // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_seal.cc, seal_job.h)
 
@@ -231,7 +231,7 @@ class Log {
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was cut yet.
-  [[nodiscard]] bool waits_for_jobs() const { return cut_.is_running() || seal_job_.has_value() || syncing(); }
+  [[nodiscard]] bool waits_for_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
   // Gives back memory that only a busy partition needs.
   void rest();
 
@@ -250,7 +250,7 @@ class Log {
 
   // log_append.cc
   LogResult<> write(std::span<const BytesView> parts, int64_t size);
-  LogResult<> cut_back(File& file, IoError cause);
+  LogResult<> roll_back_write(File& file, IoError cause);
   void reserve_ahead(File& file, int64_t end);
   void mark_dirty(Segment& segment);
   void become_dirty();
@@ -264,9 +264,9 @@ class Log {
   bool undo_jump();
 
   // log_load.cc
-  void plan_cut(PlannedLoad plan);
+  void schedule_load(PlannedLoad plan);
   [[nodiscard]] std::optional<Offset> recovery_point_after(const PlannedLoad& plan) const;
-  void begin_cut();
+  void maybe_start_load();
   void loaded(LoadJob& job);
   void load_failed(IoError error);
   void take_up_segments(LoadJob& job);
@@ -306,7 +306,7 @@ class Log {
   ProducerState producers_;
 
   DormantLog dormant_;
-  PendingCut cut_;
+  PendingLoad pending_load_;
   SyncProgress sync_;
   Unsealed unsealed_;
   CondemnedSegments condemned_;

@@ -144,7 +144,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
   }
   reserve_ahead(**file, segment.size() + size);
   const auto written = (*file)->write(segment.size(), parts);
-  if (!written.ok()) return cut_back(**file, written.error());
+  if (!written.ok()) return roll_back_write(**file, written.error());
   append_failing_ = false;
   OTTLA_ASSERT(segment.size() + size <= limits::kSegmentSizeMax, segment.size(), size);
   mark_dirty(segment);
@@ -174,7 +174,7 @@ void Log::give_back_reserve() {
 // A write failed half way, so some of its bytes may be in the file above the segment's end. Recovery would take them
 // for a torn tail, which is harmless. But the next append would write over them, and no byte of a file is ever written
 // twice.
-LogResult<> Log::cut_back(File& file, IoError cause) {
+LogResult<> Log::roll_back_write(File& file, IoError cause) {
   Segment& segment = active_segment();
   // Logged once: on a full disk every producer tries again and again.
   if (!std::exchange(append_failing_, true)) {
@@ -188,7 +188,7 @@ LogResult<> Log::cut_back(File& file, IoError cause) {
   }
   if (file.truncate(segment.size()).ok()) {
     segment.reserved_end = 0;
-    host_.marks.hit(Mark::failed_write_cut_back);
+    host_.marks.hit(Mark::failed_write_rolled_back);
     return Failure(LogError(cause));
   }
   // The log goes on in a new file, whose base says where this one ends. An empty segment has no other name to go on

@@ -1,4 +1,4 @@
-// Loads and cuts: from the plan (PendingCut) through the LoadJob to a log that is ready again.
+// Loads and cuts: from the plan (PendingLoad) through the LoadJob to a log that is ready again.
 #include <algorithm>
 #include <utility>
 
@@ -12,16 +12,16 @@ namespace ottla {
 
 void Log::load() {
   // The plan is empty, unless an earlier load failed: then it is tried again.
-  if (state_ == LogState::dormant) plan_cut(cut_.plan());
+  if (state_ == LogState::dormant) schedule_load(pending_load_.plan());
 }
 
 LogResult<> Log::truncate_to(Offset end) {
   if (host_.closing) return Failure(LogError::not_ready);
   if (state_ == LogState::dormant) {
     if (ends_known() && end >= log_end_) return {};
-    PlannedLoad plan = cut_.plan();
+    PlannedLoad plan = pending_load_.plan();
     plan.then_truncate_to = std::min(end, plan.then_truncate_to.value_or(end));
-    plan_cut(plan);
+    schedule_load(plan);
     return {};
   }
   OTTLA_TRY_DONE(check_ready());
@@ -30,29 +30,29 @@ LogResult<> Log::truncate_to(Offset end) {
     if (epochs_.truncate_end(std::max(end, log_end_))) unsealed_.epochs_changed(log_end_);
     return {};
   }
-  plan_cut({.truncate_to = end});
+  schedule_load({.truncate_to = end});
   return {};
 }
 
 LogResult<> Log::restart_at(Offset start) {
   if (host_.closing) return Failure(LogError::not_ready);
   if (state_ != LogState::dormant) OTTLA_TRY_DONE(check_ready());
-  plan_cut({.restart_at = start});
+  schedule_load({.restart_at = start});
   return {};
 }
 
-void Log::plan_cut(PlannedLoad plan) {
+void Log::schedule_load(PlannedLoad plan) {
   // Results of syncs and reads that run are of the old generation. (A dormant log has none running, and waking it
   // changes nothing.)
   if (state_ != LogState::dormant || plan.restart_at.has_value()) ++generation_;
-  cut_.plan(plan, recovery_point_after(plan));
+  pending_load_.plan(plan, recovery_point_after(plan));
   if (pass_unwanted_ != nullptr) pass_unwanted_->store(true);
   set_state(LogState::loading);
-  if (cut_.waits_for_checkpoints()) {
+  if (pending_load_.waits_for_checkpoints()) {
     host_.marks.hit(Mark::truncation_lowers_checkpoint);
     host_.lower_recovery_point(*this);
   }
-  begin_cut();
+  maybe_start_load();
 }
 
 // The exact end of a truncation is known only when it is done, because a batch that holds the offset goes whole. But it
@@ -71,10 +71,10 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
 //
 // A seal and a load both write the side file, so they take turns. late_sync() tells why a cut waits for a sync. A
 // compaction pass would leave its replacement note beside a segment that was cut since, or that is another one by then.
-void Log::begin_cut() {
-  if (!cut_.is_planned() || cut_.waits_for_checkpoints() || seal_job_.has_value() || pass_unwanted_ != nullptr) return;
+void Log::maybe_start_load() {
+  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() || pass_unwanted_ != nullptr) return;
   if (syncing()) return;
-  const PlannedLoad& plan = cut_.plan();
+  const PlannedLoad& plan = pending_load_.plan();
   LoadJob::Input input{.disk = &host_.disk,
                        .marks = &host_.marks,
                        .folder = folder(),
@@ -106,7 +106,7 @@ void Log::begin_cut() {
     input.believed_end = plan.truncate_to.value_or(log_end_);
     input.known = std::move(known);
   }
-  cut_.begun(host_.start(number_, std::make_unique<LoadJob>(std::move(input))));
+  pending_load_.begun(host_.start(number_, std::make_unique<LoadJob>(std::move(input))));
 }
 
 void Log::loaded(LoadJob& job) {
@@ -114,7 +114,7 @@ void Log::loaded(LoadJob& job) {
   if (job.damage().has_value()) return quarantine(*job.damage());
   if (job.error().has_value()) return load_failed(*job.error());
 
-  const PlannedLoad plan = cut_.plan();
+  const PlannedLoad plan = pending_load_.plan();
   take_up_segments(job);
   LoadJob::Output& output = job.output();
   if (output.outgrew_checkpoint) {
@@ -128,7 +128,7 @@ void Log::loaded(LoadJob& job) {
                      {"offset", output.log_end.value()},
                      {"high_watermark", high_watermark_.value()}});
   }
-  for (const RecoveryCut& cut : output.cuts) {
+  for (const RecoveryTruncation& cut : output.cuts) {
     host_.sink.warn("recovery cut a log", {{"partition", partition_.text()},
                                            {"offset", cut.at.value()},
                                            {"bytes", cut.size},
@@ -144,12 +144,12 @@ void Log::loaded(LoadJob& job) {
 
   // The job also removed the files of segments that had left the log (load_truncation.cc), and their names may be used
   // again.
-  if (cut_.recovery_point_max().has_value()) condemned_.forget_from(*cut_.recovery_point_max());
+  if (pending_load_.recovery_point_max().has_value()) condemned_.forget_from(*pending_load_.recovery_point_max());
   if (job.restarted()) {
     condemned_.forget_from(Offset(0));
     host_.sink.info("restarted a log", {{"partition", partition_.text()}, {"at", log_end_.value()}});
   }
-  cut_.done();
+  pending_load_.done();
   dormant_ = {};
   sync_.set_end(log_end_);
   unsealed_.loaded(output.epochs_unsaved_from, std::move(output.windows));
@@ -167,11 +167,11 @@ void Log::loaded(LoadJob& job) {
   }
   // The cut removed the batch that holds the log start. If the log went on from an end below its start, a crash would
   // find those new batches deleted.
-  if (log_end_ < log_start_) return plan_cut({.restart_at = log_start_});
+  if (log_end_ < log_start_) return schedule_load({.restart_at = log_start_});
   high_watermark_ = std::min(high_watermark_, log_end_);  // other records may come in the place of what was cut
   set_state(LogState::ready);
   if (plan.then_truncate_to.value_or(log_end_) < log_end_) {
-    plan_cut({.truncate_to = std::max(*plan.then_truncate_to, log_start_)});
+    schedule_load({.truncate_to = std::max(*plan.then_truncate_to, log_start_)});
   }
 }
 
@@ -254,14 +254,14 @@ void Log::write_again(std::optional<Offset> end) {
 }
 
 bool Log::completed(JobId id, Job& job) {
-  if (cut_.ended(id)) {
+  if (pending_load_.ended(id)) {
     loaded(finished<LoadJob>(job));
     return true;
   }
   if (seal_job_ == id) {
     seal_job_.reset();
     sealed(finished<SealJob>(job));
-    begin_cut();
+    maybe_start_load();
     host_.noticed(*this);
     return true;
   }

@@ -95,7 +95,7 @@ std::shared_ptr<const std::atomic<bool>> Log::begin_compaction() {
 
 void Log::end_compaction() {
   pass_unwanted_.reset();
-  begin_cut();
+  maybe_start_load();
 }
 
 LogResult<> Log::replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now) {

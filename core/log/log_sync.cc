@@ -59,15 +59,15 @@ void Log::synced(const SyncItem& item, bool succeeded) {
 void Log::late_sync(const SyncItem& item, bool succeeded) {
   host_.marks.hit(Mark::late_sync_dropped);
   if (state_ != LogState::loading) return;
-  const PlannedLoad planned = cut_.plan();
-  if (succeeded || planned.restart_at.has_value()) return begin_cut();
+  const PlannedLoad planned = pending_load_.plan();
+  if (succeeded || planned.restart_at.has_value()) return maybe_start_load();
   if (!sync_.can_rewrite(settings_->persisted)) {
     host_.marks.hit(Mark::failed_sync_offline);
     return go_offline("a sync failed");
   }
   // Two cuts in one: the log is cut to its synced end, and memory's batches between that and the planned cut come back.
   // This may be lower than the planned cut, so the checkpoints may have to be lowered further.
-  plan_cut({.truncate_to = std::min(synced_end(), planned.truncate_to.value_or(synced_end())),
+  schedule_load({.truncate_to = std::min(synced_end(), planned.truncate_to.value_or(synced_end())),
             .rewrite = true,
             .rewrite_end = planned.truncate_to});
 }
@@ -79,11 +79,11 @@ void Log::sync_failed() {
   }
   host_.sink.warn("a sync failed, and its batches are written again",
                   {{"partition", partition_.text()}, {"from", synced_end().value()}});
-  plan_cut({.truncate_to = synced_end(), .rewrite = true});
+  schedule_load({.truncate_to = synced_end(), .rewrite = true});
 }
 
 PartitionCheckpoint Log::checkpoint() const {
-  const Offset recovery_point = cut_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
+  const Offset recovery_point = pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
   const bool open = !segments_.empty();
   // Only a ready log may say where it ends, or a dormant one that knows it exactly. A start believes that end after a
   // clean stop: it would cut off what lies above, and make no names and bytes below durable. But a log that nobody

@@ -64,7 +64,7 @@ OTTLA_MARK(truncation_lowers_checkpoint)
 OTTLA_MARK(failed_sync_rescued)
 OTTLA_MARK(failed_sync_offline)
 OTTLA_MARK(late_sync_dropped)
-OTTLA_MARK(failed_write_cut_back)
+OTTLA_MARK(failed_write_rolled_back)
 OTTLA_MARK(failed_write_rolled)
 
 // --- rolling

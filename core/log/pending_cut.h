@@ -36,11 +36,11 @@ struct PlannedLoad {
   std::optional<Offset> then_truncate_to = std::nullopt;
 };
 
-class PendingCut {
+class PendingLoad {
  public:
   // `checkpointed`: the recovery point that the checkpoints on the disk may give; the largest offset where that is
   // unknown.
-  explicit PendingCut(Offset checkpointed) : checkpointed_(checkpointed) {}
+  explicit PendingLoad(Offset checkpointed) : checkpointed_(checkpointed) {}
 
   // `recovery_point_max`: above it, nothing that was synced before counts after the cut. None where nothing is cut.
   void plan(const PlannedLoad& plan, std::optional<Offset> recovery_point_max) {

@@ -23,7 +23,7 @@ class SegmentScan {
     end,      // the file's end, after a whole batch
     bound,    // the next batch would reach offset_max
     zeros,    // only zeros from here on: the file's size reached the disk and its bytes did not
-    cut_off,  // the file ends inside a batch
+    incomplete_batch,  // the file ends inside a batch
     damaged,  // a batch whose checksum or header is wrong
     back,     // a whole batch whose offset or leader epoch goes back
   };

@@ -17,7 +17,7 @@ std::string_view reason_of(SegmentScan::Stop stop) {
     case SegmentScan::Stop::end:
     case SegmentScan::Stop::bound: return "batches are missing before the next segment";
     case SegmentScan::Stop::zeros: return "the file has zeros in place of a batch";
-    case SegmentScan::Stop::cut_off: return "the file ends inside a batch";
+    case SegmentScan::Stop::incomplete_batch: return "the file ends inside a batch";
     case SegmentScan::Stop::damaged: return "a batch has a wrong checksum or header";
     case SegmentScan::Stop::back: return "the offset or the leader epoch of a batch goes back";
   }
@@ -25,20 +25,20 @@ std::string_view reason_of(SegmentScan::Stop stop) {
 }
 
 // The files that do not count any more: those below the first segment of the log, and all behind its last batch.
-std::vector<RecoveryCut> cuts_of(const FolderFiles& files, const LoadedLog& log, bool last_was_read) {
+std::vector<RecoveryTruncation> truncations_of(const FolderFiles& files, const LoadedLog& log, bool last_was_read) {
   const SegmentContent& last = log.segments.back().content;
-  RecoveryCut front{.reason = "the segments are below the log start offset", .at = files.segments.front().base};
-  RecoveryCut tail{.reason = reason_of(log.stop), .at = last.end()};
+  RecoveryTruncation front{.reason = "the segments are below the log start offset", .at = files.segments.front().base};
+  RecoveryTruncation tail{.reason = reason_of(log.stop), .at = last.end()};
   for (const SegmentFile& file : files.segments) {
     if (file.base == last.base() && last_was_read) tail.size += file.size - last.size();
     if (file.base >= log.segments.front().content.base() && file.base <= last.base()) continue;
-    RecoveryCut& cut = file.base > last.base() ? tail : front;
+    RecoveryTruncation& cut = file.base > last.base() ? tail : front;
     cut.size += file.size;
     ++cut.segment_count;
   }
   if (tail.segment_count == 0 && log.stop == SegmentScan::Stop::end) tail.reason = "an append has failed";
-  std::vector<RecoveryCut> cuts{front, tail};
-  std::erase_if(cuts, [](const RecoveryCut& cut) { return cut.size == 0; });
+  std::vector<RecoveryTruncation> cuts{front, tail};
+  std::erase_if(cuts, [](const RecoveryTruncation& cut) { return cut.size == 0; });
   return cuts;
 }
 
@@ -62,10 +62,10 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   const PlannedSegment& last = plan.segments[log.segments.size() - 1];
   const SegmentContent& content = log.segments.back().content;
   log.log_end = content.end();
-  log.cuts = cuts_of(files, log, last.read);
+  log.cuts = truncations_of(files, log, last.read);
   log.outgrew_checkpoint = plan.outgrew_checkpoint;
   if (last.read && last.file_size > content.size()) {
-    changes.push_back({.kind = Kind::cut_file, .at = last.base, .size = content.size()});
+    changes.push_back({.kind = Kind::truncate_file, .at = last.base, .size = content.size()});
     // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
     // not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
     if (!dropped.empty()) sync_now(last.base, read, changes);
@@ -78,7 +78,7 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   if (log_start > log.log_end) {
     // Everything below the log start was durably deleted, and the batches on the disk end before it.
     std::vector<Offset> rest;
-    RecoveryCut all{.reason = "the log ends below its log start offset", .at = log.segments.front().content.base()};
+    RecoveryTruncation all{.reason = "the log ends below its log start offset", .at = log.segments.front().content.base()};
     for (const LoadedSegment& segment : log.segments) {
       rest.push_back(segment.content.base());
       all.size += segment.content.size();
@@ -184,7 +184,7 @@ IoResult<> apply(const FolderChange& change, const PartitionFolder& folder, cons
     return *found->file;
   };
   switch (change.kind) {
-    case Kind::cut_file: return file().truncate(change.size);
+    case Kind::truncate_file: return file().truncate(change.size);
     case Kind::sync_file: return file().sync();
     case Kind::begin_file: return begin_file(folder, change.at);
     case Kind::unlink_segment:

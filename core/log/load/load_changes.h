@@ -18,7 +18,7 @@ namespace ottla {
 
 struct FolderChange {
   enum class Kind : uint8_t {
-    cut_file,             // shortens a segment's file to `size` bytes
+    truncate_file,             // shortens a segment's file to `size` bytes
     sync_file,            // makes a segment's bytes durable
     begin_file,           // creates an empty segment, in the place of a file that has its name
     unlink_segment,       // removes a segment and the files beside it, durably

@@ -179,8 +179,8 @@ class RecoveryPlanner {
     }
     // A file that is longer than its segment either grew after the side file was written, or a truncation left it so.
     // After a wake it can only be the latter: the side file is as new as the log.
-    const bool was_cut = known_.wakes && !last && summary->end == next_base;
-    if (segment.file_size > summary->size && !was_cut) {
+    const bool was_truncated = known_.wakes && !last && summary->end == next_base;
+    if (segment.file_size > summary->size && !was_truncated) {
       marks_.hit(Mark::side_file_stale);
       return true;
     }

@@ -24,7 +24,7 @@
 namespace ottla {
 
 // Bytes of segments that a recovery has removed.
-struct RecoveryCut {
+struct RecoveryTruncation {
   std::string_view reason;
   Offset at;  // where they began
   int64_t size = 0;
@@ -46,7 +46,7 @@ struct LoadedLog {
 
   // For the log lines of a recovery.
   SegmentScan::Stop stop = SegmentScan::Stop::end;  // of the last segment that was read
-  std::vector<RecoveryCut> cuts;
+  std::vector<RecoveryTruncation> cuts;
   bool outgrew_checkpoint = false;
 
   void add(LoadedSegment segment, bool is_kept) {

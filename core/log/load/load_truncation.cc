@@ -52,7 +52,7 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
 
   if (const int64_t size = log.segments.back().content.size(); !cut.rewrite && size >= cut.served_end) {
     marks.hit(Mark::truncated_in_place);
-    changes.push_back({.kind = Kind::cut_file, .at = base, .size = size});
+    changes.push_back({.kind = Kind::truncate_file, .at = base, .size = size});
     // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
     // not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
     if (!dropped.empty()) sync_now(base, read, changes);

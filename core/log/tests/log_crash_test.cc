@@ -113,10 +113,10 @@ class Life {
     }
     ASSERT_LE(log().log_end().value(), end);
     ASSERT_GE(log().log_end().value(), end - 3);
-    cut_model(log().log_end().value());
+    truncate_model(log().log_end().value());
   }
 
-  void cut_model(int64_t end) {
+  void truncate_model(int64_t end) {
     model_.log_end = std::min(model_.log_end, end);
     model_.durable_end = std::min(model_.durable_end, end);
     model_.values.erase(model_.values.lower_bound(end), model_.values.end());
@@ -174,7 +174,7 @@ class Life {
     model_.unanswered.clear();
     ASSERT_LE(end, model_.log_end) << "there are records that nobody appended";
     ASSERT_TRUE(may_lose_tail || end == model_.log_end) << end;
-    cut_model(end);
+    truncate_model(end);
     model_.durable_end = end;
     world_.epoch = LeaderEpoch(std::max(world_.epoch.value(), found.epochs().latest().value()));
     check_reads();

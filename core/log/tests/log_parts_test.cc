@@ -21,8 +21,8 @@ SyncItem up_to(Offset end) {
   return item;
 }
 
-TEST(PendingCut, waits_until_the_checkpoints_are_lowered) {
-  PendingCut cut(Offset(50));
+TEST(PendingLoad, waits_until_the_checkpoints_are_lowered) {
+  PendingLoad cut(Offset(50));
   cut.plan({.truncate_to = Offset(30)}, Offset(20));
   EXPECT_TRUE(cut.is_planned());
   EXPECT_TRUE(cut.waits_for_checkpoints());
@@ -32,8 +32,8 @@ TEST(PendingCut, waits_until_the_checkpoints_are_lowered) {
   EXPECT_FALSE(cut.waits_for_checkpoints());
 }
 
-TEST(PendingCut, keeps_its_plan_until_a_job_has_succeeded) {
-  PendingCut cut(Offset(0));
+TEST(PendingLoad, keeps_its_plan_until_a_job_has_succeeded) {
+  PendingLoad cut(Offset(0));
   cut.plan({.restart_at = Offset(9)}, Offset(0));
   cut.begun(JobId(7));
   EXPECT_FALSE(cut.is_planned());
@@ -46,8 +46,8 @@ TEST(PendingCut, keeps_its_plan_until_a_job_has_succeeded) {
   EXPECT_EQ(cut.bounded(Offset(40)), Offset(40));
 }
 
-TEST(PendingCut, holds_the_recovery_point_down_after_it_was_given_up) {
-  PendingCut cut(Offset(0));
+TEST(PendingLoad, holds_the_recovery_point_down_after_it_was_given_up) {
+  PendingLoad cut(Offset(0));
   cut.plan({.truncate_to = Offset(30)}, Offset(20));
   cut.begun(JobId(7));
   cut.give_up();

@@ -42,7 +42,7 @@ struct Counts {
   int whole = 0;
 };
 
-class FaultCuts : public ::testing::Test {
+class TornTail : public ::testing::Test {
  protected:
   // Cuts the last three batches at every byte, beginning in the segment at `last_path`, and starts on each result.
   void cut_everywhere(WrittenLife& life, const DiskImage& image, const std::string& last_path) {
@@ -71,7 +71,7 @@ class FaultCuts : public ::testing::Test {
                 ::testing::UnitTest::GetInstance()->current_test_info()->name(),
                 counts.cut + counts.quarantined + counts.whole, counts.cut, counts.quarantined, counts.whole);
     total += counts.cut + counts.quarantined;
-    cut_back = counts.cut;
+    roll_back_write = counts.cut;
     quarantined = counts.quarantined;
   }
   static void check(WrittenLife& life, const DiskImage& damaged, Counts& counts) {
@@ -100,21 +100,21 @@ class FaultCuts : public ::testing::Test {
   }
 
   int total = 0;
-  int cut_back = 0;
+  int roll_back_write = 0;
   int quarantined = 0;
 };
 
-TEST_F(FaultCuts, after_a_clean_stop) {
+TEST_F(TornTail, after_a_clean_stop) {
   WrittenLife life(settings_of(600));
   write_a_past(life);
   for (int i = 0; i < 3; ++i) life.produce(2, {"a", "b"});
   const std::string path = active_path(life);
   life.stop();
   cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(cut_back, 0);
+  EXPECT_EQ(roll_back_write, 0);
 }
 
-TEST_F(FaultCuts, after_a_crash_before_the_sync) {
+TEST_F(TornTail, after_a_crash_before_the_sync) {
   WrittenLife life(settings_of(600));
   write_a_past(life);
   ASSERT_TRUE(life.log().roll().ok());
@@ -123,7 +123,7 @@ TEST_F(FaultCuts, after_a_crash_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(FaultCuts, after_a_crash_with_the_recovery_point_among_the_last_batches) {
+TEST_F(TornTail, after_a_crash_with_the_recovery_point_among_the_last_batches) {
   WrittenLife life(settings_of(600));
   write_a_past(life);
   life.produce(2, {"a", "b"});
@@ -132,10 +132,10 @@ TEST_F(FaultCuts, after_a_crash_with_the_recovery_point_among_the_last_batches) 
   for (int i = 0; i < 2; ++i) life.produce(2, {"c", "d"});
   cut_everywhere(life, life.image(), active_path(life));
   EXPECT_GT(quarantined, 0);
-  EXPECT_GT(cut_back, 0);
+  EXPECT_GT(roll_back_write, 0);
 }
 
-TEST_F(FaultCuts, across_rolls_before_the_sync) {
+TEST_F(TornTail, across_rolls_before_the_sync) {
   WrittenLife life(settings_of(150));  // a segment holds one batch
   write_a_past(life);
   for (int i = 0; i < 3; ++i) life.produce(1, {"after " + std::to_string(i), "that"});
@@ -144,7 +144,7 @@ TEST_F(FaultCuts, across_rolls_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(FaultCuts, across_rolls_with_sealed_segments_before_the_checkpoint) {
+TEST_F(TornTail, across_rolls_with_sealed_segments_before_the_checkpoint) {
   WrittenLife life(settings_of(150));
   write_a_past(life);
   for (int i = 0; i < 3; ++i) life.produce(1, {"after " + std::to_string(i), "that"});
@@ -155,16 +155,16 @@ TEST_F(FaultCuts, across_rolls_with_sealed_segments_before_the_checkpoint) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(FaultCuts, across_rolls_after_a_clean_stop) {
+TEST_F(TornTail, across_rolls_after_a_clean_stop) {
   WrittenLife life(settings_of(150));
   write_a_past(life);
   const std::string path = active_path(life);
   life.stop();
   cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(cut_back, 0);
+  EXPECT_EQ(roll_back_write, 0);
 }
 
-TEST_F(FaultCuts, of_transactions_before_the_sync) {
+TEST_F(TornTail, of_transactions_before_the_sync) {
   WrittenLife life(settings_of(600));
   write_a_past(life);
   life.produce(5, {"open before", "and after"}, true);
@@ -179,7 +179,7 @@ TEST_F(FaultCuts, of_transactions_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(FaultCuts, of_transactions_across_rolls_before_the_sync) {
+TEST_F(TornTail, of_transactions_across_rolls_before_the_sync) {
   WrittenLife life(settings_of(150));
   write_a_past(life);
   life.produce(4, {"aborted across segments"}, true);
@@ -192,9 +192,9 @@ TEST_F(FaultCuts, of_transactions_across_rolls_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-class FaultCutsOfCompacted : public FaultCuts {
+class TornTailOfCompacted : public TornTail {
  protected:
-  FaultCutsOfCompacted()
+  TornTailOfCompacted()
       : life(compacted()), entropy_(1), compactor_(life.world.directory(), life.world.jobs, entropy_, {}) {
     life.world.other_owner = [this](JobId id, Job& job) { return compactor_.completed(id, job, life.world.now); };
     for (int i = 0; i < 40; ++i) {
@@ -235,19 +235,19 @@ class FaultCutsOfCompacted : public FaultCuts {
   Compactor compactor_;
 };
 
-TEST_F(FaultCutsOfCompacted, after_a_clean_stop) {
+TEST_F(TornTailOfCompacted, after_a_clean_stop) {
   const std::string path = compacted_path();
   life.stop();
   cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(cut_back, 0);
+  EXPECT_EQ(roll_back_write, 0);
 }
 
-TEST_F(FaultCutsOfCompacted, after_a_crash) {
+TEST_F(TornTailOfCompacted, after_a_crash) {
   cut_everywhere(life, life.image(), compacted_path());
-  EXPECT_EQ(cut_back, 0);
+  EXPECT_EQ(roll_back_write, 0);
 }
 
-TEST_F(FaultCutsOfCompacted, above_compacted_segments_after_a_crash) {
+TEST_F(TornTailOfCompacted, above_compacted_segments_after_a_crash) {
   for (int i = 0; i < 3; ++i) life.produce(2, {"k2=" + std::to_string(i)});
   cut_everywhere(life, life.image(), active_path(life));
   EXPECT_EQ(quarantined, 0);

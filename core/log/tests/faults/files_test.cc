@@ -89,7 +89,7 @@ class FaultFiles : public ::testing::Test {
       for (const std::string& path : paths) {
         flip_bits(image, kind, path);
         zero_pages(image, kind, path);
-        cut_ends(image, kind, path);
+        truncate_files(image, kind, path);
         try_out(image, kind, path, "deleted",
                 [](DiskImage& damaged, const std::string& at) { damaged.files.erase(at); });
         if (HasFailure()) return;
@@ -134,7 +134,7 @@ class FaultFiles : public ::testing::Test {
       }
     }
   }
-  void cut_ends(const DiskImage& image, const Kind& kind, const std::string& path) {
+  void truncate_files(const DiskImage& image, const Kind& kind, const std::string& path) {
     for (size_t size = 0; size < image.files.at(path).size(); ++size) {
       try_out(image, kind, path, "cut to " + std::to_string(size),
               [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });

@@ -117,9 +117,9 @@ TEST(AbortedIndex, is_refused_or_read_as_it_stands_when_cut_or_flipped_anywhere)
   index.append(aborted(2, 995, 1020, 1021));
   const std::string bytes = encoded(index);
   const auto read = [](BytesView view) { return AbortedIndex::decode(kBase, Offset(2000), view); };
-  log_testing::expect_cuts_within_entries_refused(bytes, AbortedIndex::kEntrySize, read);
+  log_testing::expect_truncations_within_entries_rejected(bytes, AbortedIndex::kEntrySize, read);
   const auto write = [](const AbortedIndex& value) { return encoded(value); };
-  EXPECT_GT(log_testing::flips_refused_or_meant(bytes, read, write), bytes.size() * 8 / 4);
+  EXPECT_GT(log_testing::flips_rejected_or_round_trip(bytes, read, write), bytes.size() * 8 / 4);
 }
 
 }  // namespace

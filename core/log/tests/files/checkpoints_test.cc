@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-using log_testing::expect_cuts_refused;
+using log_testing::expect_truncations_rejected;
 using log_testing::flaw_of;
 using log_testing::golden_file;
 using log_testing::written_by;
@@ -68,8 +68,8 @@ TEST(OffsetCheckpoint, is_refused_when_the_text_is_impossible) {
 TEST(OffsetCheckpoint, is_refused_when_cut_and_refused_or_read_as_it_stands_when_flipped) {
   const std::string text =
       offsets_text({line("orders", 0, 12), line("orders", 1, 0), line("__x", 49, 123'456'789'012)});
-  expect_cuts_refused(text, decode_offset_checkpoint);
-  log_testing::flips_refused_or_meant(text, decode_offset_checkpoint, offsets_text);
+  expect_truncations_rejected(text, decode_offset_checkpoint);
+  log_testing::flips_rejected_or_round_trip(text, decode_offset_checkpoint, offsets_text);
 }
 
 TEST(PartitionMetadata, reads_and_writes_kafkas_text) {
@@ -189,8 +189,8 @@ TEST(DirectoryCheckpoint, survives_a_round_trip) {
 
 TEST(DirectoryCheckpoint, is_refused_when_cut_or_flipped_anywhere) {
   const std::string bytes = written({false, {partition("orders", 0), partition("orders", 1)}});
-  expect_cuts_refused(bytes, decode_directory_checkpoint);
-  log_testing::expect_flips_refused(bytes, decode_directory_checkpoint);
+  expect_truncations_rejected(bytes, decode_directory_checkpoint);
+  log_testing::expect_flips_rejected(bytes, decode_directory_checkpoint);
 }
 
 // A right checksum proves that the bytes were written so, not that they make sense.
@@ -231,8 +231,8 @@ TEST(CleanerSum, has_the_checksum_and_is_refused_when_cut_or_flipped) {
   const BytesView checkpoint = BytesView::of("0\n1\norders 7 4711\n");
   const std::string bytes = written_by([&](BytesBuffer& out) { encode_cleaner_sum(checkpoint, out); });
   EXPECT_EQ(*decode_cleaner_sum(BytesView::of(bytes)), crc32c(checkpoint));
-  expect_cuts_refused(bytes, decode_cleaner_sum);
-  log_testing::expect_flips_refused(bytes, decode_cleaner_sum);
+  expect_truncations_rejected(bytes, decode_cleaner_sum);
+  log_testing::expect_flips_rejected(bytes, decode_cleaner_sum);
   EXPECT_FALSE(decode_cleaner_sum(BytesView::of(bytes + "x")).ok());
 }
 

@@ -199,8 +199,8 @@ TEST(SideFile, survives_a_round_trip) {
 
 TEST(SideFile, is_refused_when_cut_or_flipped_anywhere) {
   const std::string bytes = written(sample());
-  log_testing::expect_cuts_refused(bytes, decode_side_file);
-  log_testing::expect_flips_refused(bytes, decode_side_file);
+  log_testing::expect_truncations_rejected(bytes, decode_side_file);
+  log_testing::expect_flips_rejected(bytes, decode_side_file);
 }
 
 TEST(SideFile, is_refused_when_it_is_impossible_though_its_checksum_is_right) {

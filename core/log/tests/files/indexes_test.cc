@@ -232,12 +232,12 @@ TEST(Indexes, are_refused_or_read_as_they_stand_when_cut_or_flipped_anywhere) {
   const std::string times = encoded(time_index({time(50, 1003), time(70, 1010), time(71, 1030)}));
   const auto read_offsets = [](BytesView bytes) { return OffsetIndex::decode(kBase, 20'000, bytes); };
   const auto read_times = [](BytesView bytes) { return TimeIndex::decode(kBase, Offset(2000), bytes); };
-  log_testing::expect_cuts_within_entries_refused(offsets, OffsetIndex::kEntrySize, read_offsets);
-  log_testing::expect_cuts_within_entries_refused(times, TimeIndex::kEntrySize, read_times);
+  log_testing::expect_truncations_within_entries_rejected(offsets, OffsetIndex::kEntrySize, read_offsets);
+  log_testing::expect_truncations_within_entries_rejected(times, TimeIndex::kEntrySize, read_times);
 
   const auto write = [](const auto& value) { return encoded(value); };
-  EXPECT_GT(log_testing::flips_refused_or_meant(offsets, read_offsets, write), offsets.size() * 8 / 2);
-  EXPECT_GT(log_testing::flips_refused_or_meant(times, read_times, write), times.size() * 8 / 4);
+  EXPECT_GT(log_testing::flips_rejected_or_round_trip(offsets, read_offsets, write), offsets.size() * 8 / 2);
+  EXPECT_GT(log_testing::flips_rejected_or_round_trip(times, read_times, write), times.size() * 8 / 4);
 }
 
 }  // namespace

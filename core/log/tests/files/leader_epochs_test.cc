@@ -156,9 +156,9 @@ TEST(LeaderEpochs, are_refused_if_the_text_cannot_be_right) {
 
 TEST(LeaderEpochs, are_refused_if_the_text_is_cut_or_a_flipped_bit_makes_it_invalid) {
   const std::string text = encoded(epochs({line(0, 0), line(3, 17), line(12, 9'000'000'000)}));
-  log_testing::expect_cuts_refused(text, decode_bytes);
+  log_testing::expect_truncations_rejected(text, decode_bytes);
   const size_t refused =
-      log_testing::flips_refused_or_meant(text, decode_bytes, [](const LeaderEpochs& log) { return encoded(log); });
+      log_testing::flips_rejected_or_round_trip(text, decode_bytes, [](const LeaderEpochs& log) { return encoded(log); });
   EXPECT_GT(refused, text.size() * 8 / 2) << "only a digit that became another one passes";
 }
 

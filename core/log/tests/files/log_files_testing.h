@@ -70,7 +70,7 @@ std::string flaw_of_log(const LogResult<T>& result) {
 
 // Expects that `decode` refuses every shorter beginning of the bytes, and every longer file.
 template <class Decode>
-void expect_cuts_refused(const std::string& bytes, Decode decode) {
+void expect_truncations_rejected(const std::string& bytes, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_FALSE(decode(BytesView::of(std::string_view(bytes).substr(0, size))).ok()) << "cut to " << size;
   }
@@ -82,7 +82,7 @@ void expect_cuts_refused(const std::string& bytes, Decode decode) {
 
 // The same for a row of entries of one size, where a cut between two entries leaves a valid file.
 template <class Decode>
-void expect_cuts_within_entries_refused(const std::string& bytes, size_t entry_size, Decode decode) {
+void expect_truncations_within_entries_rejected(const std::string& bytes, size_t entry_size, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
     const auto result = decode(BytesView::of(std::string_view(bytes).substr(0, size)));
     EXPECT_EQ(result.ok(), size % entry_size == 0) << "cut to " << size;
@@ -94,7 +94,7 @@ void expect_cuts_within_entries_refused(const std::string& bytes, size_t entry_s
 
 // Expects that `decode` refuses the bytes with any one bit flipped.
 template <class Decode>
-void expect_flips_refused(const std::string& bytes, Decode decode) {
+void expect_flips_rejected(const std::string& bytes, Decode decode) {
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
@@ -105,7 +105,7 @@ void expect_flips_refused(const std::string& bytes, Decode decode) {
 // For formats without a checksum. Expects that a flipped bit is refused, or gives a value that is written as just those
 // bytes. Returns how many flips are refused.
 template <class Decode, class Write>
-size_t flips_refused_or_meant(const std::string& bytes, Decode decode, Write write) {
+size_t flips_rejected_or_round_trip(const std::string& bytes, Decode decode, Write write) {
   size_t refused = 0;
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string damaged = bytes;

@@ -111,8 +111,8 @@ TEST(ProducerWindows, of_another_snapshot_are_ignored) {
 TEST(ProducerSnapshot, is_refused_if_it_is_cut_or_any_bit_is_flipped) {
   const std::string bytes = snapshot_of(busy().state);
   const auto decode = [](BytesView view) { return ProducerState::decode_snapshot(Offset(1000), view); };
-  log_testing::expect_cuts_refused(bytes, decode);
-  log_testing::expect_flips_refused(bytes, decode);
+  log_testing::expect_truncations_rejected(bytes, decode);
+  log_testing::expect_flips_rejected(bytes, decode);
 }
 
 TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_invalid) {
@@ -129,8 +129,8 @@ TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_in
     if (!*restored) return Failure(FormatFlaw::bad_identity);
     return state;
   };
-  log_testing::expect_cuts_refused(bytes, decode);
-  const size_t refused = log_testing::flips_refused_or_meant(bytes, decode, windows_of);
+  log_testing::expect_truncations_rejected(bytes, decode);
+  const size_t refused = log_testing::flips_rejected_or_round_trip(bytes, decode, windows_of);
   EXPECT_GT(refused, bytes.size() * 8 / 3);
 }
 

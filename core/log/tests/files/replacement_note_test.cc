@@ -36,8 +36,8 @@ TEST(ReplacementNote, has_these_bytes) {
 
 TEST(ReplacementNote, is_refused_when_cut_or_flipped_anywhere) {
   const std::string bytes = written({.files = {NotedFile::of(one_chunk(), 100, Offset(42)), {Offset(7), 5, 3}}});
-  expect_cuts_refused(bytes, decode_replacement_note);
-  expect_flips_refused(bytes, decode_replacement_note);
+  expect_truncations_rejected(bytes, decode_replacement_note);
+  expect_flips_rejected(bytes, decode_replacement_note);
 }
 
 TEST(ReplacementNote, recognizes_its_file_by_size_and_checksums) {

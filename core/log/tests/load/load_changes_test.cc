@@ -17,7 +17,7 @@ std::string listed(const FolderChanges& changes) {
     const std::string at = std::to_string(change.at.value());
     if (!text.empty()) text += ", ";
     switch (change.kind) {
-      case Kind::cut_file: text += "cut " + at + " to " + std::to_string(change.size / kBatchSize); break;
+      case Kind::truncate_file: text += "cut " + at + " to " + std::to_string(change.size / kBatchSize); break;
       case Kind::sync_file: text += "sync " + at; break;
       case Kind::begin_file: text += "begin " + at; break;
       case Kind::unlink_segment: text += "unlink " + at; break;
