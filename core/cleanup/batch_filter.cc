@@ -22,23 +22,23 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
   std::optional<AbortedTransaction> still_aborted;
   if (control) {
     OTTLA_TRY(const auto type, control_type(batch));
-    const CompactionTransactions::Marker marker = transactions_.meet_marker(batch, type);
+    const CompactionTransactions::Marker marker = transactions_.on_control_batch(batch, type);
     still_aborted = marker.still_aborted;
     const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now >= *old_horizon);
     discards = marker.discardable && due && batch.last_offset() < rules_.read_from;
     wants_horizon = marker.discardable && !due;
     if (discards) forget(batch.last_offset());
   } else {
-    discards = transactions_.meet_data(batch);
+    discards = transactions_.on_data_batch(batch);
   }
 
   Outcome outcome;
   if (!mapped) {
-    outcome = pass_on(batch, out);
+    outcome = copy_unchanged(batch, out);
   } else if (discards) {
     counts_.records_read += static_cast<uint64_t>(std::max(batch.record_count(), 0));
     if (batch.record_count() > 0) marks_.hit(control ? Mark::marker_dropped : Mark::aborted_data_removed);
-    outcome.kept = leave_nothing(batch, out);
+    outcome.kept = drop_records(batch, out);
   } else {
     OTTLA_TRY(const Survey found, survey(batch));
     wants_horizon = (wants_horizon || found.has_tombstone) && !old_horizon.has_value();
@@ -59,15 +59,15 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
     const size_t grown = found.plain_size + static_cast<size_t>(found.kept) * 16;
     const bool fits = grown <= limits::kBatchSizeMax - limits::kBatchSizeMax / 16;
     if (found.kept == 0) {
-      outcome.kept = leave_nothing(batch, out);
+      outcome.kept = drop_records(batch, out);
     } else if ((all_stay && !wants_horizon) || !fits) {
-      outcome = pass_on(batch, out);
+      outcome = copy_unchanged(batch, out);
     } else {
       const size_t before = out.size();
       OTTLA_TRY(outcome.kept, rebuild(batch, horizon, out));
       if (outcome.kept.size() > std::max(batch.size(), size_max)) {
         out.resize(before);
-        outcome = pass_on(batch, out);
+        outcome = copy_unchanged(batch, out);
       } else {
         counts_.records_kept += static_cast<uint64_t>(found.kept);
       }
@@ -168,13 +168,13 @@ Result<BytesView, BatchRefusal> BatchFilter::rebuild(const BatchView& batch, std
   return builder_.finish();
 }
 
-BatchFilter::Outcome BatchFilter::pass_on(const BatchView& batch, BytesBuffer& out) {
+BatchFilter::Outcome BatchFilter::copy_unchanged(const BatchView& batch, BytesBuffer& out) {
   const size_t start = out.size();
   out.append(batch.bytes());
   return {.kept = out.view().from(start), .still_aborted = std::nullopt, .verbatim = true};
 }
 
-BytesView BatchFilter::leave_nothing(const BatchView& batch, BytesBuffer& out) {
+BytesView BatchFilter::drop_records(const BatchView& batch, BytesBuffer& out) {
   const size_t start = out.size();
   if (is_last_of_producer(batch)) {
     marks_.hit(Mark::empty_batch_kept);

@@ -60,7 +60,7 @@ struct FilterCounts {
 
 class BatchFilter {
  public:
-  BatchFilter(const KeyOffsets& keys, CompactionTransactions& transactions, const LastOfProducers& producers,
+  BatchFilter(const OffsetMap& keys, CompactionTransactions& transactions, const LastOfProducers& producers,
               const CompactionRules& rules, Marks& marks)
       : keys_(keys), transactions_(transactions), producers_(producers), rules_(rules), marks_(marks) {}
 
@@ -92,10 +92,10 @@ class BatchFilter {
   void forget(Offset offset) { counts_.removed_tombstones_end = std::max(counts_.removed_tombstones_end, offset + 1); }
   [[nodiscard]] bool is_last_of_producer(const BatchView& batch) const;
   Result<BytesView, BatchRefusal> rebuild(const BatchView& batch, std::optional<Timestamp> horizon, BytesBuffer& out);
-  Outcome pass_on(const BatchView& batch, BytesBuffer& out);
-  BytesView leave_nothing(const BatchView& batch, BytesBuffer& out);
+  Outcome copy_unchanged(const BatchView& batch, BytesBuffer& out);
+  BytesView drop_records(const BatchView& batch, BytesBuffer& out);
 
-  const KeyOffsets& keys_;
+  const OffsetMap& keys_;
   CompactionTransactions& transactions_;
   const LastOfProducers& producers_;
   CompactionRules rules_;

@@ -12,7 +12,7 @@ namespace ottla {
 namespace {
 
 // Room for a placeholder at a group's end.
-constexpr auto kHeaderRoom = static_cast<int64_t>(batch_format::kHeaderSize);
+constexpr auto kPlaceholderSize = static_cast<int64_t>(batch_format::kHeaderSize);
 
 }  // namespace
 
@@ -41,7 +41,7 @@ CompactionPass::CompactionPass(CompactionInput input)
 }
 
 CompactionPass::Progress CompactionPass::step() {
-  if (input_.unwanted != nullptr && *input_.unwanted) return fail();
+  if (input_.cancelled != nullptr && *input_.cancelled) return fail();
   progress_ = Progress::more;
   run_phase();
   return error_.has_value() || damage_.has_value() ? fail() : progress_;
@@ -81,7 +81,7 @@ std::string CompactionPass::path_of(Offset base, std::string_view suffix) const 
 }
 
 IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
-  const SegmentFacts& facts = input_.sources[source_].facts;
+  const SegmentInfo& facts = input_.sources[source_].facts;
   OTTLA_TRY(const FilePtr file, input_.disk->open(path_of(facts.base), Access::read));
   SegmentScan::Bounds bounds;
   bounds.size_max = facts.size;
@@ -136,8 +136,8 @@ void CompactionPass::map_batch(const BatchView& batch) {
     if (more.ok() && *more && record.has_key()) {
       if (const auto read = read_control_key(*record.key()); read.ok()) type = *read;
     }
-    (void)map_transactions_->meet_marker(batch, type);
-  } else if (!map_transactions_->meet_data(batch)) {
+    (void)map_transactions_->on_control_batch(batch, type);
+  } else if (!map_transactions_->on_data_batch(batch)) {
     RecordIterator records(batch, scratch_);
     RecordView record;
     for (;;) {
@@ -170,7 +170,7 @@ void CompactionPass::map_batch(const BatchView& batch) {
 void CompactionPass::begin_compaction() {
   mapped_end_ = std::min(mapped_end_, std::max(input_.compactable_end, input_.first_dirty));
   map_transactions_.reset();
-  std::vector<SegmentFacts> facts;
+  std::vector<SegmentInfo> facts;
   facts.reserve(input_.sources.size());
   for (const CompactionSource& source : input_.sources) facts.push_back(source.facts);
   groups_ = group_segments(facts, mapped_end_, *input_.settings);
@@ -195,7 +195,7 @@ IoResult<> CompactionPass::open_group() {
   source_ = group().first;
   const Offset base = input_.sources[source_].facts.base;
   const std::string path = path_of(base, kCleanedLogSuffix);
-  OTTLA_TRY_DONE(unlink_if_there(*input_.disk, path));
+  OTTLA_TRY_DONE(unlink_if_exists(*input_.disk, path));
   content_.emplace(base);
   changed_ = group().end - group().first > 1;
   unread_ = 0;
@@ -235,7 +235,7 @@ void CompactionPass::copy_batch(const BatchView& batch) {
   if (damage_.has_value()) return;
   unread_ -= static_cast<int64_t>(batch.size());
   // The rest of the group must fit the file even if none of it is dropped.
-  const int64_t room = limits::kSegmentSizeMax - content_->size() - unread_ - kHeaderRoom;
+  const int64_t room = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
   const auto outcome = filter_->apply(batch, static_cast<size_t>(std::max<int64_t>(room, 0)), out_);
   if (!outcome.ok()) {
     damage_ = path_of(input_.sources[source_].facts.base) + ": the batch at offset " +

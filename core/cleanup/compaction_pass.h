@@ -48,7 +48,7 @@ namespace ottla {
 
 // A closed segment to read.
 struct CompactionSource {
-  SegmentFacts facts;
+  SegmentInfo facts;
   ChunkSums sums;  // compared with what is read, as far as they cover it
 };
 
@@ -66,7 +66,7 @@ struct CompactionInput {
   Timestamp now = Timestamp::none();
   HashSecret secret{};
   size_t map_size_max = limits::kCleanerMapSizeMax;
-  std::shared_ptr<const std::atomic<bool>> unwanted;  // once true, the pass fails at its next step
+  std::shared_ptr<const std::atomic<bool>> cancelled;  // once true, the pass fails at its next step
 };
 
 // The segment that takes the place of those with bases in [first, end).
@@ -98,7 +98,7 @@ class CompactionPass {
   [[nodiscard]] const FilterCounts& counts() const { return filter_->counts(); }
   // Bytes read and written so far.
   [[nodiscard]] int64_t io_size() const { return io_size_; }
-  [[nodiscard]] bool is_unwanted() const { return input_.unwanted != nullptr && input_.unwanted->load(); }
+  [[nodiscard]] bool is_cancelled() const { return input_.cancelled != nullptr && input_.cancelled->load(); }
   [[nodiscard]] size_t key_count() const { return keys_.count(); }
   [[nodiscard]] size_t groups_unchanged() const { return groups_unchanged_; }
 
@@ -139,7 +139,7 @@ class CompactionPass {
   std::unique_ptr<SegmentScan::Visitor> visitor_;
   std::optional<SegmentScan> scan_;
 
-  KeyOffsets keys_;
+  OffsetMap keys_;
   HashMap<ProducerId, Offset> lasts_;  // the last offset of each producer's data in the dirty part
   Offset mapped_end_;
   bool map_full_ = false;

@@ -6,8 +6,8 @@
 
 namespace ottla {
 
-std::vector<SegmentFacts> segment_facts(const Log& log) {
-  std::vector<SegmentFacts> facts;
+std::vector<SegmentInfo> segment_infos(const Log& log) {
+  std::vector<SegmentInfo> facts;
   facts.reserve(log.segment_count());
   for (size_t i = 0; i < log.segment_count(); ++i) {
     const SegmentContent& content = log.segment(i).content();
@@ -25,24 +25,24 @@ std::vector<SegmentFacts> segment_facts(const Log& log) {
   return facts;
 }
 
-CompactionRange compactable_range(std::span<const SegmentFacts> segments, Offset log_start, Offset stable_end,
+CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now) {
   OTTLA_ASSERT(!segments.empty());
   CompactionRange range;
   range.first_dirty = compacted_end < log_start || compacted_end > segments.back().end ? log_start : compacted_end;
-  const std::span<const SegmentFacts> closed = segments.first(segments.size() - 1);
+  const std::span<const SegmentInfo> closed = segments.first(segments.size() - 1);
   const Timestamp too_young = now + Duration::from_ms(-std::max<int64_t>(settings.min_compaction_lag_ms, 0));
   const Timestamp too_old = now + Duration::from_ms(-std::max<int64_t>(settings.max_compaction_lag_ms, 0));
 
   range.compactable_end = segments.back().base;
-  for (const SegmentFacts& segment : closed) {
+  for (const SegmentInfo& segment : closed) {
     const bool young = settings.min_compaction_lag_ms > 0 && segment.largest_timestamp > too_young;
     if (segment.end > stable_end || (young && segment.end > range.first_dirty)) {
       range.compactable_end = segment.base;
       break;
     }
   }
-  for (const SegmentFacts& segment : closed) {
+  for (const SegmentInfo& segment : closed) {
     const bool dirty = segment.end > range.first_dirty;
     if (segment.base >= range.compactable_end) break;
     (dirty ? range.dirty_size : range.compacted_size) += segment.size;
@@ -52,12 +52,12 @@ CompactionRange compactable_range(std::span<const SegmentFacts> segments, Offset
   return range;
 }
 
-std::vector<SegmentGroup> group_segments(std::span<const SegmentFacts> segments, Offset end,
+std::vector<SegmentGroup> group_segments(std::span<const SegmentInfo> segments, Offset end,
                                          const LogSettings& settings) {
   std::vector<SegmentGroup> groups;
-  SegmentFacts sum;
+  SegmentInfo sum;
   for (size_t i = 0; i < segments.size() && segments[i].base < end; ++i) {
-    const SegmentFacts& next = segments[i];
+    const SegmentInfo& next = segments[i];
     const bool joins = !groups.empty() && sum.size + next.size <= settings.segment_size_max &&
                        sum.index_size + next.index_size <= settings.segment_index_size_max &&
                        sum.time_index_size + next.time_index_size <= settings.segment_index_size_max &&

@@ -15,7 +15,7 @@ namespace ottla {
 class Log;
 
 // The facts about a segment that retention and compaction decide by.
-struct SegmentFacts {
+struct SegmentInfo {
   Offset base;
   Offset end;  // the next segment's base, or the log end for the active one
   int64_t size = 0;
@@ -25,7 +25,7 @@ struct SegmentFacts {
   int64_t time_index_size = 0;
 };
 // All segments of a ready log; the last is the active one.
-std::vector<SegmentFacts> segment_facts(const Log& log);
+std::vector<SegmentInfo> segment_infos(const Log& log);
 
 struct CompactionRange {
   Offset first_dirty;      // earlier passes have compacted the log below this
@@ -45,7 +45,7 @@ struct CompactionRange {
 };
 // `compacted_end` is what the checkpoint says. If it lies outside the log, everything is dirty. Compaction leaves alone
 // what is at or above `stable_end`, the active segment, and what is younger than min.compaction.lag.ms.
-CompactionRange compactable_range(std::span<const SegmentFacts> segments, Offset log_start, Offset stable_end,
+CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now);
 
 // A run of segments, [first, end) of `segments`, that becomes one segment. It has as many as stay within segment.bytes,
@@ -56,7 +56,7 @@ struct SegmentGroup {
 
   friend bool operator==(const SegmentGroup&, const SegmentGroup&) = default;
 };
-std::vector<SegmentGroup> group_segments(std::span<const SegmentFacts> segments, Offset end,
+std::vector<SegmentGroup> group_segments(std::span<const SegmentInfo> segments, Offset end,
                                          const LogSettings& settings);
 
 }  // namespace ottla

@@ -22,13 +22,13 @@ void CompactionTransactions::advance(Offset offset) {
   }
 }
 
-bool CompactionTransactions::meet_data(const BatchView& batch) {
+bool CompactionTransactions::on_data_batch(const BatchView& batch) {
   advance(batch.last_offset());
   if (!batch.attributes().transactional()) return false;
   if (Aborted* aborted = aborted_.find(batch.producer_id())) {
     // An aborted transaction ends at its marker's offset, even if the marker is gone. The next one may be committed.
     if (batch.last_offset() < aborted->entry.last_offset) {
-      aborted->met = true;
+      aborted->observed = true;
       return true;
     }
     aborted_.erase(batch.producer_id());
@@ -37,7 +37,7 @@ bool CompactionTransactions::meet_data(const BatchView& batch) {
   return false;
 }
 
-CompactionTransactions::Marker CompactionTransactions::meet_marker(const BatchView& batch,
+CompactionTransactions::Marker CompactionTransactions::on_control_batch(const BatchView& batch,
                                                                    std::optional<ControlRecordType> type) {
   advance(batch.last_offset());
   if (!type.has_value()) return {.discardable = true, .still_aborted = std::nullopt};
@@ -46,7 +46,7 @@ CompactionTransactions::Marker CompactionTransactions::meet_marker(const BatchVi
   if (*type != ControlRecordType::abort) return {};
   const Aborted* aborted = aborted_.find(producer);
   Marker marker{.discardable = true, .still_aborted = std::nullopt};
-  if (aborted != nullptr && aborted->met) marker = {.discardable = false, .still_aborted = aborted->entry};
+  if (aborted != nullptr && aborted->observed) marker = {.discardable = false, .still_aborted = aborted->entry};
   aborted_.erase(producer);
   // The index does not call this transaction aborted, but its data was met and an abort ends it. So the index knows
   // less than the log, and the marker stays.

@@ -27,7 +27,7 @@ class CompactionTransactions {
   explicit CompactionTransactions(std::vector<AbortedTransaction> aborted);
 
   // Takes a batch of data. True when it belongs to an aborted transaction.
-  [[nodiscard]] bool meet_data(const BatchView& batch);
+  [[nodiscard]] bool on_data_batch(const BatchView& batch);
 
   struct Marker {
     bool discardable = false;
@@ -35,12 +35,12 @@ class CompactionTransactions {
     std::optional<AbortedTransaction> still_aborted;
   };
   // Takes a control batch. `type` is nothing when the batch has no record any more.
-  [[nodiscard]] Marker meet_marker(const BatchView& batch, std::optional<ControlRecordType> type);
+  [[nodiscard]] Marker on_control_batch(const BatchView& batch, std::optional<ControlRecordType> type);
 
  private:
   struct Aborted {
     AbortedTransaction entry;
-    bool met = false;
+    bool observed = false;
   };
   void advance(Offset offset);
 

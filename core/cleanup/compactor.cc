@@ -103,7 +103,7 @@ Offset Compactor::compacted_end(const TopicPartition& partition) const {
 
 bool Compactor::wants(const Log& log, Offset high_watermark, Timestamp wall) {
   if (log.segment_count() < 2) return false;
-  return compactable_range(segment_facts(log), log.log_start(), compactable_below(log, high_watermark),
+  return compactable_range(segment_infos(log), log.log_start(), compactable_below(log, high_watermark),
                            state_of(log).compacted_end, log.settings(), wall)
       .wants_compaction(log.settings().min_cleanable_dirty_ratio);
 }
@@ -140,7 +140,7 @@ void Compactor::tick(std::span<const Subject> subjects, Timestamp wall, Instant 
     const State& state = state_of(*log);
     if (log->segment_count() < 2 || at < state.not_before) continue;
     const CompactionRange range =
-        compactable_range(segment_facts(*log), log->log_start(), compactable_below(*log, subject.high_watermark),
+        compactable_range(segment_infos(*log), log->log_start(), compactable_below(*log, subject.high_watermark),
                           state.compacted_end, log->settings(), wall);
     if (!range.wants_compaction(log->settings().min_cleanable_dirty_ratio)) continue;
     const bool better =
@@ -162,12 +162,12 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
     return log.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1}).ok();
   }
   CompactionInput input;
-  input.unwanted = log.begin_compaction();
-  if (input.unwanted == nullptr) return true;  // a later tick tries again
+  input.cancelled = log.begin_compaction();
+  if (input.cancelled == nullptr) return true;  // a later tick tries again
   input.disk = &directory_.disk;
   input.marks = &directory_.marks;
   input.folder = log.folder();
-  const std::vector<SegmentFacts> facts = segment_facts(log);
+  const std::vector<SegmentInfo> facts = segment_infos(log);
   for (size_t i = 0; i < facts.size() && facts[i].base < range.compactable_end; ++i) {
     input.sources.push_back({.facts = facts[i], .sums = log.segment(i).content().sums()});
   }
@@ -195,29 +195,29 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   partition_ = log.partition();
   log_ = log.number();
   generation_ = log.generation();
-  go_on(std::make_unique<CompactionPass>(std::move(input)), at);
+  continue_pass(std::make_unique<CompactionPass>(std::move(input)), at);
   return true;
 }
 
-void Compactor::go_on(std::unique_ptr<CompactionPass> pass, Instant at) {
+void Compactor::continue_pass(std::unique_ptr<CompactionPass> pass, Instant at) {
   // It counts as a job of its log, so that the folder keeps its name until the job ends.
-  job_ = directory_.start(log_, std::make_unique<CompactionJob>(std::move(pass), pace_.piece_size()));
+  job_ = directory_.start(log_, std::make_unique<CompactionJob>(std::move(pass), throttler_.piece_size()));
   job_began_ = at;
 }
 
 void Compactor::resume(double bytes_per_second, Instant at) {
-  pace_.set_limit(bytes_per_second);
+  throttler_.set_limit(bytes_per_second);
   // A cut of the log waits for the pass to end. So an unwanted pass goes on at once, and fails.
-  if (paused_ == nullptr || (at < resume_at_ && !paused_->is_unwanted())) return;
+  if (paused_ == nullptr || (at < resume_at_ && !paused_->is_cancelled())) return;
   std::unique_ptr<CompactionPass> pass = std::move(paused_);
   Log* log = directory_.find(log_);
   if (log == nullptr || directory_.stopping()) return;  // deleted meanwhile, or about to be closed
-  go_on(std::move(pass), at);
+  continue_pass(std::move(pass), at);
 }
 
 Instant Compactor::next_deadline() const {
   if (paused_ == nullptr) return Instant::never();
-  return paused_->is_unwanted() ? Instant() : resume_at_;
+  return paused_->is_cancelled() ? Instant() : resume_at_;
 }
 
 bool Compactor::completed(JobId id, Job& job, Instant at) {
@@ -243,7 +243,7 @@ bool Compactor::take_up(Log& log, CompactionJob& done, Instant at) {
   // The same holds once a stop has begun, because the description of the log's files is not written again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
-  resume_at_ = pace_.end_of_pause(job_began_, done.io_size());
+  resume_at_ = throttler_.end_of_pause(job_began_, done.io_size());
   if (done.progress() == CompactionPass::Progress::more) {
     paused_ = std::move(pass);
     return true;
@@ -260,11 +260,11 @@ bool Compactor::take_up(Log& log, CompactionJob& done, Instant at) {
     states_[partition_].not_before = at + options_.retry_after;
     return false;
   }
-  log.forgot(group.removed_tombstones_end);
+  log.tombstones_removed_below(group.removed_tombstones_end);
   if (at < resume_at_) {
     paused_ = std::move(pass);
   } else {
-    go_on(std::move(pass), at);
+    continue_pass(std::move(pass), at);
   }
   return true;
 }

@@ -79,7 +79,7 @@ class Compactor {
   // The log's state, reset if the log was truncated or made anew since.
   State& state_of(const Log& log);
   bool start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at);
-  void go_on(std::unique_ptr<CompactionPass> pass, Instant at);
+  void continue_pass(std::unique_ptr<CompactionPass> pass, Instant at);
   // Takes the result of a job. True: the pass goes on.
   bool take_up(Log& log, CompactionJob& done, Instant at);
   void pass_ended(CompactionPass::Progress progress, CompactionPass& pass, Instant at);
@@ -90,7 +90,7 @@ class Compactor {
   Options options_;
   std::map<TopicPartition, State> states_;
   std::optional<JobId> job_;
-  IoPace pace_;
+  IoThrottler throttler_;
   Instant job_began_;
   std::unique_ptr<CompactionPass> paused_;
   Instant resume_at_;

@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-class IoPace {
+class IoThrottler {
  public:
   void set_limit(double bytes_per_second) { limit_ = std::max(bytes_per_second, 1.0); }
 

@@ -63,24 +63,24 @@ KeyHash hash_key(BytesView key, const HashSecret& secret) {
   return hash;
 }
 
-KeyOffsets::KeyOffsets(const HashSecret& secret, size_t size_max) : secret_(secret) {
+OffsetMap::OffsetMap(const HashSecret& secret, size_t size_max) : secret_(secret) {
   set_bound(std::max<size_t>(size_max / sizeof(Slot), 2));
 }
 
-void KeyOffsets::set_bound(size_t slots_max) {
+void OffsetMap::set_bound(size_t slots_max) {
   slots_max_ = slots_max;
   count_max_ = std::min(keys_in(slots_max), slots_max - 1);  // a search ends at an empty slot
 }
 
-void KeyOffsets::widen() { set_bound(slots_max_ * 2); }
+void OffsetMap::widen() { set_bound(slots_max_ * 2); }
 
-size_t KeyOffsets::slot_of(const KeyHash& hash) const {
+size_t OffsetMap::slot_of(const KeyHash& hash) const {
   size_t at = hash.low % slots_.size();
   while (slots_[at].offset != kEmpty && slots_[at].hash != hash) at = at + 1 == slots_.size() ? 0 : at + 1;
   return at;
 }
 
-bool KeyOffsets::put(BytesView key, Offset offset) {
+bool OffsetMap::put(BytesView key, Offset offset) {
   OTTLA_ASSERT(offset >= Offset(0), offset);
   if (slots_.empty()) grow();
   const KeyHash hash = hash_key(key, secret_);
@@ -98,14 +98,14 @@ bool KeyOffsets::put(BytesView key, Offset offset) {
   return true;
 }
 
-std::optional<Offset> KeyOffsets::find(BytesView key) const {
+std::optional<Offset> OffsetMap::find(BytesView key) const {
   if (count_ == 0) return std::nullopt;
   const Slot& slot = slots_[slot_of(hash_key(key, secret_))];
   if (slot.offset == kEmpty) return std::nullopt;
   return Offset(slot.offset);
 }
 
-void KeyOffsets::grow() {
+void OffsetMap::grow() {
   const size_t wanted = std::max(kSlotsAtFirst, slots_.size() * 2);
   const std::vector<Slot> old = std::exchange(slots_, std::vector<Slot>(std::min(wanted, slots_max_)));
   for (const Slot& slot : old) {

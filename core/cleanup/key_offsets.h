@@ -30,9 +30,9 @@ struct KeyHash {
 };
 KeyHash hash_key(BytesView key, const HashSecret& secret);
 
-class KeyOffsets {
+class OffsetMap {
  public:
-  explicit KeyOffsets(const HashSecret& secret, size_t size_max = limits::kCleanerMapSizeMax);
+  explicit OffsetMap(const HashSecret& secret, size_t size_max = limits::kCleanerMapSizeMax);
 
   // A key's offsets rise from call to call. False when the key is new and there is no room; then nothing changes.
   [[nodiscard]] bool put(BytesView key, Offset offset);

@@ -4,15 +4,15 @@
 
 namespace ottla {
 
-RetentionPlan plan_retention(std::span<const SegmentFacts> segments, Offset log_start, Offset high_watermark,
+RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now) {
   RetentionPlan plan{.log_start = log_start};
   int64_t excess = 0;
   if (settings.deletes && settings.retention_size >= 0) {
-    for (const SegmentFacts& segment : segments) excess += segment.size;
+    for (const SegmentInfo& segment : segments) excess += segment.size;
     excess -= settings.retention_size;
   }
-  for (const SegmentFacts& segment : segments) {
+  for (const SegmentInfo& segment : segments) {
     const bool active = &segment == &segments.back();
     if (segment.end > high_watermark || (active && segment.size == 0)) break;
     if (segment.end <= log_start && !active) {
@@ -37,7 +37,7 @@ bool wants_retention(const Log& dormant, Timestamp now) {
   if (dormant.size() == 0) return false;
   const std::optional<OldestSegment> oldest = dormant.oldest_segment();
   if (!oldest.has_value()) return true;
-  const SegmentFacts facts[] = {
+  const SegmentInfo facts[] = {
       {.base = dormant.log_start(),
        .end = oldest->end,
        .size = oldest->size,
@@ -45,13 +45,13 @@ bool wants_retention(const Log& dormant, Timestamp now) {
       {.base = oldest->end, .end = dormant.log_end(), .size = dormant.size() - oldest->size},
   };
   const size_t count = oldest->end == dormant.log_end() && oldest->size == dormant.size() ? 1 : 2;
-  const std::span<const SegmentFacts> known = std::span(facts).first(count);
+  const std::span<const SegmentInfo> known = std::span(facts).first(count);
   return plan_retention(known, dormant.log_start(), dormant.log_end(), dormant.settings(), now).count() > 0;
 }
 
 LogResult<size_t> apply_retention(Log& log, Offset high_watermark, Timestamp wall, Instant now, Marks& marks) {
   if (log.state() != LogState::ready) return Failure(LogError::not_ready);
-  const RetentionPlan plan = plan_retention(segment_facts(log), log.log_start(), high_watermark, log.settings(), wall);
+  const RetentionPlan plan = plan_retention(segment_infos(log), log.log_start(), high_watermark, log.settings(), wall);
   if (plan.count() == 0) return size_t{0};
   if (plan.roll) OTTLA_TRY_DONE(log.roll());
   OTTLA_TRY_DONE(log.raise_log_start(plan.log_start));

@@ -35,7 +35,7 @@ struct RetentionPlan {
 // high watermark. A segment below the log start goes. Any other goes if it is beyond retention.bytes, or if its largest
 // timestamp is more than retention.ms ago; a segment without timestamps never expires. Under `cleanup.policy=compact`
 // alone only the log start counts.
-RetentionPlan plan_retention(std::span<const SegmentFacts> segments, Offset log_start, Offset high_watermark,
+RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now);
 
 // Whether a dormant log has something that retention takes, and is worth loading. The facts about the oldest segment

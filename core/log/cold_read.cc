@@ -24,7 +24,7 @@ Job::Step ColdRead::fail(IoError error) {
   return Step::done;
 }
 
-Job::Step ColdRead::tell_damage(std::string what) {
+Job::Step ColdRead::report_damage(std::string what) {
   input_.marks->hit(input_.whole ? Mark::scrub_damage : Mark::cold_read_damage);
   damage_ = std::move(what);
   return Step::done;
@@ -52,14 +52,14 @@ Job::Step ColdRead::load_indexes() {
 
 Job::Step ColdRead::check_chunk() {
   const auto chunk = sums_->chunk_at(position_);
-  const std::string path = companion_path(input_.folder, input_.summary.base, kLogSuffix);
-  if (!chunk.has_value()) return tell_damage("no checksum for " + path + " at " + std::to_string(position_));
+  const std::string path = segment_file_path(input_.folder, input_.summary.base, kLogSuffix);
+  if (!chunk.has_value()) return report_damage("no checksum for " + path + " at " + std::to_string(position_));
   buffer_.resize(static_cast<size_t>(chunk->end - chunk->start));
   const auto count = input_.file->read(chunk->start, {buffer_.data(), buffer_.size()});
   if (!count.ok()) return fail(count.error());
-  if (*count < buffer_.size()) return tell_damage(path + " ends at " + std::to_string(chunk->start + int64_t(*count)));
+  if (*count < buffer_.size()) return report_damage(path + " ends at " + std::to_string(chunk->start + int64_t(*count)));
   if (crc32c(buffer_.view()) != chunk->crc) {
-    return tell_damage("checksum does not match in " + path + " at " + std::to_string(chunk->start));
+    return report_damage("checksum does not match in " + path + " at " + std::to_string(chunk->start));
   }
   input_.marks->hit(Mark::cold_read_verified);
   if (!verified_.empty() && verified_.back().second == chunk->start) {
@@ -75,7 +75,7 @@ Job::Step ColdRead::check_chunk() {
   bounds.size_max = input_.summary.size;
   bounds.index_interval = input_.index_interval;
   if (const auto known = load_producers(); !known.has_value()) {
-    return tell_damage("aborted transactions unknown in " + path);
+    return report_damage("aborted transactions unknown in " + path);
   } else if (known->error.has_value()) {
     return fail(*known->error);
   }
@@ -95,7 +95,7 @@ std::optional<ColdRead::Loaded> ColdRead::load_producers() {
   if (!aborted.ok()) return Loaded{aborted.error()};
   aborted_ = std::move(*aborted);
   if (aborted_.has_value()) return Loaded{};
-  const auto bytes = read_whole_file(*input_.disk, companion_path(input_.folder, base, kSnapshotSuffix),
+  const auto bytes = read_whole_file(*input_.disk, segment_file_path(input_.folder, base, kSnapshotSuffix),
                                      limits::kProducerSnapshotSizeMax);
   if (!bytes.ok()) {
     const bool gone = bytes.error() == IoError::not_found || bytes.error() == IoError::too_large ||
@@ -114,8 +114,8 @@ Job::Step ColdRead::rebuild() {
   if (!more.ok()) return fail(more.error());
   if (*more) return Step::more;
   SegmentContent content = scan_->take_content();
-  const std::string path = companion_path(input_.folder, input_.summary.base, kLogSuffix);
-  if (content.size() != input_.summary.size) return tell_damage("batches damaged in " + path);
+  const std::string path = segment_file_path(input_.folder, input_.summary.base, kLogSuffix);
+  if (content.size() != input_.summary.size) return report_damage("batches damaged in " + path);
   content.complete_time_index();
   indexes_ = content.take_indexes();
   if (aborted_.has_value()) indexes_->aborted = std::move(*aborted_);

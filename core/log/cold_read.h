@@ -63,7 +63,7 @@ class ColdRead final : public Job {
   };
   std::optional<Loaded> load_producers();
   Step fail(IoError error);
-  Step tell_damage(std::string what);
+  Step report_damage(std::string what);
 
   enum class Phase : uint8_t { indexes, chunks, rebuilding };
 

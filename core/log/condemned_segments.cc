@@ -5,31 +5,31 @@
 
 namespace ottla {
 
-void CondemnedSegments::add(Offset base, Instant due, FilePtr unsynced) {
+void SegmentDeletionQueue::add(Offset base, Instant due, FilePtr unsynced) {
   segments_.push_back({.base = base, .due = due, .unsynced = std::move(unsynced), .unlinking = {}});
 }
 
-bool CondemnedSegments::any_between(Offset after, Offset end, const std::vector<Offset>& except) const {
-  return std::any_of(segments_.begin(), segments_.end(), [&](const Condemned& one) {
+bool SegmentDeletionQueue::any_between(Offset after, Offset end, const std::vector<Offset>& except) const {
+  return std::any_of(segments_.begin(), segments_.end(), [&](const Entry& one) {
     return one.base > after && one.base < end && std::find(except.begin(), except.end(), one.base) == except.end();
   });
 }
 
-void CondemnedSegments::take_unsynced(std::vector<FilePtr>& files) {
-  for (Condemned& one : segments_) {
+void SegmentDeletionQueue::take_unsynced(std::vector<FilePtr>& files) {
+  for (Entry& one : segments_) {
     FilePtr file = one.unsynced != nullptr ? std::exchange(one.unsynced, nullptr) : one.unlinking.lock();
     one.unlinking.reset();
     if (file != nullptr) files.push_back(std::move(file));
   }
 }
 
-void CondemnedSegments::close() {
-  for (Condemned& one : segments_) one.unsynced.reset();
+void SegmentDeletionQueue::close() {
+  for (Entry& one : segments_) one.unsynced.reset();
 }
 
-CondemnedSegments::ToUnlink CondemnedSegments::begin_unlinking(Instant now, bool all) {
+SegmentDeletionQueue::ToUnlink SegmentDeletionQueue::begin_unlinking(Instant now, bool all) {
   ToUnlink due;
-  for (Condemned& one : segments_) {
+  for (Entry& one : segments_) {
     if (one.due > now && !all) break;
     due.bases.push_back(one.base);
     if (one.unsynced == nullptr) continue;
@@ -39,19 +39,19 @@ CondemnedSegments::ToUnlink CondemnedSegments::begin_unlinking(Instant now, bool
   return due;
 }
 
-void CondemnedSegments::unlinked(const std::vector<Offset>& bases) {
+void SegmentDeletionQueue::unlinked(const std::vector<Offset>& bases) {
   std::erase_if(segments_,
-                [&](const Condemned& one) { return std::find(bases.begin(), bases.end(), one.base) != bases.end(); });
+                [&](const Entry& one) { return std::find(bases.begin(), bases.end(), one.base) != bases.end(); });
 }
 
-void CondemnedSegments::unlinking_failed() {
-  for (Condemned& one : segments_) {
+void SegmentDeletionQueue::unlinking_failed() {
+  for (Entry& one : segments_) {
     if (one.unsynced == nullptr) one.unsynced = one.unlinking.lock();
   }
 }
 
-void CondemnedSegments::forget_from(Offset base) {
-  std::erase_if(segments_, [&](const Condemned& one) { return one.base >= base; });
+void SegmentDeletionQueue::forget_from(Offset base) {
+  std::erase_if(segments_, [&](const Entry& one) { return one.base >= base; });
 }
 
 }  // namespace ottla

@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-class CondemnedSegments {
+class SegmentDeletionQueue {
  public:
   // `unsynced`: its file, where that has bytes which were never synced.
   void add(Offset base, Instant due, FilePtr unsynced);
@@ -45,13 +45,13 @@ class CondemnedSegments {
   void forget_from(Offset base);
 
  private:
-  struct Condemned {
+  struct Entry {
     Offset base;
     Instant due;
     FilePtr unsynced;
     std::weak_ptr<File> unlinking;  // the same file, once a seal has it
   };
-  std::vector<Condemned> segments_;  // in the order in which they left
+  std::vector<Entry> segments_;  // in the order in which they left
 };
 
 }  // namespace ottla

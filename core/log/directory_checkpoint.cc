@@ -12,7 +12,7 @@ constexpr uint16_t kClean = 1;
 constexpr size_t kEntrySizeMin = 2 + 1 + 4 + 16 + 10 * 8;
 constexpr OldestSegment kUnknown{.end = Offset(-1), .size = 0, .largest_timestamp = Timestamp::none()};
 
-bool is_sound(const PartitionCheckpoint& at) {
+bool is_valid(const PartitionCheckpoint& at) {
   return at.log_start >= Offset(0) && at.log_start <= at.log_end &&            //
          at.recovery_point >= Offset(0) && at.recovery_point <= at.log_end &&  //
          at.active_base >= Offset(0) && at.active_base <= at.log_end &&        //
@@ -25,12 +25,12 @@ bool is_sound(const PartitionCheckpoint& at) {
 }  // namespace
 
 void encode_directory_checkpoint(const DirectoryCheckpoint& checkpoint, BytesBuffer& out) {
-  SealedFileWriter file(kLetters, kVersion, out);
+  FramedFileWriter file(kLetters, kVersion, out);
   append_be(out, static_cast<uint16_t>(checkpoint.clean ? kClean : 0));
   append_be(out, static_cast<uint32_t>(checkpoint.partitions.size()));
   const TopicPartition* previous = nullptr;
   for (const PartitionCheckpoint& at : checkpoint.partitions) {
-    OTTLA_ASSERT(is_sound(at), at.partition.topic, at.log_start, at.recovery_point, at.log_end);
+    OTTLA_ASSERT(is_valid(at), at.partition.topic, at.log_start, at.recovery_point, at.log_end);
     OTTLA_ASSERT(previous == nullptr || *previous < at.partition, at.partition.topic, at.partition.partition);
     previous = &at.partition;
     append_be(out, static_cast<uint16_t>(at.partition.topic.size()));
@@ -53,7 +53,7 @@ void encode_directory_checkpoint(const DirectoryCheckpoint& checkpoint, BytesBuf
 }
 
 FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_sealed_file(kLetters, kVersion, limits::kCheckpointFileSizeMax, bytes));
+  OTTLA_TRY(ByteReader body, open_framed_file(kLetters, kVersion, limits::kCheckpointFileSizeMax, bytes));
   DirectoryCheckpoint checkpoint;
   const auto flags = body.number<uint16_t>();
   if ((flags & ~kClean) != 0) return Failure(FormatFlaw::bad_version);
@@ -80,7 +80,7 @@ FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
     if (body.failed()) return Failure(FormatFlaw::size_mismatch);
     std::copy(id.begin(), id.end(), at.topic_id.bytes.begin());
     if (topic_name_fault(at.partition.topic)) return Failure(FormatFlaw::bad_text);
-    if (at.partition.partition < PartitionIndex(0) || !is_sound(at)) return Failure(FormatFlaw::bad_number);
+    if (at.partition.partition < PartitionIndex(0) || !is_valid(at)) return Failure(FormatFlaw::bad_number);
     if (!checkpoint.partitions.empty() && checkpoint.partitions.back().partition >= at.partition) {
       return Failure(FormatFlaw::not_ascending);
     }

@@ -12,14 +12,14 @@ namespace ottla {
 
 struct DormantLog {
   enum class Since : uint8_t {
-    unclean_stop,  // the log may go on above what is known here
-    clean_stop,    // everything here is exact
+    unclean_shutdown,  // the log may go on above what is known here
+    clean_shutdown,    // everything here is exact
     sleep,         // the same, and this process has been running all the time
   };
 
   // As the start of a data directory finds it.
   static DormantLog found(const LogOrigin& origin) {
-    if (origin.exact.has_value()) return of(*origin.exact, Since::clean_stop, false);
+    if (origin.exact.has_value()) return of(*origin.exact, Since::clean_shutdown, false);
     DormantLog log;
     if (!origin.synced.has_value()) return log;
     // The load compares the active segment's file with this: see synced().
@@ -28,16 +28,16 @@ struct DormantLog {
     return log;
   }
   // `served`: readers may still hold slices of its files.
-  static DormantLog asleep(const PartitionCheckpoint& at, bool served) { return of(at, Since::sleep, served); }
+  static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Since::sleep, served); }
 
-  [[nodiscard]] bool is_exact() const { return since != Since::unclean_stop; }
+  [[nodiscard]] bool is_exact() const { return since != Since::unclean_shutdown; }
   // After an unclean stop: how much of the active segment the last checkpoint knew to be synced.
   [[nodiscard]] std::optional<SyncedPosition> synced() const {
     if (is_exact() || active_size == 0) return std::nullopt;
     return SyncedPosition{.base = active_base, .size = active_size};
   }
 
-  Since since = Since::unclean_stop;
+  Since since = Since::unclean_shutdown;
   Offset active_base;
   int64_t active_size = 0;
   int64_t total_size = 0;  // of all segments; after an unclean stop at least this

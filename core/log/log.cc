@@ -35,7 +35,7 @@ Log::Log(LogHost& host, LogNumber number, LogOrigin origin, LogSettingsPtr setti
       sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {}
 
 Log::~Log() {
-  if (pass_unwanted_ != nullptr) pass_unwanted_->store(true);
+  if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
 }
 
 LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, TopicPartition partition, TopicId topic_id,
@@ -80,7 +80,7 @@ void Log::set_settings(LogSettingsPtr settings) {
   // failed sync memory has all of it.)
   if (!pending_load_.plan().rewrite && log_end_ > synced_end()) sync_.batches().forget(log_end_);
   // The round for what is promised must see this log.
-  if (dirty()) host_.became_dirty(*this);
+  if (dirty()) host_.on_dirty(*this);
 }
 
 // A checkpoint may be older than the partition, and speak of another one that had its name: that one was deleted, the
@@ -111,7 +111,7 @@ LogResult<> Log::check_open() const {
 
 void Log::set_state(LogState state) {
   state_ = state;
-  host_.noticed(*this);
+  host_.notify_changed(*this);
 }
 
 void Log::go_offline(std::string what) {
@@ -128,12 +128,12 @@ void Log::quarantine(std::string what) {
 
 // A planned cut is dropped: it would make the log ready again, with batches below its end that the disk never got.
 void Log::give_up(LogState state, std::string why) {
-  trouble_ = std::move(why);
+  failure_reason_ = std::move(why);
   ++generation_;
   pending_load_.give_up();
   // No sync is asked for any more, so no file has to stay open to hear how one went.
   sync_.give_up();
-  condemned_.close();
+  deletions_.close();
   for (const auto& segment : segments_) {
     segment->file.close();
     segment->dirty = segment->syncing = false;

@@ -22,7 +22,7 @@
 // truncated, or rewritten after a failed sync, since the job began: its generation is over.
 //
 // The parts: DormantLog (what is known while no file is open), PendingLoad (a load or truncation that is planned or
-// runs), SyncProgress (what the disk has), Unsealed (what is not written beside the batches yet), CondemnedSegments
+// runs), SyncProgress (what the disk has), Unsealed (what is not written beside the batches yet), SegmentDeletionQueue
 // (files that wait to be unlinked). Log itself keeps segments, epochs and producers.
 #pragma once
 
@@ -85,7 +85,7 @@ class Log {
 
   [[nodiscard]] LogState state() const { return state_; }
   // For people: why the log is quarantined or offline.
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
   // False while a log that was not stopped cleanly has yet to be loaded: log_end() and size() mean nothing then.
   [[nodiscard]] bool ends_known() const { return !segments_.empty() || dormant_.is_exact(); }
 
@@ -208,8 +208,8 @@ class Log {
   // file.delete.delay.ms from `now`, once the side file does not list them. So a listed segment without a file is
   // always damage.
   size_t release_below_log_start(Instant now);
-  [[nodiscard]] size_t condemned_count() const { return condemned_.count(); }
-  [[nodiscard]] Instant unlink_due() const { return condemned_.due(); }  // never(): there is none
+  [[nodiscard]] size_t pending_deletion_count() const { return deletions_.count(); }
+  [[nodiscard]] Instant unlink_due() const { return deletions_.due(); }  // never(): there is none
   // A compaction pass begins or ends. No cut runs beside it: the flag becomes true when one waits, and the pass should
   // end. Null while a seal runs, because that may unlink replacement notes (compaction_pass.h).
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
@@ -222,12 +222,12 @@ class Log {
   // Compaction may have dropped tombstones and transaction markers below this offset. A copy that ends lower may lack
   // them, and keep what they would have removed. After a start nobody knows, and all closed segments count.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
-  void forgot(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
+  void tombstones_removed_below(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
   // Damage was found. Logged once; nothing is served from here on.
   void quarantine(std::string what);
 
   // Frees the disk space reserved above the active segment's end.
-  void give_back_reserve();
+  void release_preallocation();
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was cut yet.
@@ -251,7 +251,7 @@ class Log {
   // log_append.cc
   LogResult<> write(std::span<const BytesView> parts, int64_t size);
   LogResult<> roll_back_write(File& file, IoError cause);
-  void reserve_ahead(File& file, int64_t end);
+  void preallocate_ahead(File& file, int64_t end);
   void mark_dirty(Segment& segment);
   void become_dirty();
   // Updates everything after a batch was written. `header` as it is in the file.
@@ -259,7 +259,7 @@ class Log {
 
   // log_roll.cc
   LogResult<> begin_segment(Offset base);
-  LogResult<> roll_where_full(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
+  LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
   LogResult<> roll_for_jump(Offset first_offset, Offset last_offset);
   bool undo_jump();
 
@@ -269,8 +269,8 @@ class Log {
   void maybe_start_load();
   void loaded(LoadJob& job);
   void load_failed(IoError error);
-  void take_up_segments(LoadJob& job);
-  void write_again(std::optional<Offset> end);
+  void install_segments(LoadJob& job);
+  void rewrite_unsynced(std::optional<Offset> end);
 
   // log_read.cc
   LogError lookup_failed(const Segment& segment, IoError error);
@@ -280,13 +280,13 @@ class Log {
   void search_done(const OffsetForTime& job);
 
   // log_sync.cc, log_seal.cc, log_segments.cc, log_sleep.cc
-  void late_sync(const SyncItem& item, bool succeeded);
+  void on_stale_sync(const SyncItem& item, bool succeeded);
   void sync_failed();
   std::vector<Offset> notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking);
   void sealed(SealJob& job);
-  [[nodiscard]] bool may_go(const Segment& segment) const;
-  void condemn(Segment& segment, Instant now);
-  [[nodiscard]] bool may_sleep() const;
+  [[nodiscard]] bool can_delete(const Segment& segment) const;
+  void schedule_deletion(Segment& segment, Instant now);
+  [[nodiscard]] bool can_unload() const;
 
   LogHost& host_;
   const LogNumber number_;
@@ -294,7 +294,7 @@ class Log {
   TopicId topic_id_;  // zero until the folder was read, if no checkpoint knew it
   LogSettingsPtr settings_;
   LogState state_ = LogState::dormant;
-  std::string trouble_;
+  std::string failure_reason_;
   uint64_t generation_ = 1;
 
   Offset log_start_;
@@ -309,10 +309,10 @@ class Log {
   PendingLoad pending_load_;
   SyncProgress sync_;
   Unsealed unsealed_;
-  CondemnedSegments condemned_;
+  SegmentDeletionQueue deletions_;
 
   bool append_failing_ = false;                       // the last write failed
-  std::shared_ptr<std::atomic<bool>> pass_unwanted_;  // set while a compaction pass runs; true: it should end
+  std::shared_ptr<std::atomic<bool>> compaction_cancelled_;  // set while a compaction pass runs; true: it should end
   std::optional<JobId> seal_job_;
   std::vector<JobId> read_jobs_;  // cold reads and searches by time
 };

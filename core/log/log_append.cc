@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kReserveStepMax = int64_t{16} << 20;
 
 // Checks the header's fields that the log's own state depends on. The caller has checked the rest.
-bool is_sound(const BatchView& batch) {
+bool is_valid(const BatchView& batch) {
   return batch.base_offset().value() >= 0 && batch.last_offset_delta() >= 0 &&
          batch.base_offset().value() <= INT64_MAX - 1 - batch.last_offset_delta();
 }
@@ -41,12 +41,12 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
     if (producer->marker.has_value()) producer->marker->transaction_version = append.transaction_version;
     const auto verdict = producers_.check(*producer, append.origin, append.guard, append.verification_required);
     if (!verdict.ok()) {
-      if (verdict.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_refused);
+      if (verdict.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
       if (verdict.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
       return Failure(verdict.error());
     }
     if (verdict->duplicate.has_value()) {
-      host_.marks.hit(Mark::duplicate_answered);
+      host_.marks.hit(Mark::duplicate_detected);
       const auto& original = *verdict->duplicate;
       return AppendedBatch{.first_offset = original.first_offset,
                            .last_offset = original.last_offset,
@@ -56,7 +56,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   }
 
   const auto size = static_cast<int64_t>(batch.size());
-  OTTLA_TRY_DONE(roll_where_full(size, first, last, append.max_timestamp, append.now));
+  OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
   BatchHeader header;
   std::copy_n(append.batch.data(), kHeaderSize, header.begin());
   set_base_offset(header, first);
@@ -82,7 +82,7 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
     std::optional<LogError> refused;
     while (run.size() < rest.size()) {
       const auto batch = BatchView::first_of(rest.from(run.size()));
-      if (!batch.ok() || !is_sound(*batch)) {
+      if (!batch.ok() || !is_valid(*batch)) {
         refused = LogError::batch_malformed;
       } else if (batch->base_offset() < end) {
         refused = LogError::offset_not_after_end;
@@ -92,7 +92,7 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       if (refused.has_value()) break;
       const auto size = static_cast<int64_t>(batch->size());
       if (run.empty()) {
-        OTTLA_TRY_DONE(roll_where_full(size, batch->base_offset(), batch->last_offset(), batch->max_timestamp(), now));
+        OTTLA_TRY_DONE(maybe_roll(size, batch->base_offset(), batch->last_offset(), batch->max_timestamp(), now));
       } else if (active().size() + static_cast<int64_t>(run.size()) + size > settings_->segment_size_max ||
                  batch->last_offset() - active().base() > INT32_MAX) {
         break;
@@ -142,7 +142,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
     if (!undo_jump()) go_offline(describe(file.error(), path_of(segment)));
     return Failure(LogError(file.error()));
   }
-  reserve_ahead(**file, segment.size() + size);
+  preallocate_ahead(**file, segment.size() + size);
   const auto written = (*file)->write(segment.size(), parts);
   if (!written.ok()) return roll_back_write(**file, written.error());
   append_failing_ = false;
@@ -154,14 +154,14 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
 // In reserved room the file system works once for an extent, not for every page by which the file grows: on ext4 an
 // append of 256 KiB then costs 0.14 s/GB instead of 0.23. A small segment reserves nothing, and no segment more than
 // its own size. A full disk is noticed at the write.
-void Log::reserve_ahead(File& file, int64_t end) {
+void Log::preallocate_ahead(File& file, int64_t end) {
   Segment& segment = active_segment();
   if (end <= std::max(segment.reserved_end, settings_->reserve_from) || host_.short_of_space) return;
   segment.reserved_end = std::max(end, std::min(end + std::min(end, kReserveStepMax), settings_->segment_size_max));
   if (file.preallocate(segment.reserved_end).ok()) host_.marks.hit(Mark::reserved_ahead);
 }
 
-void Log::give_back_reserve() {
+void Log::release_preallocation() {
   Segment& segment = active_segment();
   if (segment.reserved_end == 0) return;
   const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
@@ -211,7 +211,7 @@ void Log::mark_dirty(Segment& segment) {
 void Log::become_dirty() {
   if (sync_.bytes_dirty()) return;
   sync_.bytes_changed();
-  host_.became_dirty(*this);
+  host_.on_dirty(*this);
 }
 
 }  // namespace ottla

@@ -49,7 +49,7 @@ std::vector<TopicPartition> LogDirectory::partitions() const {
 LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                                      Offset start) {
   OTTLA_ASSERT(find(partition) == nullptr && !stopping());
-  if (left_behind_.contains(partition)) return Failure(LogError::not_ready);
+  if (orphaned_jobs_.contains(partition)) return Failure(LogError::not_ready);
   if (is_in_checkpoint(partition, topic_id)) {
     write_checkpoints();
     return Failure(LogError::not_ready);
@@ -65,25 +65,25 @@ LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const Topi
 // a partition.
 LogResult<> LogDirectory::remove(const TopicPartition& partition) {
   const std::string doomed = deleted_folder_name(partition, Uuid::random(entropy_));
-  OTTLA_TRY_DONE(let_go(partition, doomed));
+  OTTLA_TRY_DONE(detach(partition, doomed));
   jobs_.start(std::make_unique<DeleteFolder>(disk, doomed));
   return {};
 }
 
 LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition) {
   std::string aside = stray_folder_name(partition, Uuid::random(entropy_));
-  OTTLA_TRY_DONE(let_go(partition, aside));
+  OTTLA_TRY_DONE(detach(partition, aside));
   return aside;
 }
 
-LogResult<> LogDirectory::let_go(const TopicPartition& partition, const std::string& folder) {
+LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::string& folder) {
   const auto found = logs_.find(partition);
   OTTLA_ASSERT(found != logs_.end());
   if (const auto renamed = disk.rename(partition.text(), folder); !renamed.ok()) {
     return Failure(LogError(renamed.error()));
   }
   for (const JobId id : log_jobs_.sorted_keys()) {
-    if (*log_jobs_.find(id) == found->second->number()) left_behind_[partition].push_back(id);
+    if (*log_jobs_.find(id) == found->second->number()) orphaned_jobs_[partition].push_back(id);
   }
   if (found->second->checkpointed_recovery_point() > Offset(0)) {
     gone_[partition] = {.topic_id = found->second->topic_id(), .checkpoint = last_checkpoint_};
@@ -124,11 +124,11 @@ Instant LogDirectory::next_deadline() const {
 
 void LogDirectory::unlink_what_is_due() {
   next_unlink_ = Instant::never();
-  std::sort(condemned_.begin(), condemned_.end());
-  condemned_.erase(std::unique(condemned_.begin(), condemned_.end()), condemned_.end());
-  std::erase_if(condemned_, [&](LogNumber number) {
+  std::sort(deletions_.begin(), deletions_.end());
+  deletions_.erase(std::unique(deletions_.begin(), deletions_.end()), deletions_.end());
+  std::erase_if(deletions_, [&](LogNumber number) {
     Log* log = find(number);
-    if (log == nullptr || log->condemned_count() == 0) return true;
+    if (log == nullptr || log->pending_deletion_count() == 0) return true;
     if (log->state() == LogState::quarantined || log->state() == LogState::offline) return true;
     if (log->unlink_due() <= now_) log->seal(now_, false);
     // The next look shows whether the seal could begin and has succeeded.
@@ -143,7 +143,7 @@ void LogDirectory::sync() {
 }
 
 void LogDirectory::sync_due() {
-  if (round_.empty()) start_promised_round();
+  if (round_.empty()) start_persisted_round();
   flushes_.take_due(flush_now_, now_, [this](LogNumber number) { return find(number); });
   if (lazy_round_.has_value()) return;
   lazy_due_ |= files.pinned_count() > options_.unsynced_files_max;
@@ -186,7 +186,7 @@ bool LogDirectory::wants_sync_all(const std::vector<SyncItem>& items) const {
   return file_count >= options_.sync_all_above;
 }
 
-void LogDirectory::start_promised_round() {
+void LogDirectory::start_persisted_round() {
   std::vector<SyncItem> items = take_items({{&dirty_, Log::SyncWhat::all}, {&names_, Log::SyncWhat::names}});
   if (items.empty()) return;
   round_began_ = now_;
@@ -245,25 +245,25 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
   } else {
     ours = false;
   }
-  if (stopping()) go_on_stopping();
+  if (stopping()) advance_shutdown();
   return ours;
 }
 
 void LogDirectory::job_ended(JobId id) {
   log_jobs_.erase(id);
-  for (auto left = left_behind_.begin(); left != left_behind_.end();) {
+  for (auto left = orphaned_jobs_.begin(); left != orphaned_jobs_.end();) {
     std::erase(left->second, id);
-    left = left->second.empty() ? left_behind_.erase(left) : std::next(left);
+    left = left->second.empty() ? orphaned_jobs_.erase(left) : std::next(left);
   }
 }
 
 std::vector<LogNotice> LogDirectory::take_notices() {
-  std::sort(noticed_.begin(), noticed_.end());
-  noticed_.erase(std::unique(noticed_.begin(), noticed_.end()), noticed_.end());
+  std::sort(changed_.begin(), changed_.end());
+  changed_.erase(std::unique(changed_.begin(), changed_.end()), changed_.end());
   std::vector<LogNotice> notices;
-  notices.reserve(noticed_.size());
-  for (const LogNumber number : noticed_) notices.push_back({number});
-  noticed_.clear();
+  notices.reserve(changed_.size());
+  for (const LogNumber number : changed_) notices.push_back({number});
+  changed_.clear();
   return notices;
 }
 
@@ -273,7 +273,7 @@ JobId LogDirectory::start(LogNumber log, std::unique_ptr<Job> job) {
   return id;
 }
 
-void LogDirectory::has_new_name(Log& log) {
+void LogDirectory::on_new_segment(Log& log) {
   if (log.settings().persisted) return dirty_.push_back(log.number());
   names_.push_back(log.number());
   if (log.segment_count() < 2) return;
@@ -283,24 +283,24 @@ void LogDirectory::has_new_name(Log& log) {
 
 void LogDirectory::condemned(Log& log, Instant due) {
   next_unlink_ = std::min(next_unlink_, due);
-  if (log.condemned_count() == 1) condemned_.push_back(log.number());
+  if (log.pending_deletion_count() == 1) deletions_.push_back(log.number());
 }
 
 void LogDirectory::ran_out_of_space() {
   if (std::exchange(short_of_space, true)) return;
   for (const auto& [partition, log] : logs_) {
-    if (log->state() == LogState::ready) log->give_back_reserve();
+    if (log->state() == LogState::ready) log->release_preallocation();
   }
 }
 
-void LogDirectory::became_dirty(Log& log) {
+void LogDirectory::on_dirty(Log& log) {
   if (log.settings().persisted) return dirty_.push_back(log.number());
   lazy_.push_back(log.number());
   flushes_.add(log, now_);
 }
 
-void LogDirectory::noticed(Log& log) {
-  if (noticed_.empty() || noticed_.back() != log.number()) noticed_.push_back(log.number());
+void LogDirectory::notify_changed(Log& log) {
+  if (changed_.empty() || changed_.back() != log.number()) changed_.push_back(log.number());
 }
 
 }  // namespace ottla

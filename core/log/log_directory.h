@@ -117,12 +117,12 @@ class LogDirectory final : public LogHost {
 
   // --- LogHost
   JobId start(LogNumber log, std::unique_ptr<Job> job) override;
-  void became_dirty(Log& log) override;
-  void has_new_name(Log& log) override;
+  void on_dirty(Log& log) override;
+  void on_new_segment(Log& log) override;
   void condemned(Log& log, Instant due) override;
   void ran_out_of_space() override;
   void lower_recovery_point(Log& log) override;
-  void noticed(Log& log) override;
+  void notify_changed(Log& log) override;
 
  private:
   LogDirectory(Disk& disk, Jobs& jobs, LogSink& sink, Marks& marks, Entropy& entropy, Options options);
@@ -135,10 +135,10 @@ class LogDirectory final : public LogHost {
   IoResult<> read_checkpoints(Origins& origins);
   IoResult<> read_offsets(std::string_view file, Offset LogOrigin::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
-  IoResult<> forget_clean_stop();
+  IoResult<> remove_clean_shutdown_file();
   using Syncing = std::pair<std::vector<LogNumber>*, Log::SyncWhat>;
   std::vector<SyncItem> take_items(std::initializer_list<Syncing> queues);
-  void start_promised_round();
+  void start_persisted_round();
   void start_lazy_round(std::vector<LogNumber>& logs, Log::SyncWhat what);
   void unlink_what_is_due();
   [[nodiscard]] bool wants_sync_all(const std::vector<SyncItem>& items) const;
@@ -147,9 +147,9 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] bool is_in_checkpoint(const TopicPartition& partition, const TopicId& topic_id) const;
   void start_checkpoint_job(bool clean);
   void seal_all();
-  void go_on_stopping();
+  void advance_shutdown();
   LogNumber next_number() { return LogNumber(next_number_++); }
-  LogResult<> let_go(const TopicPartition& partition, const std::string& folder);
+  LogResult<> detach(const TopicPartition& partition, const std::string& folder);
 
   Jobs& jobs_;
   Entropy& entropy_;
@@ -159,7 +159,7 @@ class LogDirectory final : public LogHost {
   HashMap<LogNumber, Log*> by_number_;
   uint64_t next_number_;
   HashMap<JobId, LogNumber> log_jobs_;
-  std::map<TopicPartition, std::vector<JobId>> left_behind_;  // jobs of logs that were removed
+  std::map<TopicPartition, std::vector<JobId>> orphaned_jobs_;  // jobs of logs that were removed
 
   // Logs with something for the next round. A log may be listed several times.
   std::vector<LogNumber> dirty_;      // `persisted` logs
@@ -169,7 +169,7 @@ class LogDirectory final : public LogHost {
   Instant closed_due_;                // when the first of closed_ is to be synced
   FlushSchedule flushes_;             // lazy logs that flush.ms or flush.messages wants synced soon
   std::vector<LogNumber> flush_now_;  // those of them that are due
-  std::vector<LogNumber> condemned_;  // with files to unlink
+  std::vector<LogNumber> deletions_;  // with files to unlink
   Instant next_unlink_ = Instant::never();
   std::vector<JobId> round_;  // the jobs of the round over `persisted` logs
   std::optional<JobId> lazy_round_;
@@ -189,7 +189,7 @@ class LogDirectory final : public LogHost {
   std::vector<LogNumber> lowering_;       // logs that wait for the checkpoints being written
   std::vector<LogNumber> lowering_next_;  // logs that wait for the ones after those
 
-  std::vector<LogNumber> noticed_;
+  std::vector<LogNumber> changed_;
   Instant now_;
   Instant next_checkpoint_;
   Instant next_expiry_;

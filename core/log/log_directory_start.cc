@@ -14,7 +14,7 @@ namespace ottla {
 namespace {
 
 // Reads a whole file. None when it is missing, too large or shorter than it should be; only a failing disk is an error.
-IoResult<std::optional<Bytes>> read_if_sound(Disk& disk, std::string_view path) {
+IoResult<std::optional<Bytes>> read_if_readable(Disk& disk, std::string_view path) {
   auto bytes = read_whole_file(disk, path, limits::kCheckpointFileSizeMax);
   if (bytes.ok()) return std::optional<Bytes>(std::move(*bytes));
   const IoError error = bytes.error();
@@ -38,7 +38,7 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   OTTLA_TRY_DONE(directory->drop_own_files_after_kafka());
   OTTLA_TRY_DONE(directory->read_checkpoints(origins));
   OTTLA_TRY_DONE(directory->add_dormant(origins));
-  OTTLA_TRY_DONE(directory->forget_clean_stop());
+  OTTLA_TRY_DONE(directory->remove_clean_shutdown_file());
   return directory;
 }
 
@@ -54,7 +54,7 @@ IoResult<> LogDirectory::drop_own_files_after_kafka() {
     OTTLA_TRY_DONE(disk.unlink(side_file));
     OTTLA_TRY_DONE(disk.sync_directory(entry.name));
   }
-  OTTLA_TRY_DONE(unlink_if_there(disk, std::string(kDirectoryCheckpointFile)));
+  OTTLA_TRY_DONE(unlink_if_exists(disk, std::string(kDirectoryCheckpointFile)));
   OTTLA_TRY_DONE(disk.sync_directory(""));
   OTTLA_TRY_DONE(disk.unlink(kHighWatermarkFile));
   sink.info("Apache Kafka has used this data directory, so each log is read in full at its first use",
@@ -64,7 +64,7 @@ IoResult<> LogDirectory::drop_own_files_after_kafka() {
 
 IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
   const bool stopped_clean = disk.status(kCleanShutdownFile).ok();
-  OTTLA_TRY(const auto bytes, read_if_sound(disk, kDirectoryCheckpointFile));
+  OTTLA_TRY(const auto bytes, read_if_readable(disk, kDirectoryCheckpointFile));
   if (bytes.has_value()) {
     auto checkpoint = decode_directory_checkpoint(*bytes);
     if (checkpoint.ok()) {
@@ -100,7 +100,7 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
 }
 
 IoResult<> LogDirectory::read_offsets(std::string_view file, Offset LogOrigin::*field, Origins& origins) {
-  OTTLA_TRY(const auto bytes, read_if_sound(disk, file));
+  OTTLA_TRY(const auto bytes, read_if_readable(disk, file));
   if (!bytes.has_value()) {
     marks.hit(Mark::checkpoint_missing);
     return {};
@@ -151,7 +151,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
 }
 
 // From here on, a crash counts as an unclean stop.
-IoResult<> LogDirectory::forget_clean_stop() {
+IoResult<> LogDirectory::remove_clean_shutdown_file() {
   const auto gone = disk.unlink(kCleanShutdownFile);
   if (!gone.ok()) {
     if (gone.error() != IoError::not_found) return gone;
@@ -238,7 +238,7 @@ void LogDirectory::stop() {
   if (stopping()) return;
   stop_step_ = StopStep::waiting;
   closing = true;
-  go_on_stopping();
+  advance_shutdown();
 }
 
 void LogDirectory::seal_all() {
@@ -257,7 +257,7 @@ void LogDirectory::seal_all() {
 }
 
 // Each step waits for the one before: a log is synced before it is sealed, and sealed before it is checkpointed.
-void LogDirectory::go_on_stopping() {
+void LogDirectory::advance_shutdown() {
   const auto any_waits = [&] {
     return std::any_of(logs_.begin(), logs_.end(), [](const auto& one) { return one.second->waits_for_jobs(); });
   };

@@ -40,11 +40,11 @@ class LogHost {
   // Starts a job of this log; its result comes to Log::completed.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
   // The log has something to sync. The next round should ask it for a sync_item().
-  virtual void became_dirty(Log& log) = 0;
+  virtual void on_dirty(Log& log) = 0;
   // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if nothing
   // is promised about its bytes: if a power cut kept this name and lost the earlier ones, the log would seem to begin
   // here.
-  virtual void has_new_name(Log& log) = 0;
+  virtual void on_new_segment(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
   virtual void condemned(Log& log, Instant due) = 0;
   // The disk is full. Every log should give back the room that it has reserved.
@@ -53,7 +53,7 @@ class LogHost {
   // Log::recovery_point_lowered() when they are durable.
   virtual void lower_recovery_point(Log& log) = 0;
   // Something happened that the log's owner may react to: its state or durable_end changed, or a job ended.
-  virtual void noticed(Log& log) = 0;
+  virtual void notify_changed(Log& log) = 0;
 };
 
 }  // namespace ottla

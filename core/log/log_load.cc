@@ -46,7 +46,7 @@ void Log::schedule_load(PlannedLoad plan) {
   // changes nothing.)
   if (state_ != LogState::dormant || plan.restart_at.has_value()) ++generation_;
   pending_load_.plan(plan, recovery_point_after(plan));
-  if (pass_unwanted_ != nullptr) pass_unwanted_->store(true);
+  if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
   set_state(LogState::loading);
   if (pending_load_.waits_for_checkpoints()) {
     host_.marks.hit(Mark::truncation_lowers_checkpoint);
@@ -69,10 +69,10 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
 
 // Called whenever something has ended that a cut waits for.
 //
-// A seal and a load both write the side file, so they take turns. late_sync() tells why a cut waits for a sync. A
+// A seal and a load both write the side file, so they take turns. on_stale_sync() tells why a cut waits for a sync. A
 // compaction pass would leave its replacement note beside a segment that was cut since, or that is another one by then.
 void Log::maybe_start_load() {
-  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() || pass_unwanted_ != nullptr) return;
+  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() || compaction_cancelled_ != nullptr) return;
   if (syncing()) return;
   const PlannedLoad& plan = pending_load_.plan();
   LoadJob::Input input{.disk = &host_.disk,
@@ -81,9 +81,9 @@ void Log::maybe_start_load() {
                        .topic_id = topic_id_,
                        .settings = settings_,
                        .log_start = log_start_,
-                       .believed_end = synced_end(),
+                       .trusted_end = synced_end(),
                        .exact = std::nullopt,
-                       .wakes = dormant_.since == DormantLog::Since::sleep,
+                       .is_reload = dormant_.since == DormantLog::Since::sleep,
                        .synced = dormant_.synced(),
                        .known = std::nullopt,
                        .truncate_to = plan.truncate_to,
@@ -102,8 +102,8 @@ void Log::maybe_start_load() {
         if (file.ok()) known.unsynced.push_back(std::move(*file));
       }
     }
-    if (!plan.rewrite) condemned_.take_unsynced(known.unsynced);
-    input.believed_end = plan.truncate_to.value_or(log_end_);
+    if (!plan.rewrite) deletions_.take_unsynced(known.unsynced);
+    input.trusted_end = plan.truncate_to.value_or(log_end_);
     input.known = std::move(known);
   }
   pending_load_.begun(host_.start(number_, std::make_unique<LoadJob>(std::move(input))));
@@ -115,7 +115,7 @@ void Log::loaded(LoadJob& job) {
   if (job.error().has_value()) return load_failed(*job.error());
 
   const PlannedLoad plan = pending_load_.plan();
-  take_up_segments(job);
+  install_segments(job);
   LoadJob::Output& output = job.output();
   if (output.outgrew_checkpoint) {
     host_.sink.warn(
@@ -144,9 +144,9 @@ void Log::loaded(LoadJob& job) {
 
   // The job also removed the files of segments that had left the log (load_truncation.cc), and their names may be used
   // again.
-  if (pending_load_.recovery_point_max().has_value()) condemned_.forget_from(*pending_load_.recovery_point_max());
+  if (pending_load_.recovery_point_max().has_value()) deletions_.forget_from(*pending_load_.recovery_point_max());
   if (job.restarted()) {
-    condemned_.forget_from(Offset(0));
+    deletions_.forget_from(Offset(0));
     host_.sink.info("restarted a log", {{"partition", partition_.text()}, {"at", log_end_.value()}});
   }
   pending_load_.done();
@@ -155,7 +155,7 @@ void Log::loaded(LoadJob& job) {
   unsealed_.loaded(output.epochs_unsaved_from, std::move(output.windows));
 
   if (plan.rewrite) {
-    write_again(plan.rewrite_end);
+    rewrite_unsynced(plan.rewrite_end);
   } else {
     sync_.batches().clear();
   }
@@ -163,7 +163,7 @@ void Log::loaded(LoadJob& job) {
   if (plan.rewrite && before.map_end() == producers_.map_end()) {
     producers_ = std::move(before);
   } else if (plan.truncate_to.has_value()) {
-    producers_.recall_windows(before);
+    producers_.merge_windows(before);
   }
   // The cut removed the batch that holds the log start. If the log went on from an end below its start, a crash would
   // find those new batches deleted.
@@ -189,7 +189,7 @@ void Log::load_failed(IoError error) {
 }
 
 // Segments that the job left as they were keep their files, indexes and checked ranges.
-void Log::take_up_segments(LoadJob& job) {
+void Log::install_segments(LoadJob& job) {
   LoadJob::Output& output = job.output();
   std::vector<std::unique_ptr<Segment>> segments;
   for (size_t index = 0; index < output.segments.size(); ++index) {
@@ -237,7 +237,7 @@ std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
 
 // After a failed sync: appends the batches that memory kept to the new file, up to `end`, and the next round syncs
 // them. Producers that wait for durable_end never notice.
-void Log::write_again(std::optional<Offset> end) {
+void Log::rewrite_unsynced(std::optional<Offset> end) {
   for (const UnsyncedBatch& batch : sync_.batches().take()) {
     const PlacedBatch placed = PlacedBatch::of(BytesView(batch.header));
     if (batch.base_offset < log_end_) continue;  // it is in the log
@@ -262,7 +262,7 @@ bool Log::completed(JobId id, Job& job) {
     seal_job_.reset();
     sealed(finished<SealJob>(job));
     maybe_start_load();
-    host_.noticed(*this);
+    host_.notify_changed(*this);
     return true;
   }
   const auto read = std::find(read_jobs_.begin(), read_jobs_.end(), id);
@@ -273,7 +273,7 @@ bool Log::completed(JobId id, Job& job) {
   } else {
     search_done(finished<OffsetForTime>(job));
   }
-  host_.noticed(*this);
+  host_.notify_changed(*this);
   return true;
 }
 

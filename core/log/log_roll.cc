@@ -12,7 +12,7 @@ LogResult<> Log::roll() {
   return begin_segment(log_end_);
 }
 
-LogResult<> Log::roll_where_full(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest,
+LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest,
                                  Timestamp now) {
   if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
   OTTLA_TRY_DONE(roll_for_jump(first_offset, last_offset));
@@ -43,7 +43,7 @@ LogResult<> Log::roll_where_full(int64_t size, Offset first_offset, Offset last_
     return {};
   }
   OTTLA_TRY_DONE(begin_segment(log_end_));
-  return roll_where_full(size, first_offset, last_offset, largest, now);
+  return maybe_roll(size, first_offset, last_offset, largest, now);
 }
 
 // A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a
@@ -88,14 +88,14 @@ LogResult<> Log::begin_segment(Offset base) {
     segment->reserved_end = settings_->segment_size_max;
   }
   if (!segments_.empty()) {
-    give_back_reserve();
+    release_preallocation();
     active_segment().content().complete_time_index();
     unsealed_.segment_closed(active().size(), producers_, log_end_);
   }
   host_.files.adopt(segment->file, std::move(*file));
   segments_.push_back(std::move(segment));
   sync_.names_changed();
-  host_.has_new_name(*this);
+  host_.on_new_segment(*this);
   return {};
 }
 

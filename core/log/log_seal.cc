@@ -26,7 +26,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   const bool blank = log_start_ == log_end_ && segments_.size() == 1 && active().empty() && producers_.empty();
   const bool closes_active = all && !blank;
   if (closes_active) unsealed_.take_snapshot(producers_, log_end_);
-  if (all) give_back_reserve();
+  if (all) release_preallocation();
   for (const auto& segment : segments_) {
     const bool active = segment == segments_.back();
     if (segment->sealed() || (active && !closes_active)) continue;
@@ -41,7 +41,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     input.indexes.emplace_back(segment->base(), std::move(encoded));
     input.segments.push_back(segment->base());
   }
-  CondemnedSegments::ToUnlink due = condemned_.begin_unlinking(now, all);
+  SegmentDeletionQueue::ToUnlink due = deletions_.begin_unlinking(now, all);
   input.to_unlink = std::move(due.bases);
   input.to_close = std::move(due.to_close);
   for (const auto& segment : segments_) {
@@ -78,12 +78,12 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
 // one at any moment; and none of a segment whose originals are still there.
 std::vector<Offset> Log::notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking) {
   unsealed_.listed(sealing);
-  if (pass_unwanted_ != nullptr) return {};
+  if (compaction_cancelled_ != nullptr) return {};
   std::vector<Offset> notes;
   for (size_t index = 0; index < segments_.size(); ++index) {
     const Offset base = segments_[index]->base();
     const Offset end = index + 1 < segments_.size() ? segments_[index + 1]->base() : log_end_;
-    if (unsealed_.may_have_note(base) && !condemned_.any_between(base, end, unlinking)) notes.push_back(base);
+    if (unsealed_.may_have_note(base) && !deletions_.any_between(base, end, unlinking)) notes.push_back(base);
   }
   unsealed_.notes_unlinked(notes);
   unsealed_.forget_notes_below(segments_.front()->base());
@@ -95,11 +95,11 @@ void Log::sealed(SealJob& job) {
   if (job.error().has_value()) {
     // The next tick tries again. Only the time that a start takes depends on these files.
     unsealed_.change_side_file();
-    condemned_.unlinking_failed();
+    deletions_.unlinking_failed();
     host_.sink.warn("cannot write the files beside a log", {{"error", describe(*job.error(), input.folder)}});
     return;
   }
-  condemned_.unlinked(input.to_unlink);
+  deletions_.unlinked(input.to_unlink);
   if (input.generation != generation_) return unsealed_.change_side_file();
   for (const auto& segment : segments_) {
     if (std::find(input.segments.begin(), input.segments.end(), segment->base()) == input.segments.end()) continue;

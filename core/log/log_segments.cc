@@ -58,8 +58,8 @@ size_t Log::release_below_log_start(Instant now) {
   if (state_ != LogState::ready) return 0;
   size_t count = 0;
   // The active segment always stays: it says where the log ends.
-  while (segments_.size() > 1 && segments_[1]->base() <= log_start_ && may_go(*segments_[0])) {
-    condemn(*segments_[0], now);
+  while (segments_.size() > 1 && segments_[1]->base() <= log_start_ && can_delete(*segments_[0])) {
+    schedule_deletion(*segments_[0], now);
     segments_.erase(segments_.begin());
     ++count;
   }
@@ -69,13 +69,13 @@ size_t Log::release_below_log_start(Instant now) {
 
 // A segment that was never synced can go unsynced, if nothing is promised about the disk: syncs are most of what such a
 // log costs under load. But if its file is to lie there for longer, it is synced in that time like any other.
-bool Log::may_go(const Segment& segment) const {
+bool Log::can_delete(const Segment& segment) const {
   if (!segment.file.is_pinned()) return true;
   return !settings_->persisted && !segment.syncing && settings_->file_delete_delay <= kReleasedOpenFor &&
-         condemned_.count() < kReleasedOpenMax;
+         deletions_.count() < kReleasedOpenMax;
 }
 
-void Log::condemn(Segment& segment, Instant now) {
+void Log::schedule_deletion(Segment& segment, Instant now) {
   FilePtr unsynced;
   if (segment.dirty) {
     host_.marks.hit(Mark::released_unsynced);
@@ -84,17 +84,17 @@ void Log::condemn(Segment& segment, Instant now) {
     unsynced = std::move(*file);
   }
   const Instant due = now + settings_->file_delete_delay;
-  condemned_.add(segment.base(), due, std::move(unsynced));
+  deletions_.add(segment.base(), due, std::move(unsynced));
   host_.condemned(*this, due);
 }
 
 std::shared_ptr<const std::atomic<bool>> Log::begin_compaction() {
-  if (!seal_job_.has_value()) pass_unwanted_ = std::make_shared<std::atomic<bool>>(false);
-  return pass_unwanted_;
+  if (!seal_job_.has_value()) compaction_cancelled_ = std::make_shared<std::atomic<bool>>(false);
+  return compaction_cancelled_;
 }
 
 void Log::end_compaction() {
-  pass_unwanted_.reset();
+  compaction_cancelled_.reset();
   maybe_start_load();
 }
 
@@ -112,7 +112,7 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset first, Offset end,
   // compaction_pass.h.
   const auto renamed = host_.disk.rename(path + std::string(kCleanedSuffix), path);
   if (!renamed.ok()) return Failure(LogError(renamed.error()));
-  for (auto gone = std::next(from); gone != to; ++gone) condemn(**gone, now);
+  for (auto gone = std::next(from); gone != to; ++gone) schedule_deletion(**gone, now);
   *from = std::make_unique<Segment>(std::move(compacted));
   segments_.erase(std::next(from), to);
   unsealed_.change_side_file();

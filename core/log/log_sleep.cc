@@ -18,28 +18,28 @@
 
 namespace ottla {
 
-bool Log::may_sleep() const {
+bool Log::can_unload() const {
   if (state_ != LogState::ready || dirty() || waits_for_jobs() || !read_jobs_.empty()) return false;
-  if (log_end_ != synced_end() || pass_unwanted_ != nullptr) return false;
+  if (log_end_ != synced_end() || compaction_cancelled_ != nullptr) return false;
   // A start drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
   if (segments_.size() > 1 && segments_[1]->base() <= log_start_) return false;
-  return condemned_.count() == 0 && !producers_.has_verifications();
+  return deletions_.count() == 0 && !producers_.has_verifications();
 }
 
 bool Log::sleep(Instant now) {
-  if (!may_sleep() || seal(now, true).has_value()) return false;
+  if (!can_unload() || seal(now, true).has_value()) return false;
   const PartitionCheckpoint at = checkpoint();
   OTTLA_ASSERT(at.recovery_point == log_end_, at.recovery_point, log_end_);
   const bool served =
       std::any_of(segments_.begin(), segments_.end(), [](const auto& segment) { return segment->served_end() > 0; });
-  dormant_ = DormantLog::asleep(at, served);
+  dormant_ = DormantLog::unloaded(at, served);
   segments_ = decltype(segments_)();
   epochs_ = {};
   producers_ = ProducerState(settings_->producers_max);
   unsealed_ = {};
   sync_.batches() = {};
   state_ = LogState::dormant;
-  host_.marks.hit(Mark::fell_asleep);
+  host_.marks.hit(Mark::unloaded);
   return true;
 }
 

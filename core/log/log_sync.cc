@@ -30,7 +30,7 @@ SyncItem Log::sync_item(SyncWhat what) {
     item.bases.push_back(segment->base());
     item.files.push_back(std::move(*file));
   }
-  if (what != SyncWhat::names) condemned_.take_unsynced(item.files);
+  if (what != SyncWhat::names) deletions_.take_unsynced(item.files);
   if (sync_.names_dirty()) item.folder = folder();
   sync_.begin(host_.files, what == SyncWhat::all, item);
   return item;
@@ -38,7 +38,7 @@ SyncItem Log::sync_item(SyncWhat what) {
 
 void Log::synced(const SyncItem& item, bool succeeded) {
   sync_.ended();
-  if (item.generation != generation_) return late_sync(item, succeeded);
+  if (item.generation != generation_) return on_stale_sync(item, succeeded);
   const auto was_in_item = [&](const Segment& segment) {
     return std::find(item.bases.begin(), item.bases.end(), segment.base()) != item.bases.end();
   };
@@ -48,7 +48,7 @@ void Log::synced(const SyncItem& item, bool succeeded) {
     if (succeeded && !segment->dirty) host_.files.unpin(segment->file);
   }
   if (!succeeded) return sync_failed();
-  if (sync_.succeeded(item)) host_.noticed(*this);
+  if (sync_.succeeded(item)) host_.notify_changed(*this);
 }
 
 // The log is waiting for this sync before it is cut, or it was quarantined.
@@ -56,8 +56,8 @@ void Log::synced(const SyncItem& item, bool succeeded) {
 // A cut cannot run beside a sync. It would sync the same files itself, and after a failure here that second sync would
 // succeed and say nothing (file.h): batches below the cut would count as durable that the disk never got. And batches
 // appended after the cut could have offsets below item.end, although only the old bytes there reached the disk.
-void Log::late_sync(const SyncItem& item, bool succeeded) {
-  host_.marks.hit(Mark::late_sync_dropped);
+void Log::on_stale_sync(const SyncItem& item, bool succeeded) {
+  host_.marks.hit(Mark::stale_sync_dropped);
   if (state_ != LogState::loading) return;
   const PlannedLoad planned = pending_load_.plan();
   if (succeeded || planned.restart_at.has_value()) return maybe_start_load();

@@ -22,7 +22,7 @@ OTTLA_MARK(aborted_index_damaged)
 OTTLA_MARK(snapshot_missing)
 OTTLA_MARK(snapshot_damaged)
 OTTLA_MARK(snapshot_ahead)
-OTTLA_MARK(epoch_line_ahead_of_log)
+OTTLA_MARK(epoch_entry_ahead_of_log)
 OTTLA_MARK(epoch_checkpoint_damaged)
 OTTLA_MARK(epoch_checkpoint_missing)
 OTTLA_MARK(metadata_missing)
@@ -63,7 +63,7 @@ OTTLA_MARK(truncated_to_new_file)
 OTTLA_MARK(truncation_lowers_checkpoint)
 OTTLA_MARK(failed_sync_rescued)
 OTTLA_MARK(failed_sync_offline)
-OTTLA_MARK(late_sync_dropped)
+OTTLA_MARK(stale_sync_dropped)
 OTTLA_MARK(failed_write_rolled_back)
 OTTLA_MARK(failed_write_rolled)
 
@@ -77,12 +77,12 @@ OTTLA_MARK(reserved_ahead)
 
 // --- sleep
 
-OTTLA_MARK(fell_asleep)
+OTTLA_MARK(unloaded)
 
 // --- producers
 
-OTTLA_MARK(duplicate_answered)
-OTTLA_MARK(sequence_gap_refused)
+OTTLA_MARK(duplicate_detected)
+OTTLA_MARK(sequence_gap_rejected)
 OTTLA_MARK(old_producer_fenced)
 OTTLA_MARK(producer_expired)
 

@@ -51,7 +51,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
 
 Job::Step OffsetForTime::search_chunk(const Part& part) {
   const auto chunk = sums_->chunk_at(position_);
-  const std::string path = companion_path(folder_, part.summary.base, kLogSuffix);
+  const std::string path = segment_file_path(folder_, part.summary.base, kLogSuffix);
   if (!chunk.has_value()) {
     damage_ = "no checksum for " + path + " at " + std::to_string(position_);
     return Step::done;

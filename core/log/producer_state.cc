@@ -196,7 +196,7 @@ std::optional<EndedTransaction> ProducerState::apply_marker(const ProducerBatch&
   return ended;
 }
 
-void ProducerState::recall_windows(const ProducerState& before) {
+void ProducerState::merge_windows(const ProducerState& before) {
   for (const ProducerId id : producers_.sorted_keys()) {
     Producer& producer = *producers_.find(id);
     const Producer* known = before.producers_.find(id);

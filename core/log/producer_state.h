@@ -164,7 +164,7 @@ class ProducerState {
   // This state was read from files after a cut, and `before` is the one from before it. Takes the windows' earlier
   // batches from there. The files may have only each producer's last batch before a snapshot, and a producer sends up
   // to a whole window again.
-  void recall_windows(const ProducerState& before);
+  void merge_windows(const ProducerState& before);
 
  private:
   struct Batch {

@@ -55,7 +55,7 @@ IoResult<bool> SealJob::next() {
       }
       // The side file now says what these replacement notes say, and no originals are left.
       for (const Offset base : input_.notes_to_unlink) {
-        OTTLA_TRY_DONE(unlink_if_there(disk, companion_path(input_.folder, base, kReplacementNoteSuffix)));
+        OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(input_.folder, base, kReplacementNoteSuffix)));
       }
       input_.to_close.clear();
       return false;
@@ -75,7 +75,7 @@ IoResult<> SealJob::write_all() {
   return write_replacement(disk, path_of(kSideFile), side_file());
 }
 
-IoResult<> SealJob::put_companions_in_place() {
+IoResult<> SealJob::put_auxiliary_files_in_place() {
   if (input_.snapshot.has_value()) OTTLA_TRY_DONE(put_in_place(*input_.disk, snapshot_path()));
   if (input_.epochs.has_value()) OTTLA_TRY_DONE(put_in_place(*input_.disk, path_of(kLeaderEpochFile)));
   return {};
@@ -92,8 +92,8 @@ Job::Step SealAllJob::step() {
   }
   at_ = 0;
   switch (phase_) {
-    case Phase::write: phase_ = Phase::companions; break;
-    case Phase::companions: phase_ = Phase::side_files; break;
+    case Phase::write: phase_ = Phase::auxiliary; break;
+    case Phase::auxiliary: phase_ = Phase::side_files; break;
     case Phase::side_files: phase_ = Phase::rest; break;
     case Phase::rest:
     case Phase::one_by_one: return Step::done;
@@ -106,7 +106,7 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
   IoResult<> done;
   switch (phase_) {
     case Phase::write: done = seal.write_all(); break;
-    case Phase::companions: done = seal.put_companions_in_place(); break;
+    case Phase::auxiliary: done = seal.put_auxiliary_files_in_place(); break;
     case Phase::side_files: done = seal.put_side_file_in_place(); break;
     case Phase::rest:
       if (!seal.unlinks()) return Step::done;

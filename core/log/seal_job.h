@@ -54,7 +54,7 @@ class SealJob final : public Job {
   // --- For SealAllJob: the same in parts, without syncs
   static constexpr size_t kSyncCount = 8;  // about, for a whole seal
   IoResult<> write_all();
-  IoResult<> put_companions_in_place();
+  IoResult<> put_auxiliary_files_in_place();
   IoResult<> put_side_file_in_place();
   // Then step() only has to unlink files. Few logs have any.
   void only_unlink() { phase_ = Phase::unlinking; }
@@ -90,7 +90,7 @@ class SealAllJob final : public Job {
   [[nodiscard]] const std::vector<Seal>& seals() const { return seals_; }
 
  private:
-  enum class Phase : uint8_t { write, companions, side_files, rest, one_by_one };
+  enum class Phase : uint8_t { write, auxiliary, side_files, rest, one_by_one };
 
   void sync();
   Step step_of(SealJob& seal);

@@ -76,7 +76,7 @@ class Segment {
   // the round that runs.
   bool dirty = false;
   bool syncing = false;
-  // The file may have room reserved up to here (Log::reserve_ahead); 0: none was asked for.
+  // The file may have room reserved up to here (Log::preallocate_ahead); 0: none was asked for.
   int64_t reserved_end = 0;
 
   [[nodiscard]] std::string file_name() const { return offset_file_name(base(), kLogSuffix); }

@@ -7,8 +7,8 @@ namespace {
 
 constexpr Timestamp at(int64_t ms) { return Timestamp::from_ms(ms); }
 
-std::vector<SegmentFacts> facts_of(const std::vector<int64_t>& bases, int64_t size = 100) {
-  std::vector<SegmentFacts> facts;
+std::vector<SegmentInfo> facts_of(const std::vector<int64_t>& bases, int64_t size = 100) {
+  std::vector<SegmentInfo> facts;
   for (size_t i = 0; i + 1 < bases.size(); ++i) {
     facts.push_back({.base = Offset(bases[i]),
                      .end = Offset(bases[i + 1]),

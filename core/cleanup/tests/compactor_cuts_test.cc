@@ -20,7 +20,7 @@ TEST(CompactorTruncation, a_cut_unlinks_waiting_originals_before_new_segments_ta
   }
   one.world.settle();
   one.compact();
-  ASSERT_GT(one.log().condemned_count(), 0U);
+  ASSERT_GT(one.log().pending_deletion_count(), 0U);
   one.world.truncate(one.log(), Offset(5));
   one.world.settle();
   ASSERT_EQ(text(one.log().state()), "ready");
@@ -62,7 +62,7 @@ TEST(CompactorTruncation, a_partition_created_anew_waits_for_the_pass_over_the_o
     for (int i = 0; i < 5; ++i) one.put({"x=" + std::to_string(i)});
     one.world.settle();
     one.world.crash();
-    EXPECT_EQ(one.world.read(one.ready()).values.size(), 5U) << one.log().trouble();
+    EXPECT_EQ(one.world.read(one.ready()).values.size(), 5U) << one.log().failure_reason();
   }
   EXPECT_GT(waited, 10U);
 }
@@ -81,7 +81,7 @@ TEST(CompactorTruncation, unsynced_records_supersede_nothing) {
     one.begin_pass(static_cast<int>(seed % 40));
     one.world.crash();
     const auto values = one.committed();
-    ASSERT_EQ(text(one.log().state()), "ready") << one.log().trouble();
+    ASSERT_EQ(text(one.log().state()), "ready") << one.log().failure_reason();
     EXPECT_TRUE(values.contains("kept"));
   }
 }

@@ -24,11 +24,11 @@ TEST(CompactorLeftovers, unlinks_originals_when_their_delay_is_over) {
   one.pass_a_minute();
   const size_t files = count_segments(one.world);
   one.compact();
-  ASSERT_GT(one.log().condemned_count(), 0U);
+  ASSERT_GT(one.log().pending_deletion_count(), 0U);
   one.pass_a_minute();
   EXPECT_EQ(count_segments(one.world), files) << "61 of 90 seconds";
   one.pass_a_minute();
-  EXPECT_EQ(one.log().condemned_count(), 0U);
+  EXPECT_EQ(one.log().pending_deletion_count(), 0U);
   EXPECT_EQ(count_segments(one.world), one.log().segment_count());
   EXPECT_EQ(one.committed(), after_write_transactions());
 }
@@ -40,7 +40,7 @@ TEST(CompactorLeftovers, a_stop_unlinks_originals_before_their_delay_is_over) {
   write_transactions(one);
   one.merge_up_to(100'000);
   one.compact();
-  ASSERT_GT(one.log().condemned_count(), 0U);
+  ASSERT_GT(one.log().pending_deletion_count(), 0U);
   const size_t segments = one.log().segment_count();
   one.world.restart();
   EXPECT_TRUE(one.world.directory().started_clean());
@@ -95,7 +95,7 @@ TEST(CompactorLeftovers, loses_nothing_when_the_power_goes_while_a_stop_unlinks_
         [](CompactedLog& one) {
           one.compact();
           if (one.world.disk.has_power()) {
-            EXPECT_GT(one.log().condemned_count(), 3U);
+            EXPECT_GT(one.log().pending_deletion_count(), 3U);
           }
           one.world.directory().stop();
           for (int turn = 0; turn < 100 && !one.world.directory().stopped(); ++turn) one.world.run_jobs();
@@ -115,7 +115,7 @@ TEST(Retention, loses_nothing_when_the_power_goes_before_the_log_start_is_checkp
     one.world.settle();
     one.pass_a_minute();
   };
-  const auto let_go = [](CompactedLog& one) {
+  const auto detach = [](CompactedLog& one) {
     ASSERT_TRUE(one.log().raise_log_start(Offset(31)).ok());
     EXPECT_GT(one.log().release_below_log_start(one.world.now), 3U);
     // This unlinks the files, and no checkpoint knows the new log start yet.
@@ -123,7 +123,7 @@ TEST(Retention, loses_nothing_when_the_power_goes_before_the_log_start_is_checkp
     one.world.run_jobs();
     one.pass_a_minute();
   };
-  const int cuts = cut_everywhere(settings, write, let_go);
+  const int cuts = cut_everywhere(settings, write, detach);
   std::printf("%d cuts\n", cuts);
   EXPECT_GT(cuts, 100);
 }

@@ -196,7 +196,7 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
   ASSERT_GT(compacted, Offset(0));
   one.world.restart();
   int cases = 0;
-  const auto believed_after = [&](std::string_view path, const std::string& bytes) {
+  const auto trusted_after = [&](std::string_view path, const std::string& bytes) {
     const Bytes sound = read_whole_file(one.world.disk, path, 1 << 20).value();
     EXPECT_TRUE(replace_file(one.world.disk, path, BytesView::of(bytes)).ok());
     one.begin();
@@ -206,16 +206,16 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
   };
   for (const std::string_view path : {kCleanerFile, kCleanerSumFile}) {
     const std::string sound(read_whole_file(one.world.disk, path, 1 << 20).value().view().text());
-    EXPECT_EQ(believed_after(path, sound), compacted);
+    EXPECT_EQ(trusted_after(path, sound), compacted);
     for (size_t at = 0; at < sound.size(); ++at) {
-      EXPECT_EQ(believed_after(path, sound.substr(0, at)), Offset(0));
+      EXPECT_EQ(trusted_after(path, sound.substr(0, at)), Offset(0));
       for (unsigned bit = 0; bit < 8; ++bit) {
         std::string flipped = sound;
         flipped[at] = static_cast<char>(flipped[at] ^ (1 << bit));
-        EXPECT_EQ(believed_after(path, flipped), Offset(0)) << path << " at " << at;
+        EXPECT_EQ(trusted_after(path, flipped), Offset(0)) << path << " at " << at;
       }
     }
-    EXPECT_EQ(believed_after(path, std::string(sound.size(), '\0')), Offset(0));
+    EXPECT_EQ(trusted_after(path, std::string(sound.size(), '\0')), Offset(0));
     ASSERT_TRUE(one.world.disk.unlink(path).ok());
     one.begin();
     EXPECT_EQ(one.compactor->compacted_end(partition), Offset(0));
@@ -287,7 +287,7 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   EXPECT_GT(one.log().log_start(), Offset(50));
   EXPECT_LE(one.log().log_start(), Offset(100));
   one.compact();
-  EXPECT_EQ(one.log().condemned_count(), 0U);
+  EXPECT_EQ(one.log().pending_deletion_count(), 0U);
   const Offset start = one.log().log_start();
   one.world.crash();
   EXPECT_EQ(one.world.ready().log_start(), start);

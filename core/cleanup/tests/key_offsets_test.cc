@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-TEST(KeyOffsets, hashes_as_siphash_says) {
+TEST(OffsetMap, hashes_as_siphash_says) {
   const HashSecret secret{0x0706050403020100, 0x0f0e0d0c0b0a0908};
   const auto hash = [&](size_t size) {
     std::string key;
@@ -29,8 +29,8 @@ TEST(KeyOffsets, hashes_as_siphash_says) {
   EXPECT_EQ(hash(3), "9c70b60c5267a94e5f33b6b02985ed51");
 }
 
-TEST(KeyOffsets, remembers_the_newest_offset_of_every_key_while_it_grows) {
-  KeyOffsets keys({7, 8});
+TEST(OffsetMap, remembers_the_newest_offset_of_every_key_while_it_grows) {
+  OffsetMap keys({7, 8});
   std::map<std::string, int64_t> model;
   Prng prng(1);
   for (int64_t offset = 0; offset < 50'000; ++offset) {
@@ -43,8 +43,8 @@ TEST(KeyOffsets, remembers_the_newest_offset_of_every_key_while_it_grows) {
   EXPECT_EQ(keys.find(BytesView::of("no such key")), std::nullopt);
 }
 
-TEST(KeyOffsets, takes_no_new_key_when_full_and_stays_within_its_bound) {
-  KeyOffsets keys({7, 8}, 24'000);
+TEST(OffsetMap, takes_no_new_key_when_full_and_stays_within_its_bound) {
+  OffsetMap keys({7, 8}, 24'000);
   size_t taken = 0;
   while (keys.put(BytesView::of(std::to_string(taken)), Offset(static_cast<int64_t>(taken)))) ++taken;
   EXPECT_EQ(taken, 900U);

@@ -9,8 +9,8 @@ constexpr Timestamp at(int64_t ms) { return Timestamp::from_ms(ms); }
 
 // Segments of ten offsets and 100 bytes each. Their last records have the timestamps 100, 200, and so on. The last
 // segment is active.
-std::vector<SegmentFacts> segments(int64_t count) {
-  std::vector<SegmentFacts> facts;
+std::vector<SegmentInfo> segments(int64_t count) {
+  std::vector<SegmentInfo> facts;
   for (int64_t i = 0; i < count; ++i) {
     facts.push_back({.base = Offset(10 * i), .end = Offset(10 * i + 10), .size = 100});
     facts.back().first_timestamp = at(100 * i + 1);

@@ -61,13 +61,13 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
 }
 
 void encode_cleaner_sum(BytesView cleaner_checkpoint, BytesBuffer& out) {
-  SealedFileWriter file("otcl", 1, out);
+  FramedFileWriter file("otcl", 1, out);
   append_be(out, crc32c(cleaner_checkpoint));
   file.seal();
 }
 
 FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_sealed_file("otcl", 1, limits::kCheckpointFileSizeMax, bytes));
+  OTTLA_TRY(ByteReader body, open_framed_file("otcl", 1, limits::kCheckpointFileSizeMax, bytes));
   const auto sum = body.number<uint32_t>();
   if (!body.done()) return Failure(FormatFlaw::size_mismatch);
   return sum;

@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-std::string companion_path(const std::string& folder, Offset base, std::string_view suffix) {
+std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix) {
   return folder + "/" + offset_file_name(base, suffix);
 }
 
@@ -44,7 +44,7 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
                                                          const SegmentSummary& summary) {
   const Offset base = summary.base;
   OTTLA_TRY(const auto bytes,
-            read_summed(disk, marks, companion_path(folder, base, kAbortedIndexSuffix), summary.aborted_index,
+            read_summed(disk, marks, segment_file_path(folder, base, kAbortedIndexSuffix), summary.aborted_index,
                         Mark::aborted_index_damaged, limits::kAbortedIndexSizeMax));
   if (!bytes.has_value()) return std::optional<AbortedIndex>();
   auto index = AbortedIndex::decode(base, summary.end, *bytes);
@@ -56,10 +56,10 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
 IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& folder,
                                                        const SegmentSummary& summary) {
   const Offset base = summary.base;
-  OTTLA_TRY(const auto index, read_summed(disk, marks, companion_path(folder, base, kIndexSuffix), summary.index,
+  OTTLA_TRY(const auto index, read_summed(disk, marks, segment_file_path(folder, base, kIndexSuffix), summary.index,
                                           Mark::index_damaged, limits::kIndexFileSizeMax));
   if (!index.has_value()) return std::unique_ptr<SegmentIndexes>();
-  OTTLA_TRY(const auto times, read_summed(disk, marks, companion_path(folder, base, kTimeIndexSuffix),
+  OTTLA_TRY(const auto times, read_summed(disk, marks, segment_file_path(folder, base, kTimeIndexSuffix),
                                           summary.time_index, Mark::time_index_damaged, limits::kIndexFileSizeMax));
   if (!times.has_value()) return std::unique_ptr<SegmentIndexes>();
   OTTLA_TRY(auto aborted, read_aborted_index(disk, marks, folder, summary));
@@ -96,7 +96,7 @@ FileSum EncodedIndexes::sum(const Bytes& bytes) {
   return {.size = static_cast<uint32_t>(bytes.size()), .crc = crc32c(bytes)};
 }
 
-IoResult<> unlink_if_there(Disk& disk, const std::string& path) {
+IoResult<> unlink_if_exists(Disk& disk, const std::string& path) {
   const auto gone = disk.unlink(path);
   if (!gone.ok() && gone.error() != IoError::not_found) return gone;
   return {};
@@ -104,17 +104,17 @@ IoResult<> unlink_if_there(Disk& disk, const std::string& path) {
 
 IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, const EncodedIndexes& indexes,
                          bool durable) {
-  const std::string aborted_path = companion_path(folder, base, kAbortedIndexSuffix);
+  const std::string aborted_path = segment_file_path(folder, base, kAbortedIndexSuffix);
   if (indexes.aborted_index.empty()) {
-    OTTLA_TRY_DONE(unlink_if_there(disk, aborted_path));
+    OTTLA_TRY_DONE(unlink_if_exists(disk, aborted_path));
   } else {
     OTTLA_TRY_DONE(replace_file(disk, aborted_path, indexes.aborted_index));
   }
   const std::array<std::pair<std::string_view, const Bytes*>, 2> files{
       {{kIndexSuffix, &indexes.index}, {kTimeIndexSuffix, &indexes.time_index}}};
   for (const auto& [suffix, bytes] : files) {
-    const std::string path = companion_path(folder, base, suffix);
-    OTTLA_TRY_DONE(unlink_if_there(disk, path));
+    const std::string path = segment_file_path(folder, base, suffix);
+    OTTLA_TRY_DONE(unlink_if_exists(disk, path));
     OTTLA_TRY(const FilePtr file, disk.create(path));
     OTTLA_TRY_DONE(file->write(0, *bytes));
     if (durable) OTTLA_TRY_DONE(file->sync());
@@ -126,14 +126,14 @@ IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base) {
   // The batches go last, so that a crash half way leaves a file that says the segment was there.
   for (const std::string_view suffix :
        {kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix, kLogSuffix}) {
-    OTTLA_TRY_DONE(unlink_if_there(disk, companion_path(folder, base, suffix)));
+    OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(folder, base, suffix)));
   }
   // The replacement note outlives the batches. A start that found compaction's batches beside their originals, and no
   // note, would take them for damage.
-  const std::string note = companion_path(folder, base, kReplacementNoteSuffix);
+  const std::string note = segment_file_path(folder, base, kReplacementNoteSuffix);
   if (!disk.status(note).ok()) return {};
   OTTLA_TRY_DONE(disk.sync_directory(folder));
-  return unlink_if_there(disk, note);
+  return unlink_if_exists(disk, note);
 }
 
 }  // namespace ottla

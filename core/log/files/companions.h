@@ -15,7 +15,7 @@ namespace ottla {
 inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 
 // "folder/00000000000000000042.index"
-std::string companion_path(const std::string& folder, Offset base, std::string_view suffix);
+std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix);
 
 // Reads the index files of a segment. Null where one is missing, does not have the checksum that the side file gives,
 // or cannot be decoded: the caller then makes them anew from the batches. Only a failing disk is an error.
@@ -44,7 +44,7 @@ IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, con
                          bool durable);
 
 // Unlinks a file, if it is there.
-IoResult<> unlink_if_there(Disk& disk, const std::string& path);
+IoResult<> unlink_if_exists(Disk& disk, const std::string& path);
 // Unlinks a segment's .log, the files beside it, and the snapshot at its base.
 IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base);
 

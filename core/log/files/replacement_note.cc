@@ -26,7 +26,7 @@ bool ReplacementNote::File::is(const SegmentContent& content) const {
 }
 
 void encode_replacement_note(const ReplacementNote& note, BytesBuffer& out) {
-  SealedFileWriter sealed(kReplacementNoteLetters, kVersion, out);
+  FramedFileWriter sealed(kReplacementNoteMagic, kVersion, out);
   append_be(out, static_cast<uint32_t>(note.files.size()));
   for (const ReplacementNote::File& file : note.files) {
     append_be(out, file.end.value());
@@ -38,7 +38,7 @@ void encode_replacement_note(const ReplacementNote& note, BytesBuffer& out) {
 
 FormatResult<ReplacementNote> decode_replacement_note(BytesView bytes) {
   OTTLA_TRY(ByteReader body,
-            open_sealed_file(kReplacementNoteLetters, kVersion, limits::kReplacementNoteSizeMax, bytes));
+            open_framed_file(kReplacementNoteMagic, kVersion, limits::kReplacementNoteSizeMax, bytes));
   ReplacementNote note;
   note.files.resize(body.count(kEntrySize));
   for (ReplacementNote::File& file : note.files) {

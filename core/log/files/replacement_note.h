@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-inline constexpr std::string_view kReplacementNoteLetters = "otrm";
+inline constexpr std::string_view kReplacementNoteMagic = "otrm";
 
 struct ReplacementNote {
   // A file that may have the segment's name.

@@ -5,8 +5,8 @@
 //   8   2   version
 //   10  ..  the body
 //
-//   SealedFileWriter file("otck", 1, out);   out.append(...), append_be(out, ...)   file.seal();
-//   OTTLA_TRY(ByteReader body, open_sealed_file("otck", 1, size_max, bytes));
+//   FramedFileWriter file("otck", 1, out);   out.append(...), append_be(out, ...)   file.seal();
+//   OTTLA_TRY(ByteReader body, open_framed_file("otck", 1, size_max, bytes));
 #pragma once
 
 #include <string_view>
@@ -61,15 +61,15 @@ class ByteReader {
   bool failed_ = false;
 };
 
-class SealedFileWriter {
+class FramedFileWriter {
  public:
-  SealedFileWriter(std::string_view letters, int16_t version, BytesBuffer& out);
+  FramedFileWriter(std::string_view magic, int16_t version, BytesBuffer& out);
   void seal();
 
  private:
   BytesBuffer& out_;
   size_t start_;
 };
-FormatResult<ByteReader> open_sealed_file(std::string_view letters, int16_t version, size_t size_max, BytesView bytes);
+FormatResult<ByteReader> open_framed_file(std::string_view magic, int16_t version, size_t size_max, BytesView bytes);
 
 }  // namespace ottla

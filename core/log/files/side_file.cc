@@ -10,7 +10,7 @@ constexpr int16_t kVersion = 1;
 constexpr size_t kChunkEntrySize = 8;
 constexpr size_t kSegmentEntrySizeMin = 6 * 8 + 3 * 8 + 4;
 
-bool is_sound(const SegmentSummary& segment) {
+bool is_valid(const SegmentSummary& segment) {
   if (segment.base < Offset(0) || segment.base > segment.end) return false;
   if (segment.size < 0 || segment.size > limits::kSegmentSizeMax) return false;
   if (segment.largest_timestamp_offset < Offset(-1) || segment.largest_timestamp_offset >= segment.end) return false;
@@ -81,13 +81,13 @@ bool operator==(const SideFileContent& a, const SideFileContent& b) {
 }
 
 void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
-  SealedFileWriter file(kLetters, kVersion, out);
+  FramedFileWriter file(kLetters, kVersion, out);
   out.append(BytesView(content.topic_id.bytes));
   append_be(out, content.leader_epochs_crc);
   append_be(out, static_cast<uint32_t>(content.segments.size()));
   const SegmentSummary* previous = nullptr;
   for (const SegmentSummary& segment : content.segments) {
-    OTTLA_ASSERT(is_sound(segment), segment.base, segment.end, segment.size);
+    OTTLA_ASSERT(is_valid(segment), segment.base, segment.end, segment.size);
     OTTLA_ASSERT(previous == nullptr || (previous->base < segment.base && previous->end <= segment.base), segment.base);
     previous = &segment;
     append(out, segment);
@@ -99,7 +99,7 @@ void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
 }
 
 FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_sealed_file(kLetters, kVersion, limits::kSideFileSizeMax, bytes));
+  OTTLA_TRY(ByteReader body, open_framed_file(kLetters, kVersion, limits::kSideFileSizeMax, bytes));
   SideFileContent content;
   const BytesView id = body.bytes(content.topic_id.bytes.size());
   std::copy(id.begin(), id.end(), content.topic_id.bytes.begin());
@@ -110,7 +110,7 @@ FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
   for (size_t i = 0; i < count; ++i) {
     SegmentSummary segment = read_segment(body);
     if (body.failed()) return Failure(FormatFlaw::size_mismatch);
-    if (!is_sound(segment)) return Failure(FormatFlaw::bad_number);
+    if (!is_valid(segment)) return Failure(FormatFlaw::bad_number);
     if (!content.segments.empty()) {
       const SegmentSummary& previous = content.segments.back();
       if (previous.base >= segment.base || previous.end > segment.base) return Failure(FormatFlaw::not_ascending);

@@ -85,10 +85,10 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
       ++all.segment_count;
     }
     if (all.size > 0) log.cuts.push_back(all);
-    for (FolderChange& change : begin_anew(log_start, rest, files, read)) changes.push_back(std::move(change));
+    for (FolderChange& change : start_empty(log_start, rest, files, read)) changes.push_back(std::move(change));
     return changes;
   }
-  const Offset newest = plan.exact ? log.log_end : std::min(plan.believed_end, log.log_end);
+  const Offset newest = plan.exact ? log.log_end : std::min(plan.trusted_end, log.log_end);
   for (const Offset at : files.snapshots) {
     if (at > newest) marks.hit(Mark::snapshot_ahead);
   }
@@ -105,7 +105,7 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   return changes;
 }
 
-FolderChanges begin_anew(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read) {
+FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read) {
   FolderChanges changes;
   for (const Offset base : bases) changes.push_back({.kind = Kind::unlink_segment, .at = base});
   changes.push_back({.kind = Kind::unlink_side_file});
@@ -167,10 +167,10 @@ namespace {
 IoResult<> begin_file(const PartitionFolder& folder, Offset base) {
   const std::string path = folder.path(base, kLogSuffix);
   const std::string made = path + std::string(kReplacementSuffix);
-  OTTLA_TRY_DONE(unlink_if_there(folder.disk, made));
+  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, made));
   OTTLA_TRY_DONE(folder.disk.create(made));
   // If the replaced segment's note stayed, a start would take the new segment for damaged.
-  OTTLA_TRY_DONE(unlink_if_there(folder.disk, folder.path(base, kReplacementNoteSuffix)));
+  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, folder.path(base, kReplacementNoteSuffix)));
   return folder.disk.rename(made, path);
 }
 
@@ -196,8 +196,8 @@ IoResult<> apply(const FolderChange& change, const PartitionFolder& folder, cons
       OTTLA_TRY_DONE(folder.disk.unlink(note));
       return folder.sync();
     }
-    case Kind::unlink_snapshot: return unlink_if_there(folder.disk, folder.path(change.at, kSnapshotSuffix));
-    case Kind::unlink_side_file: return unlink_if_there(folder.disk, folder.path(kSideFile));
+    case Kind::unlink_snapshot: return unlink_if_exists(folder.disk, folder.path(change.at, kSnapshotSuffix));
+    case Kind::unlink_side_file: return unlink_if_exists(folder.disk, folder.path(kSideFile));
     case Kind::write_side_file: return replace_file(folder.disk, folder.path(kSideFile), change.bytes);
     case Kind::write_metadata: return replace_file(folder.disk, folder.path(kPartitionMetadataFile), change.bytes);
     case Kind::sync_folder: return folder.sync();

@@ -57,7 +57,7 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
                                        ReadLog& read);
 
 // Drops everything: the log begins anew at `start`, empty. `bases` are the segments in the folder, in the order to go.
-FolderChanges begin_anew(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read);
+FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read);
 
 // Makes one change. `open` holds the files that were read.
 IoResult<> apply(const FolderChange& change, const PartitionFolder& folder, const std::vector<OpenSegment>& open);

@@ -69,7 +69,7 @@ LoadResult<> finish_swap(Offset base, const PartitionFolder& folder, FolderFiles
 //
 // If the file is the new one, originals that it replaces may be left, and are removed. They still have the records that
 // compaction dropped. If they counted again, a value could return whose tombstone is already gone from a later segment.
-LoadResult<> find_out_which_file(Offset base, const PartitionFolder& folder, FolderFiles& files) {
+LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder, FolderFiles& files) {
   folder.marks.hit(Mark::replaced_by_compaction);
   const std::string log = folder.path(base, kLogSuffix);
   const std::string note_path = folder.path(base, kReplacementNoteSuffix);
@@ -77,7 +77,7 @@ LoadResult<> find_out_which_file(Offset base, const PartitionFolder& folder, Fol
                                     [&](const SegmentFile& one) { return one.base == base; });
   if (segment == files.segments.end()) {
     // The segment is gone and its note was left. It must go too, because another segment may have this base one day.
-    OTTLA_TRY_DONE(unlink_if_there(folder.disk, note_path));
+    OTTLA_TRY_DONE(unlink_if_exists(folder.disk, note_path));
     return {};
   }
   segment->replaced = true;
@@ -143,7 +143,7 @@ IoResult<FolderListing> list_folder(const PartitionFolder& folder) {
 LoadResult<> settle(const Leftover& leftover, const PartitionFolder& folder, FolderFiles& files) {
   const OffsetFileName& name = leftover.name;
   if (is_finished_swap(leftover)) return finish_swap(name.base, folder, files);
-  if (name.state == kSwapSuffix && name.suffix == kIndexSuffix) return find_out_which_file(name.base, folder, files);
+  if (name.state == kSwapSuffix && name.suffix == kIndexSuffix) return resolve_replacement_note(name.base, folder, files);
   if (name.state == kCleanedSuffix) {
     folder.marks.hit(Mark::cleaned_left_behind);
   } else if (name.state == kDeletedSuffix) {
@@ -151,7 +151,7 @@ LoadResult<> settle(const Leftover& leftover, const PartitionFolder& folder, Fol
   } else {
     folder.marks.hit(Mark::temporary_to_remove);
   }
-  OTTLA_TRY_DONE(unlink_if_there(folder.disk, folder.path(leftover.file)));
+  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, folder.path(leftover.file)));
   return {};
 }
 

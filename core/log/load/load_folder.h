@@ -21,7 +21,7 @@ struct PartitionFolder {
 
   [[nodiscard]] std::string path(std::string_view file) const { return name + "/" + std::string(file); }
   [[nodiscard]] std::string path(Offset base, std::string_view suffix) const {
-    return companion_path(name, base, suffix);
+    return segment_file_path(name, base, suffix);
   }
   IoResult<> sync() const { return disk.sync_directory(name); }
 };

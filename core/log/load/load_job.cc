@@ -71,7 +71,7 @@ LoadJob::Next LoadJob::settle() {
 LoadJob::Next LoadJob::plan() {
   std::sort(listing_.files.segments.begin(), listing_.files.segments.end(),
             [](const SegmentFile& a, const SegmentFile& b) { return a.base < b.base; });
-  if (input_.restart_at.has_value()) return begin_anew_at(*input_.restart_at);
+  if (input_.restart_at.has_value()) return start_empty_at(*input_.restart_at);
   OTTLA_TRY(read_.side_file, read_side_file(folder_, read_.log.topic_id));
   return input_.known.has_value() ? plan_truncation() : plan_recovery();
 }
@@ -81,21 +81,21 @@ LoadJob::Next LoadJob::plan_recovery() {
     OTTLA_TRY(const FileStatus status, folder_.disk.status(folder_.path(segment.base, kLogSuffix)));
     segment.size = status.size;
   }
-  Companions companions;
-  companions.side_file = read_.side_file.has_value() ? &*read_.side_file : nullptr;
-  OTTLA_TRY(companions.epochs, read_epochs(folder_, companions.side_file));
+  AuxiliaryFiles auxiliary;
+  auxiliary.side_file = read_.side_file.has_value() ? &*read_.side_file : nullptr;
+  OTTLA_TRY(auxiliary.epochs, read_epochs(folder_, auxiliary.side_file));
   std::unique_ptr<SegmentIndexes> active_indexes;
-  if (input_.exact.has_value() && companions.side_file != nullptr) {
-    OTTLA_TRY(active_indexes, read_active_indexes(folder_, *input_.exact, *companions.side_file));
+  if (input_.exact.has_value() && auxiliary.side_file != nullptr) {
+    OTTLA_TRY(active_indexes, read_active_indexes(folder_, *input_.exact, *auxiliary.side_file));
   }
-  companions.active_indexes_are_sound = active_indexes != nullptr;
+  auxiliary.active_indexes_are_valid = active_indexes != nullptr;
   const KnownEnds known{.log_start = input_.log_start,
-                        .believed_end = input_.believed_end,
+                        .trusted_end = input_.trusted_end,
                         .exact = input_.exact,
-                        .wakes = input_.wakes,
+                        .is_reload = input_.is_reload,
                         .synced = input_.synced};
-  OTTLA_TRY(plan_, ottla::plan_recovery(folder_.name, listing_.files, companions, known, folder_.marks));
-  if (plan_.segments.empty()) return begin_anew_at(input_.log_start);
+  OTTLA_TRY(plan_, ottla::plan_recovery(folder_.name, listing_.files, auxiliary, known, folder_.marks));
+  if (plan_.segments.empty()) return start_empty_at(input_.log_start);
   return begin_replay(std::move(active_indexes));
 }
 
@@ -105,18 +105,18 @@ LoadJob::Next LoadJob::plan_truncation() {
   return begin_replay(nullptr);
 }
 
-LoadJob::Next LoadJob::begin_anew_at(Offset start) {
+LoadJob::Next LoadJob::start_empty_at(Offset start) {
   std::vector<Offset> bases;
   for (const SegmentFile& file : listing_.files.segments) bases.push_back(file.base);
   if (input_.known.has_value()) {
     // Files that left the log before go first. Compaction's file loses its replacement note when it goes. If a crash
     // came then, an original that is still there would count again.
-    const auto& living = input_.known->segments;
+    const auto& current = input_.known->segments;
     std::stable_partition(bases.begin(), bases.end(), [&](Offset base) {
-      return std::none_of(living.begin(), living.end(), [&](const SegmentSummary& one) { return one.base == base; });
+      return std::none_of(current.begin(), current.end(), [&](const SegmentSummary& one) { return one.base == base; });
     });
   }
-  return begin_changes(begin_anew(start, bases, listing_.files, read_));
+  return begin_changes(start_empty(start, bases, listing_.files, read_));
 }
 
 // Producer state starts from the first of the plan's snapshots that is whole, or else from the log's first batch.
@@ -199,7 +199,7 @@ void LoadJob::finish() {
 
 // A snapshot has one batch of each producer. The side file has the earlier ones, but only of the snapshot that it was
 // written with. So a cut below that snapshot leaves a producer's last batch and no earlier one, except in the memory of
-// a log that goes on (ProducerState::recall_windows). If the windows do not fit, they belong to another snapshot at the
+// a log that goes on (ProducerState::merge_windows). If the windows do not fit, they belong to another snapshot at the
 // same offset, and the last batches stay known too.
 void LoadJob::restore_windows(ProducerState& producers) const {
   if (!read_.side_file.has_value() || read_.side_file->windows_offset != producers.map_end()) return;

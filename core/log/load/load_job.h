@@ -57,9 +57,9 @@ class LoadJob final : public Job {
     TopicId topic_id;  // zero: any, and the folder says which
     LogSettingsPtr settings;
     Offset log_start;
-    Offset believed_end;  // below, everything is synced
+    Offset trusted_end;  // below, everything is synced
     std::optional<PartitionCheckpoint> exact;
-    bool wakes = false;                    // exact, and no other process was here since it was written
+    bool is_reload = false;                    // exact, and no other process was here since it was written
     std::optional<SyncedPosition> synced;  // where the last checkpoint has the believed end in the active segment
     std::optional<Known> known;            // nothing: a start
     std::optional<Offset> truncate_to;     // of a known log
@@ -92,7 +92,7 @@ class LoadJob final : public Job {
 
   Next plan_recovery();
   Next plan_truncation();
-  Next begin_anew_at(Offset start);
+  Next start_empty_at(Offset start);
   Next begin_replay(std::unique_ptr<SegmentIndexes> active_indexes);
   Next begin_changes(FolderChanges changes);
   void finish();

@@ -18,7 +18,7 @@ void LoadPlan::read_from(Offset offset) {
 // end may be older than a truncation that a crash half undid. It would know sequences that were never kept, and refuse
 // what a producer sends again.
 void LoadPlan::choose_snapshots(const std::vector<Offset>& in_folder) {
-  Offset newest = std::min(believed_end, truncate_to.value_or(believed_end));
+  Offset newest = std::min(trusted_end, truncate_to.value_or(trusted_end));
   // The aborted index of a segment that is read comes from the replay of all its batches, so the replay starts there.
   const auto first_read = std::find_if(segments.begin(), segments.end(), [](const auto& one) { return one.read; });
   if (first_read != segments.end()) newest = std::min(newest, first_read->base);
@@ -39,10 +39,10 @@ namespace {
 
 class RecoveryPlanner {
  public:
-  RecoveryPlanner(const std::string& folder, const FolderFiles& files, const Companions& companions,
+  RecoveryPlanner(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
                   const KnownEnds& known, Marks& marks)
-      : folder_(folder), files_(files), side_file_(companions.side_file), known_(known), marks_(marks) {
-    plan_.believed_end = known.believed_end;
+      : folder_(folder), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
+    plan_.trusted_end = known.trusted_end;
     plan_.has_side_file = side_file_ != nullptr;
     plan_.synced = known.synced;
     for (const SegmentFile& file : files.segments) {
@@ -53,13 +53,13 @@ class RecoveryPlanner {
     }
   }
 
-  LoadResult<LoadPlan> plan(const Companions& companions) {
-    if (known_.exact.has_value()) compare_with_clean_stop(*known_.exact);
-    believe_epochs(companions.epochs);
+  LoadResult<LoadPlan> plan(const AuxiliaryFiles& auxiliary) {
+    if (known_.exact.has_value()) compare_with_clean_shutdown(*known_.exact);
+    adopt_epochs(auxiliary.epochs);
     drop_below_log_start();
     OTTLA_TRY_DONE(find_missing_segments());
     if (plan_.segments.empty()) {
-      OTTLA_TRY_DONE(check_that_nothing_was_there());
+      OTTLA_TRY_DONE(check_log_was_empty());
       return std::move(plan_);
     }
     for (size_t index = 0; index < plan_.segments.size(); ++index) {
@@ -67,10 +67,10 @@ class RecoveryPlanner {
     }
     // The active segment goes on growing, so it needs its indexes in memory.
     PlannedSegment& active = plan_.segments.back();
-    if (!companions.active_indexes_are_sound) active.read = true;
+    if (!auxiliary.active_indexes_are_valid) active.read = true;
     if (plan_.exact) active.size_max = known_.exact->active_size;
-    if (!companions.epochs.has_value()) plan_.read_from(Offset(0));
-    if (plan_.exact && (files_.snapshots.empty() || files_.snapshots.front() < plan_.believed_end)) {
+    if (!auxiliary.epochs.has_value()) plan_.read_from(Offset(0));
+    if (plan_.exact && (files_.snapshots.empty() || files_.snapshots.front() < plan_.trusted_end)) {
       marks_.hit(Mark::snapshot_missing);
     }
     plan_.choose_snapshots(files_.snapshots);
@@ -83,26 +83,26 @@ class RecoveryPlanner {
   // The checkpoint may be older than the log: somebody has restored it from a backup. So if the files go on beyond its
   // end, it is only a recovery point, and the rest is read as after a crash. After a sleep this process knows better:
   // such bytes are left from an append that failed.
-  void compare_with_clean_stop(const PartitionCheckpoint& exact) {
+  void compare_with_clean_shutdown(const PartitionCheckpoint& exact) {
     if (!plan_.segments.empty()) {
       const auto found = std::pair(plan_.segments.back().base, plan_.segments.back().file_size);
       const auto written = std::pair(exact.active_base, exact.active_size);
-      plan_.outgrew_checkpoint = found > written && !known_.wakes;
+      plan_.outgrew_checkpoint = found > written && !known_.is_reload;
       plan_.exact =
           found.first == written.first && found >= written && !plan_.outgrew_checkpoint && side_file_ != nullptr;
     }
-    plan_.believed_end = std::max(plan_.believed_end, exact.log_end);
+    plan_.trusted_end = std::max(plan_.trusted_end, exact.log_end);
     marks_.hit(plan_.exact ? Mark::clean_shutdown : Mark::size_differs_from_checkpoint);
   }
   [[nodiscard]] bool ends_at_checkpoint() const { return known_.exact.has_value() && !plan_.outgrew_checkpoint; }
 
-  void believe_epochs(const std::optional<LeaderEpochs>& written) {
+  void adopt_epochs(const std::optional<LeaderEpochs>& written) {
     if (!written.has_value()) {
       plan_.epochs_unsaved_from = Offset(0);
       return;
     }
     plan_.epochs = *written;
-    if (!ends_at_checkpoint()) drop_epoch_lines_ahead_of_log();
+    if (!ends_at_checkpoint()) drop_epoch_entries_ahead_of_log();
   }
 
   // An epoch line is written when a leader begins, perhaps long before its first batch is durable. Say the log was cut
@@ -110,16 +110,16 @@ class RecoveryPlanner {
   // before the epochs' file was written again. The line for 10 is still in it and would claim epoch 4's batches for
   // epoch 3: followers would be told to cut where the logs agree, or not to cut where they differ. So lines from the
   // believed end on go. The batches above it carry their epochs, and put back the lines that are true.
-  void drop_epoch_lines_ahead_of_log() {
-    if (!plan_.epochs.truncate_end(plan_.believed_end)) return;
-    marks_.hit(Mark::epoch_line_ahead_of_log);
-    plan_.epochs_unsaved_from = plan_.believed_end;
+  void drop_epoch_entries_ahead_of_log() {
+    if (!plan_.epochs.truncate_end(plan_.trusted_end)) return;
+    marks_.hit(Mark::epoch_entry_ahead_of_log);
+    plan_.epochs_unsaved_from = plan_.trusted_end;
   }
 
   // Retention had let these segments go, and a crash or a stop came before their files were unlinked.
   void drop_below_log_start() {
     auto& segments = plan_.segments;
-    while (segments.size() > 1 && segments[1].base <= known_.log_start && segments[1].base <= plan_.believed_end) {
+    while (segments.size() > 1 && segments[1].base <= known_.log_start && segments[1].base <= plan_.trusted_end) {
       marks_.hit(Mark::segment_below_log_start);
       plan_.dropped.push_back(segments.front().base);
       segments.erase(segments.begin());
@@ -132,10 +132,10 @@ class RecoveryPlanner {
   LoadResult<> find_missing_segments() {
     if (side_file_ == nullptr) return {};
     for (const SegmentSummary& summary : side_file_->segments) {
-      if (summary.end > plan_.believed_end) continue;
+      if (summary.end > plan_.trusted_end) continue;
       if (summary.size == 0 ? summary.end < known_.log_start : summary.end <= known_.log_start) continue;
       // If a crash interrupted a cut, an empty segment at the very end may be gone.
-      if (summary.size == 0 && summary.end == plan_.believed_end && !ends_at_checkpoint()) continue;
+      if (summary.size == 0 && summary.end == plan_.trusted_end && !ends_at_checkpoint()) continue;
       if (std::any_of(files_.segments.begin(), files_.segments.end(),
                       [&](const SegmentFile& file) { return file.base == summary.base; })) {
         continue;
@@ -146,18 +146,18 @@ class RecoveryPlanner {
         continue;
       }
       marks_.hit(Mark::gap_below_recovery_point);
-      return Failure(Damage{companion_path(folder_, summary.base, kLogSuffix) + " is missing"});
+      return Failure(Damage{segment_file_path(folder_, summary.base, kLogSuffix) + " is missing"});
     }
     return {};
   }
 
   // There is no segment. Either the partition is new and its first file was not durable yet, or all that it had is
   // gone.
-  LoadResult<> check_that_nothing_was_there() {
-    if (plan_.believed_end <= known_.log_start) return {};
+  LoadResult<> check_log_was_empty() {
+    if (plan_.trusted_end <= known_.log_start) return {};
     marks_.hit(Mark::missing_segment_at_recovery_point);
     return Failure(
-        Damage{folder_ + " has no segments, and had batches up to " + std::to_string(plan_.believed_end.value())});
+        Damage{folder_ + " has no segments, and had batches up to " + std::to_string(plan_.trusted_end.value())});
   }
 
   // A segment need not be read when the side file knows it and nothing speaks against that.
@@ -165,10 +165,10 @@ class RecoveryPlanner {
     const PlannedSegment& segment = plan_.segments[index];
     const SegmentSummary* summary = segment.listed;
     const Offset next_base = plan_.next_base(index);
-    if (summary == nullptr || summary->end > std::min(next_base, plan_.believed_end)) return true;
+    if (summary == nullptr || summary->end > std::min(next_base, plan_.trusted_end)) return true;
     if (segment.file_size < summary->size) {
       marks_.hit(Mark::damage_below_recovery_point);
-      return Failure(Damage{companion_path(folder_, segment.base, kLogSuffix) + " is shorter than it was"});
+      return Failure(Damage{segment_file_path(folder_, segment.base, kLogSuffix) + " is shorter than it was"});
     }
     const bool last = index + 1 == plan_.segments.size();
     if (last && plan_.exact) {
@@ -179,7 +179,7 @@ class RecoveryPlanner {
     }
     // A file that is longer than its segment either grew after the side file was written, or a truncation left it so.
     // After a wake it can only be the latter: the side file is as new as the log.
-    const bool was_truncated = known_.wakes && !last && summary->end == next_base;
+    const bool was_truncated = known_.is_reload && !last && summary->end == next_base;
     if (segment.file_size > summary->size && !was_truncated) {
       marks_.hit(Mark::side_file_stale);
       return true;
@@ -187,7 +187,7 @@ class RecoveryPlanner {
     // The active segment has grown since the side file was written.
     if (last) return true;
     // The file has the size that is written down, and was longer when the next one began: a crash took the rest.
-    return summary->end < next_base && next_base > plan_.believed_end;
+    return summary->end < next_base && next_base > plan_.trusted_end;
   }
 
   [[nodiscard]] const SegmentSummary* listed(Offset base) const {
@@ -208,9 +208,9 @@ class RecoveryPlanner {
 
 }  // namespace
 
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const Companions& companions,
+LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks) {
-  return RecoveryPlanner(folder, files, companions, known, marks).plan(companions);
+  return RecoveryPlanner(folder, files, auxiliary, known, marks).plan(auxiliary);
 }
 
 }  // namespace ottla

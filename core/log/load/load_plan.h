@@ -55,18 +55,18 @@ struct FolderFiles {
 };
 
 // The contents of the files beside the batches.
-struct Companions {
+struct AuxiliaryFiles {
   const SideFileContent* side_file = nullptr;  // null: missing or damaged
   std::optional<LeaderEpochs> epochs;          // none: they are made anew from the batches
-  bool active_indexes_are_sound = false;       // those of the segment that was active at a clean stop
+  bool active_indexes_are_valid = false;       // those of the segment that was active at a clean stop
 };
 
 // The log's ends according to the data directory's last checkpoint.
 struct KnownEnds {
   Offset log_start;
-  Offset believed_end;                       // the recovery point: everything below was synced
+  Offset trusted_end;                       // the recovery point: everything below was synced
   std::optional<PartitionCheckpoint> exact;  // after a clean stop
-  bool wakes = false;                        // exact, and no other process was here since it was written
+  bool is_reload = false;                        // exact, and no other process was here since it was written
   std::optional<SyncedPosition> synced;      // where the recovery point stands in the segment that was active
 };
 
@@ -84,7 +84,7 @@ struct PlannedSegment {
 struct LoadPlan {
   std::vector<PlannedSegment> segments;  // by base; none: the log begins anew, empty
   std::vector<Offset> dropped;           // segments that go whole, the oldest first
-  Offset believed_end;                   // everything below was synced: something missing or wrong there is damage
+  Offset trusted_end;                   // everything below was synced: something missing or wrong there is damage
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
   bool exact = false;                    // the stop was clean, and the files are as it left them
   bool outgrew_checkpoint = false;       // the checkpoint claims a clean stop, and the files go on beyond its end
@@ -111,7 +111,7 @@ struct LoadPlan {
 };
 
 // The plan of a start. It points into the side file.
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const Companions& companions,
+LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks);
 
 // The plan of a cut: `segments` and `epochs` are the living log's. It points into `segments`.

@@ -20,16 +20,16 @@ LogReplay::LogReplay(const PartitionFolder& folder, const LoadPlan& plan, LogSet
 // batch's checksum, and both were synced.
 bool LogReplay::accept(const BatchView& batch) {
   const LeaderEpoch epoch = batch.leader_epoch();
-  const LeaderEpochs& believed = plan_.epochs;
-  if (batch.base_offset() < plan_.believed_end && epoch >= LeaderEpoch(0) && !believed.empty() &&
-      batch.base_offset() >= believed.lines().front().start_offset && believed.at(batch.base_offset()) != epoch) {
+  const LeaderEpochs& trusted = plan_.epochs;
+  if (batch.base_offset() < plan_.trusted_end && epoch >= LeaderEpoch(0) && !trusted.empty() &&
+      batch.base_offset() >= trusted.lines().front().start_offset && trusted.at(batch.base_offset()) != epoch) {
     return false;
   }
   return producers_.accept(batch);
 }
 
 void LogReplay::visit(const BatchView& batch, SegmentContent& content) {
-  note_believed_end(content);
+  note_trusted_end(content);
   producers_.visit(batch, content);
   const LeaderEpoch epoch = batch.leader_epoch();
   if (epoch <= log_.epochs.latest() || !log_.epochs.assign(epoch, batch.base_offset())) return;
@@ -60,7 +60,7 @@ LoadResult<bool> LogReplay::begin_scan(const PlannedSegment& segment) {
   }
   OTTLA_TRY(FilePtr file, folder_.disk.open(folder_.path(segment.base, kLogSuffix), Access::read_write));
   const Offset next_base = plan_.next_base(log_.segments.size());
-  believed_size_ = -1;
+  trusted_size_ = -1;
   const SegmentScan::Bounds bounds{.offset_max = std::min(next_base, plan_.truncate_to.value_or(next_base)),
                                    .size_max = segment.size_max,
                                    .epoch_min = last_epoch_,
@@ -71,17 +71,17 @@ LoadResult<bool> LogReplay::begin_scan(const PlannedSegment& segment) {
 }
 
 LoadResult<bool> LogReplay::end_scan() {
-  note_believed_end(scan_->content());
+  note_trusted_end(scan_->content());
   const SegmentRead read{.content = scan_->content(),
                          .stop = scan_->stop(),
                          .file_size = scan_->file_size(),
-                         .believed_size = believed_size_};
-  OTTLA_TRY(const LogGoesOn goes_on, judge_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
+                         .trusted_size = trusted_size_};
+  OTTLA_TRY(const LogContinues continues, check_segment_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
   last_epoch_ = scan_->last_epoch();
   log_.stop = read.stop;
   log_.add({.content = scan_->take_content(), .verified = true, .sealed = false}, false);
   scan_.reset();
-  ended_ = goes_on == LogGoesOn::no;
+  ended_ = continues == LogContinues::no;
   return true;
 }
 

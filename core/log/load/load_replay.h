@@ -82,8 +82,8 @@ class LogReplay final : private SegmentScan::Visitor {
 
   LoadResult<bool> begin_scan(const PlannedSegment& segment);
   LoadResult<bool> end_scan();
-  void note_believed_end(const SegmentContent& content) {
-    if (content.end() == plan_.believed_end) believed_size_ = content.size();
+  void note_trusted_end(const SegmentContent& content) {
+    if (content.end() == plan_.trusted_end) trusted_size_ = content.size();
   }
 
   const PartitionFolder& folder_;
@@ -95,7 +95,7 @@ class LogReplay final : private SegmentScan::Visitor {
   std::vector<OpenSegment> open_;
 
   std::optional<SegmentScan> scan_;          // of the segment after the last one in log_
-  int64_t believed_size_ = -1;               // where the believed end stands in it
+  int64_t trusted_size_ = -1;               // where the believed end stands in it
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;  // of the last batch that was read
   bool ended_ = false;
 };
@@ -106,11 +106,11 @@ struct SegmentRead {
   const SegmentContent& content;
   SegmentScan::Stop stop = SegmentScan::Stop::end;
   int64_t file_size = 0;
-  int64_t believed_size = -1;  // where the believed end stands in the file; -1: not in this one
+  int64_t trusted_size = -1;  // where the believed end stands in the file; -1: not in this one
 };
-enum class LogGoesOn : bool { no, yes };  // with the next segment
+enum class LogContinues : bool { no, yes };  // with the next segment
 
-LoadResult<LogGoesOn> judge_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
+LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
                                 Marks& marks);
 
 }  // namespace ottla

@@ -8,14 +8,14 @@
 namespace ottla {
 namespace {
 
-class TailJudge {
+class TailChecker {
  public:
-  TailJudge(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read, Marks& marks)
+  TailChecker(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read, Marks& marks)
       : plan_(plan),
         segment_(plan.segments[index]),
         read_(read),
         marks_(marks),
-        log_path_(companion_path(folder, segment_.base, kLogSuffix)),
+        log_path_(segment_file_path(folder, segment_.base, kLogSuffix)),
         end_(read.content.end()),
         next_base_(plan.next_base(index)),
         last_(index + 1 == plan.segments.size()),
@@ -23,12 +23,12 @@ class TailJudge {
         whole_(read.stop == SegmentScan::Stop::end || read.stop == SegmentScan::Stop::bound) {}
 
   // This process wrote these batches, or read them before: they are there, or the disk has damaged them.
-  LoadResult<LogGoesOn> after_truncation() const {
-    if (whole_ || end_ >= next_base_) return LogGoesOn::yes;
+  LoadResult<LogContinues> after_truncation() const {
+    if (whole_ || end_ >= next_base_) return LogContinues::yes;
     return Failure(Damage{"batches damaged in " + position()});
   }
 
-  LoadResult<LogGoesOn> after_recovery(const std::string& folder) const {
+  LoadResult<LogContinues> after_recovery(const std::string& folder) const {
     if (contradicts_side_file() || (last_ && contradicts_checkpoint())) {
       return damage(Mark::damage_below_recovery_point, "batches in " + log_path_ + " are not those that were written");
     }
@@ -38,27 +38,27 @@ class TailJudge {
     // so nobody can say which batches count.
     if (reaches_next && end_ < next_base_ && (segment_.listed == nullptr || segment_.listed->end <= next_base_)) {
       return damage(Mark::damage_below_recovery_point,
-                    position() + " goes on above " + companion_path(folder, next_base_, kLogSuffix));
+                    position() + " goes on above " + segment_file_path(folder, next_base_, kLogSuffix));
     }
     // The next segment begins where this one's last batch ended, and what is left in the file does not count: a
     // truncation leaves bytes that a reader was given, and an append that failed half way leaves some too.
-    const bool hole = !last_ && end_ < std::min(next_base_, plan_.believed_end) && !may_end_before_next();
+    const bool hole = !last_ && end_ < std::min(next_base_, plan_.trusted_end) && !may_end_before_next();
     if (end_ >= next_base_ || (!last_ && reaches_next && !hole)) {
       if (read_.file_size > read_.content.size()) marks_.hit(Mark::overlap_with_next_segment);
-      return LogGoesOn::yes;
+      return LogContinues::yes;
     }
-    if (end_ < plan_.believed_end) {
+    if (end_ < plan_.trusted_end) {
       if (!whole_) {
         return damage(Mark::damage_below_recovery_point, "batches damaged in " + position() + ", which was synced");
       }
       if (hole) {
         return damage(Mark::gap_below_recovery_point,
-                      position() + " is followed by " + companion_path(folder, next_base_, kLogSuffix) +
+                      position() + " is followed by " + segment_file_path(folder, next_base_, kLogSuffix) +
                           ", and batches from " + std::to_string(end_.value()) + " on were synced");
       }
       if (last_) {
         return damage(Mark::checkpoint_ahead_of_log, position() + " is the end, but batches up to " +
-                                                         std::to_string(plan_.believed_end.value()) + " were synced");
+                                                         std::to_string(plan_.trusted_end.value()) + " were synced");
       }
     }
     if (!whole_) return tail_torn();
@@ -66,14 +66,14 @@ class TailJudge {
     // been lost, the next segment would be nearer.
     const bool jumped =
         read_.content.empty() && !last_ && next_base_ - segment_.base > std::numeric_limits<int32_t>::max();
-    if (!jumped && !last_ && next_base_ > plan_.believed_end) return tail_lost_before_next();
+    if (!jumped && !last_ && next_base_ > plan_.trusted_end) return tail_lost_before_next();
     // The log had rolled, and the crash came before the first batch reached the disk. It goes on from here.
     if (last_ && !first_ && read_.content.empty()) marks_.hit(Mark::empty_segment_at_end);
-    return LogGoesOn::yes;
+    return LogContinues::yes;
   }
 
  private:
-  LoadResult<LogGoesOn> damage(Mark mark, std::string what) const {
+  LoadResult<LogContinues> damage(Mark mark, std::string what) const {
     marks_.hit(mark);
     return Failure(Damage{std::move(what)});
   }
@@ -96,14 +96,14 @@ class TailJudge {
   [[nodiscard]] bool contradicts_checkpoint() const {
     if (!plan_.synced.has_value() || plan_.synced->base != segment_.base) return false;
     if (segment_.replaced || read_.file_size < plan_.synced->size) return false;
-    return read_.believed_size != plan_.synced->size;
+    return read_.trusted_size != plan_.synced->size;
   }
 
   // Compares a segment that was read with its description in the side file. A batch's own checksum does not cover its
   // base offset and leader epoch, and a batch with a wrong offset looks like one behind a gap.
   [[nodiscard]] bool contradicts_side_file() const {
     const SegmentSummary* listed = segment_.listed;
-    if (listed == nullptr || listed->end > plan_.believed_end) return false;
+    if (listed == nullptr || listed->end > plan_.trusted_end) return false;
     const std::vector<ChunkSum> chunks = read_.content.sums().all();
     size_t comparable = listed->chunks.size();
     if (read_.content.size() < listed->size) {
@@ -120,21 +120,21 @@ class TailJudge {
   // Batches were written and not synced when the crash came. Some of their pages reached the disk and some did not, and
   // the file's size may fit neither. The log ends at the first batch that is not whole. Later ones may be whole, but a
   // log has no holes, and nobody was told that they are durable.
-  LoadResult<LogGoesOn> tail_torn() const {
+  LoadResult<LogContinues> tail_torn() const {
     switch (read_.stop) {
       case SegmentScan::Stop::zeros: marks_.hit(Mark::zero_tail); break;
       case SegmentScan::Stop::back: marks_.hit(Mark::epoch_going_back); break;
       default: marks_.hit(Mark::torn_tail); break;
     }
     if (!last_) marks_.hit(Mark::gap_above_recovery_point);
-    return LogGoesOn::no;
+    return LogContinues::no;
   }
 
   // The tail of a closed segment was lost, exactly at a batch's end, while the next segment is there: its size reached
   // the disk and this one's did not. A log has no holes, so the next segment is dropped.
-  LoadResult<LogGoesOn> tail_lost_before_next() const {
+  LoadResult<LogContinues> tail_lost_before_next() const {
     marks_.hit(Mark::gap_above_recovery_point);
-    return LogGoesOn::no;
+    return LogContinues::no;
   }
 
   const LoadPlan& plan_;
@@ -151,10 +151,10 @@ class TailJudge {
 
 }  // namespace
 
-LoadResult<LogGoesOn> judge_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
+LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
                                 Marks& marks) {
-  const TailJudge judge(folder, plan, index, read, marks);
-  return plan.truncate_to.has_value() ? judge.after_truncation() : judge.after_recovery(folder);
+  const TailChecker checker(folder, plan, index, read, marks);
+  return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(folder);
 }
 
 }  // namespace ottla

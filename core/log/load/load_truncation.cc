@@ -15,7 +15,7 @@ using Kind = FolderChange::Kind;
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,
                          const std::vector<Offset>& snapshots) {
   LoadPlan plan;
-  plan.believed_end = truncate_to;
+  plan.trusted_end = truncate_to;
   plan.truncate_to = truncate_to;
   plan.epochs = epochs;
   for (const SegmentSummary& segment : segments) {

@@ -165,7 +165,7 @@ class Life {
 
   void recovered(bool may_lose_tail) {
     Log& found = world_.load();
-    ASSERT_EQ(found.state(), LogState::ready) << found.trouble() << "\n" << world_.disk.history();
+    ASSERT_EQ(found.state(), LogState::ready) << found.failure_reason() << "\n" << world_.disk.history();
     const int64_t end = found.log_end().value();
     ASSERT_GE(end, model_.durable_end) << "durable records are missing\n" << world_.disk.history();
     if (end > model_.log_end) {
@@ -192,7 +192,7 @@ class Life {
     if (log().state() != LogState::ready) return;  // the log heard of a failed sync while it was read
     // A sync has failed, and the log has not heard of it yet.
     if (all.error.has_value() && *all.error == LogError::io && log().synced_end() < log().log_end()) return;
-    ASSERT_FALSE(all.error.has_value()) << text(all.error->code()) << " " << log().trouble() << "\n"
+    ASSERT_FALSE(all.error.has_value()) << text(all.error->code()) << " " << log().failure_reason() << "\n"
                                         << world_.disk.history();
     ASSERT_EQ(all.values, model_.values) << log().log_end().value() << world_.disk.history();
   }

@@ -78,7 +78,7 @@ TEST(LogDirectory, a_lazy_log_is_durable_at_once_and_synced_later) {
 // These rounds and those of persisted logs do not wait for each other.
 TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   LogWorld world(3);
-  Log& promised = world.create("p");
+  Log& persisted = world.create("p");
   Log& log = world.create("t");
   LogSettings settings;
   settings.persisted = false;
@@ -91,11 +91,11 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   world.append(log, {"a"});
   ASSERT_TRUE(log.roll().ok());
   world.append(log, {"b"});
-  world.append(promised, {"1"});
+  world.append(persisted, {"1"});
   world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 2U) << "the round over persisted logs, with the new name";
   world.run_jobs();
-  EXPECT_EQ(promised.durable_end(), Offset(1));
+  EXPECT_EQ(persisted.durable_end(), Offset(1));
   EXPECT_FALSE(log.has_unsynced(Log::SyncWhat::names));
 
   // Some time later. A producer that always has a batch waiting keeps a round over persisted logs running, and the
@@ -103,12 +103,12 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   EXPECT_LE(world.directory().next_deadline(), world.now + Duration::from_s(10));
   world.now = world.now + Duration::from_s(10);
   world.directory().tick(world.now, world.wall);
-  world.append(promised, {"2"});
+  world.append(persisted, {"2"});
   world.directory().sync_due();
   ASSERT_EQ(world.jobs.count(), 2U);
   finish_oldest();
-  EXPECT_EQ(promised.durable_end(), Offset(2));
-  world.append(promised, {"3"});
+  EXPECT_EQ(persisted.durable_end(), Offset(2));
+  world.append(persisted, {"3"});
   world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 2U) << "the closed segment's round still runs, and delays nobody";
   finish_oldest();
@@ -116,7 +116,7 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   EXPECT_TRUE(log.dirty()) << "the active segment";
   world.run_jobs();
   world.now = world.now + Duration::from_s(61);
-  world.append(promised, {"4"});
+  world.append(persisted, {"4"});
   world.directory().sync_due();
   world.directory().tick(world.now, world.wall);
   world.run_jobs();

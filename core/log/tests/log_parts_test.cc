@@ -55,8 +55,8 @@ TEST(PendingLoad, holds_the_recovery_point_down_after_it_was_given_up) {
   EXPECT_EQ(cut.bounded(Offset(40)), Offset(20));
 }
 
-TEST(CondemnedSegments, are_unlinked_in_the_order_in_which_they_left) {
-  CondemnedSegments condemned;
+TEST(SegmentDeletionQueue, are_unlinked_in_the_order_in_which_they_left) {
+  SegmentDeletionQueue condemned;
   EXPECT_EQ(condemned.due(), Instant::never());
   condemned.add(Offset(10), at(5), nullptr);
   condemned.add(Offset(0), at(4), nullptr);
@@ -72,9 +72,9 @@ TEST(CondemnedSegments, are_unlinked_in_the_order_in_which_they_left) {
   EXPECT_EQ(condemned.count(), 0U);
 }
 
-TEST(CondemnedSegments, give_an_unsynced_file_to_a_sync_even_while_a_seal_has_it) {
+TEST(SegmentDeletionQueue, give_an_unsynced_file_to_a_sync_even_while_a_seal_has_it) {
   sim::SimDisk disk(1);
-  CondemnedSegments condemned;
+  SegmentDeletionQueue condemned;
   condemned.add(Offset(0), at(0), disk.create("a").value());
   auto seal = condemned.begin_unlinking(at(0), false);
   ASSERT_EQ(seal.to_close.size(), 1U);
@@ -85,9 +85,9 @@ TEST(CondemnedSegments, give_an_unsynced_file_to_a_sync_even_while_a_seal_has_it
   EXPECT_EQ(files.size(), 1U) << "one sync is enough";
 }
 
-TEST(CondemnedSegments, keep_an_unsynced_file_when_the_seal_fails) {
+TEST(SegmentDeletionQueue, keep_an_unsynced_file_when_the_seal_fails) {
   sim::SimDisk disk(1);
-  CondemnedSegments condemned;
+  SegmentDeletionQueue condemned;
   condemned.add(Offset(0), at(0), disk.create("a").value());
   {
     auto seal = condemned.begin_unlinking(at(0), false);

@@ -17,7 +17,7 @@ LogSettings small_segments() {
 }
 
 // Puts a log to sleep that has no reason to stay awake.
-void put_to_sleep(LogWorld& world, Log& log) {
+void unload_log(LogWorld& world, Log& log) {
   world.settle();
   if (!log.sleep(world.now)) {
     world.run_jobs();
@@ -30,7 +30,7 @@ uint64_t operations(const LogWorld& world, IoOperation operation) {
   return world.disk.counters().operations[static_cast<size_t>(operation)];
 }
 
-TEST(LogSleep, a_sleeping_log_holds_no_files_and_knows_its_ends) {
+TEST(LogUnload, a_sleeping_log_holds_no_files_and_knows_its_ends) {
   LogWorld world(3, small_segments());
   Log& log = world.create();
   Values expected;
@@ -38,7 +38,7 @@ TEST(LogSleep, a_sleeping_log_holds_no_files_and_knows_its_ends) {
     expected[world.append(log, {"v" + std::to_string(i)}).first_offset.value()] = "v" + std::to_string(i);
   const int64_t size = log.size();
   EXPECT_FALSE(log.sleep(world.now)) << "nothing of it is synced";
-  put_to_sleep(world, log);
+  unload_log(world, log);
   EXPECT_EQ(log.segment_count(), 0U);
   EXPECT_EQ(world.directory().files.open_count(), 0U);
   EXPECT_TRUE(log.ends_known());
@@ -52,17 +52,17 @@ TEST(LogSleep, a_sleeping_log_holds_no_files_and_knows_its_ends) {
   EXPECT_EQ(world.read(log).values, expected);
 }
 
-TEST(LogSleep, waking_reads_no_batches) {
+TEST(LogUnload, waking_reads_no_batches) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 50; ++i) world.append(log, {std::string(10'000, 'x')});
-  put_to_sleep(world, log);
+  unload_log(world, log);
   const uint64_t reads = operations(world, IoOperation::read);
   world.ready();
   EXPECT_LE(operations(world, IoOperation::read) - reads, 6U) << "metadata, side file, epochs, two indexes, snapshot";
 }
 
-TEST(LogSleep, a_log_stays_awake_while_something_is_under_way) {
+TEST(LogUnload, a_log_stays_awake_while_something_is_under_way) {
   LogSettings settings = small_segments();
   settings.retention_size = 500;
   LogWorld world(3, settings);
@@ -76,17 +76,17 @@ TEST(LogSleep, a_log_stays_awake_while_something_is_under_way) {
   EXPECT_FALSE(log.sleep(world.now)) << "files wait to be unlinked";
   world.now = world.now + settings.file_delete_delay + Duration::from_s(1);
   world.directory().tick(world.now, world.wall);
-  put_to_sleep(world, log);
+  unload_log(world, log);
 }
 
-TEST(LogSleep, a_woken_log_knows_its_producers) {
+TEST(LogUnload, a_woken_log_knows_its_producers) {
   LogWorld world(3);
   Log& log = world.create();
   const auto sent = [](int32_t sequence) {
     return Producing{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
   };
   for (int i = 0; i < 3; ++i) world.append(log, {"v"}, sent(i));
-  put_to_sleep(world, log);
+  unload_log(world, log);
   world.ready();
   EXPECT_TRUE(world.append(log, {"v"}, sent(0)).duplicate) << "it was not the producer's last batch";
   EXPECT_EQ(world.try_append(log, {"v"}, sent(5)).error(), LogError::out_of_order_sequence);
@@ -95,7 +95,7 @@ TEST(LogSleep, a_woken_log_knows_its_producers) {
 
 // A reader got its slice before the sleep. If the woken log forgot that, it would cut the file in place, and the reader
 // would see later batches.
-TEST(LogSleep, slices_from_before_the_sleep_stay_as_they_are) {
+TEST(LogUnload, slices_from_before_the_sleep_stay_as_they_are) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"old " + std::to_string(i)});
@@ -103,7 +103,7 @@ TEST(LogSleep, slices_from_before_the_sleep_stay_as_they_are) {
   const auto given = world.read_once(log, {.offset = Offset(0), .end = log.log_end(), .size_max = 1 << 20});
   const Values before = LogWorld::values_of(given->records);
   ASSERT_EQ(before.size(), 10U);
-  put_to_sleep(world, log);
+  unload_log(world, log);
   world.ready();
   world.truncate(log, Offset(5));
   for (int i = 0; i < 10; ++i) world.append(log, {"new " + std::to_string(i)});
@@ -112,11 +112,11 @@ TEST(LogSleep, slices_from_before_the_sleep_stay_as_they_are) {
   EXPECT_EQ(world.read(log).values.at(5), "new 0");
 }
 
-TEST(LogSleep, a_sleeping_log_can_be_truncated) {
+TEST(LogUnload, a_sleeping_log_can_be_truncated) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v" + std::to_string(i)});
-  put_to_sleep(world, log);
+  unload_log(world, log);
   ASSERT_TRUE(log.truncate_to(Offset(4)).ok());
   world.run_jobs();
   EXPECT_EQ(log.state(), LogState::ready);
@@ -125,7 +125,7 @@ TEST(LogSleep, a_sleeping_log_can_be_truncated) {
 }
 
 // The failed restart has removed the segments already. The next load must go on with it, not miss them.
-TEST(LogSleep, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
+TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   LogWorld world(1);
   world.append(world.create(), {"x"});
   world.restart();
@@ -139,35 +139,35 @@ TEST(LogSleep, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   EXPECT_EQ(log.log_end(), Offset(100));
 }
 
-TEST(LogSleep, a_sleeping_log_survives_a_crash) {
+TEST(LogUnload, a_sleeping_log_survives_a_crash) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     LogWorld world(seed, small_segments());
     Log& log = world.create();
     Values expected;
     for (int i = 0; i < 20; ++i) expected[i] = "v", world.append(log, {"v"});
-    put_to_sleep(world, log);
+    unload_log(world, log);
     world.crash();
     ASSERT_EQ(world.read(world.ready()).values, expected) << "seed " << seed;
   }
 }
 
-TEST(LogSleep, a_woken_log_has_the_same_generation) {
+TEST(LogUnload, a_woken_log_has_the_same_generation) {
   LogWorld world(3, small_segments());
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v"});
   const uint64_t generation = log.generation();
-  put_to_sleep(world, log);
+  unload_log(world, log);
   world.ready();
   EXPECT_EQ(log.generation(), generation) << "compaction remembers by generation how far it came";
 }
 
-TEST(LogSleep, retention_decides_without_waking_a_log) {
+TEST(LogUnload, retention_decides_without_waking_a_log) {
   LogSettings settings = small_segments();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) world.append(log, {std::string(50, 'x')});
-  put_to_sleep(world, log);
+  unload_log(world, log);
   const auto expired = world.wall + Duration::from_ms(1'000'001);
   EXPECT_FALSE(wants_retention(log, world.wall));
   EXPECT_TRUE(wants_retention(log, expired));
@@ -180,7 +180,7 @@ TEST(LogSleep, retention_decides_without_waking_a_log) {
   EXPECT_TRUE(wants_retention(log, world.wall));
 }
 
-TEST(LogSleep, the_oldest_segment_is_known_after_a_clean_stop_only) {
+TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_stop_only) {
   LogSettings settings = small_segments();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
@@ -196,12 +196,12 @@ TEST(LogSleep, the_oldest_segment_is_known_after_a_clean_stop_only) {
   EXPECT_TRUE(wants_retention(*world.directory().find({"t", PartitionIndex(0)}), world.wall));
 }
 
-TEST(LogSleep, a_stop_is_short_when_all_partitions_sleep) {
+TEST(LogUnload, a_stop_is_short_when_all_partitions_sleep) {
   LogWorld world(3);
   for (int i = 0; i < 100; ++i) world.append(world.create("used", i), {"v"});
   for (int i = 0; i < 300; ++i) world.create("blank", i);
   world.settle();
-  for (int i = 0; i < 100; ++i) put_to_sleep(world, *world.directory().find({"used", PartitionIndex(i)}));
+  for (int i = 0; i < 100; ++i) unload_log(world, *world.directory().find({"used", PartitionIndex(i)}));
   const uint64_t syncs = operations(world, IoOperation::sync) + operations(world, IoOperation::sync_directory);
   world.directory().stop();
   world.run_jobs();

@@ -110,7 +110,7 @@ Log& LogWorld::load(const std::string& topic, int32_t partition) {
 
 Log& LogWorld::ready(const std::string& topic, int32_t partition) {
   Log& log = load(topic, partition);
-  EXPECT_EQ(text(log.state()), "ready") << log.trouble();
+  EXPECT_EQ(text(log.state()), "ready") << log.failure_reason();
   OTTLA_ASSERT(log.state() == LogState::ready);
   return log;
 }

@@ -65,7 +65,7 @@ TEST_F(PosixLog, appends_syncs_and_starts_again) {
   ASSERT_NE(again, nullptr);
   again->load();
   settle();
-  ASSERT_EQ(again->state(), LogState::ready) << again->trouble();
+  ASSERT_EQ(again->state(), LogState::ready) << again->failure_reason();
   EXPECT_EQ(again->log_end(), Offset(100));
   const auto read = again->read({.offset = Offset(42), .end = Offset(100), .size_max = 1 << 20, .may_block = true});
   ASSERT_TRUE(read.ok() && !read->needs_cold_read);
@@ -131,7 +131,7 @@ TEST_F(PosixLog, reserves_room_ahead_of_a_growing_segment_and_gives_it_back_when
   Log& again = *logs_->find({"t", PartitionIndex(0)});
   again.load();
   settle();
-  ASSERT_EQ(again.state(), LogState::ready) << again.trouble();
+  ASSERT_EQ(again.state(), LogState::ready) << again.failure_reason();
   ASSERT_EQ(again.log_end(), Offset(7));
   const char* second = "00000000000000000004";
   EXPECT_GT(allocated(second), again.active().size() + 500'000);

@@ -165,8 +165,8 @@ class Reference {
       return batch.marker ? "marker of an old producer epoch" : "producer epoch too old";
     }
     if (!batch.marker && last != nullptr) {
-      const bool goes_on = last->epoch == batch.epoch && !window.empty();
-      const int64_t expected = goes_on ? (int64_t{window.back()->last_sequence.value()} + 1) % (int64_t{1} << 31) : 0;
+      const bool continues = last->epoch == batch.epoch && !window.empty();
+      const int64_t expected = continues ? (int64_t{window.back()->last_sequence.value()} + 1) % (int64_t{1} << 31) : 0;
       if (batch.first_sequence.value() != expected) return "sequence out of order";
       if (open && !batch.transactional) return "batch does not fit the producer's transaction";
     }

@@ -52,7 +52,7 @@ TEST(RecoveryDoubts, a_log_start_is_durable_before_the_segments_below_it_go) {
     }
     world.crash();
     Log& log = world.load();
-    ASSERT_EQ(text(log.state()), "ready") << log.trouble();
+    ASSERT_EQ(text(log.state()), "ready") << log.failure_reason();
     const Values there = world.read(log).values;
     EXPECT_TRUE(log.log_start() == Offset(0) || log.log_start() == Offset(20)) << log.log_start().value();
     EXPECT_EQ(there, Values(expected.lower_bound(log.log_start().value()), expected.end()));
@@ -77,7 +77,7 @@ TEST(RecoveryDoubts, a_cut_lowers_the_recovery_point_in_all_files) {
   ASSERT_TRUE(world.disk.unlink(kDirectoryCheckpointFile).ok());
   world.crash();
   expected.erase(expected.lower_bound(10), expected.end());
-  EXPECT_EQ(text(world.load().state()), "ready") << world.load().trouble();
+  EXPECT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
   EXPECT_EQ(world.read(world.load()).values, expected);
 }
 
@@ -94,7 +94,7 @@ TEST(RecoveryDoubts, an_empty_swap_takes_the_place_of_one_segment) {
   expected.erase(expected.begin(), expected.lower_bound(second.value()));
   for (int start = 0; start < 3; ++start) {
     SCOPED_TRACE(start);
-    ASSERT_EQ(text(world.load().state()), "ready") << world.load().trouble();
+    ASSERT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
     EXPECT_EQ(world.read(world.ready()).values, expected);
     EXPECT_EQ(world.ready().segment_count(), segment_count);
     ASSERT_TRUE(world.disk.status(first).ok());
@@ -118,7 +118,7 @@ TEST(RecoveryDoubts, a_damaged_replacement_note_beside_originals_is_damage) {
       one.merge_up_to(100'000);
       one.pass_a_minute();
       one.compact();
-      ASSERT_GT(one.log().condemned_count(), 0U);
+      ASSERT_GT(one.log().pending_deletion_count(), 0U);
       one.world.kill();
       const std::string note = "t-0/" + offset_file_name(Offset(0), kReplacementNoteSuffix);
       ASSERT_TRUE(one.world.disk.open(note, Access::read_write).value()->truncate(size).ok());

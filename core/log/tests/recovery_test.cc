@@ -57,7 +57,7 @@ class Recovery : public ::testing::Test {
   void expect_all() {
     Log& found = world.ready();
     EXPECT_EQ(world.read(found).values, expected);
-    EXPECT_EQ(found.state(), LogState::ready) << found.trouble();
+    EXPECT_EQ(found.state(), LogState::ready) << found.failure_reason();
     // The log recognizes the last batch when its producer repeats it.
     const auto last = static_cast<int32_t>(expected.size()) - 1;
     EXPECT_TRUE(
@@ -68,7 +68,7 @@ class Recovery : public ::testing::Test {
     Log& found = world.load();
     if (found.state() == LogState::ready) world.read(found);
     EXPECT_EQ(text(found.state()), "quarantined");
-    EXPECT_FALSE(found.trouble().empty());
+    EXPECT_FALSE(found.failure_reason().empty());
     EXPECT_FALSE(found.read({.offset = Offset(0), .end = Offset(1), .size_max = 1}).ok());
   }
 

@@ -6,7 +6,7 @@
 namespace ottla::log_testing {
 namespace {
 
-LogSettings unpromised() {
+LogSettings lazy_settings() {
   LogSettings settings;
   settings.persisted = false;
   settings.file_delete_delay = Duration::from_ms(50);
@@ -36,7 +36,7 @@ Log& fill(LogWorld& world, int count) {
 }
 
 TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoint) {
-  LogWorld world(1, unpromised());
+  LogWorld world(1, lazy_settings());
   Log& log = fill(world, 3);
   ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
   ASSERT_EQ(log.release_below_log_start(world.now), 2U);
@@ -46,14 +46,14 @@ TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoin
   pass(world, Duration::from_ms(1));
   EXPECT_FALSE(has_file(world, 0) || has_file(world, 1));
   EXPECT_TRUE(has_file(world, 2));
-  EXPECT_EQ(log.condemned_count(), 0U);
+  EXPECT_EQ(log.pending_deletion_count(), 0U);
   // There is no further look, because nothing is left to unlink.
   pass(world, Duration::from_s(2));
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_s(5));
 }
 
 TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
-  LogWorld world(1, unpromised());
+  LogWorld world(1, lazy_settings());
   Log& log = fill(world, 3);
   EXPECT_EQ(log.synced_end(), Offset(0));
   const uint64_t synced = world.disk.counters().of(IoOperation::sync);
@@ -67,7 +67,7 @@ TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
 }
 
 TEST(Release, persisted_logs_sync_a_segment_before_it_goes) {
-  LogSettings settings = unpromised();
+  LogSettings settings = lazy_settings();
   settings.persisted = true;
   LogWorld world(1, settings);
   Log& log = world.create();
@@ -85,7 +85,7 @@ TEST(Release, a_power_cut_at_any_change_leaves_a_sound_log) {
   size_t released = 0;
   for (uint64_t changes = 0, done = 0; done < 3; ++changes) {
     SCOPED_TRACE(changes);
-    LogWorld world(changes + 1, unpromised());
+    LogWorld world(changes + 1, lazy_settings());
     Log& log = world.create();
     world.disk.cut_power_after(changes);
     Offset told;
@@ -108,7 +108,7 @@ TEST(Release, a_power_cut_at_any_change_leaves_a_sound_log) {
     if (world.disk.has_power()) ++done;
     world.crash();
     Log& again = world.load();
-    ASSERT_EQ(text(again.state()), "ready") << again.trouble();
+    ASSERT_EQ(text(again.state()), "ready") << again.failure_reason();
     ASSERT_GE(again.log_end(), told);
     const auto read = world.read(again);
     ASSERT_FALSE(read.error.has_value());

@@ -50,7 +50,7 @@ TEST(LogRobustness, partitions_are_created_and_rolled_with_few_descriptors) {
   }
 }
 
-void loads_without(std::string_view companion) {
+void loads_without(std::string_view file_name) {
   LogDirectoryOptions options;
   options.files_open_max = 16;
   sim::SimDiskOptions disk;
@@ -64,7 +64,7 @@ void loads_without(std::string_view companion) {
   }
   world.settle();
   world.restart();
-  ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(companion)).ok());
+  ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(file_name)).ok());
   Log& again = world.load();
   ASSERT_EQ(again.state(), LogState::ready) << world.lines.text();
   EXPECT_EQ(world.read(again).values.size(), 100U);

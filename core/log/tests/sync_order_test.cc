@@ -176,11 +176,11 @@ class Trace {
 TEST(SyncOrder, strace_shows_a_sync_between_every_write_and_its_acknowledgement) {
   if (std::system("strace -V > /dev/null 2>&1") != 0) GTEST_SKIP() << "strace is not installed";
   TemporaryDirectory directory;
-  const std::string trouble = trace_into(directory / "trace");
-  if (trouble.find("ptrace") != std::string::npos) {
-    GTEST_SKIP() << "this machine cannot let one process trace another: " << trouble;
+  const std::string failure_reason = trace_into(directory / "trace");
+  if (failure_reason.find("ptrace") != std::string::npos) {
+    GTEST_SKIP() << "this machine cannot let one process trace another: " << failure_reason;
   }
-  ASSERT_EQ(trouble, "");
+  ASSERT_EQ(failure_reason, "");
   Trace trace;
   std::ifstream in(directory / "trace");
   for (std::string line; std::getline(in, line);) trace.read(line);

@@ -77,14 +77,14 @@ class TornTail : public ::testing::Test {
   static void check(WrittenLife& life, const DiskImage& damaged, Counts& counts) {
     const auto intact = life.intact_end(damaged);
     const Found found = life.start_on(damaged);
-    if (!intact.has_value() || *intact < life.promised_end()) {
+    if (!intact.has_value() || *intact < life.acknowledged_end()) {
       EXPECT_EQ(found.fate, Found::quarantined)
-          << "ends at " << found.log_end.value() << ", was promised up to " << life.promised_end().value();
-      EXPECT_NE(found.trouble.find(kLogSuffix), std::string::npos) << found.trouble;
+          << "ends at " << found.log_end.value() << ", was promised up to " << life.acknowledged_end().value();
+      EXPECT_NE(found.failure_reason.find(kLogSuffix), std::string::npos) << found.failure_reason;
       ++counts.quarantined;
       return;
     }
-    EXPECT_EQ(found.fate, Found::served) << found.trouble;
+    EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
     EXPECT_EQ(found.log_end, *intact);
     ++(*intact < life.log_end() ? counts.cut : counts.whole);
   }

@@ -151,7 +151,7 @@ class FaultFiles : public ::testing::Test {
   void check(const DiskImage& damaged, const Kind& kind, const std::string& path) {
     const Found found = life.start_on(damaged);
     if (kind.loss == Loss::none || (kind.loss == Loss::told && life.intact_end(damaged) == life.log_end())) {
-      EXPECT_EQ(found.fate, Found::served) << found.trouble;
+      EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
     } else if (kind.loss == Loss::told) {
       EXPECT_EQ(found.fate, Found::quarantined);
     }
@@ -161,7 +161,7 @@ class FaultFiles : public ::testing::Test {
     } else {
       // If a segment is gone, the trouble may name the one before it.
       const bool gone = !damaged.files.contains(path);
-      EXPECT_NE(found.trouble.find(gone ? std::string(kLogSuffix) : path), std::string::npos) << found.trouble;
+      EXPECT_NE(found.failure_reason.find(gone ? std::string(kLogSuffix) : path), std::string::npos) << found.failure_reason;
       ++counts_.quarantined;
     }
   }
@@ -238,7 +238,7 @@ class OldFiles : public FaultFiles {
   void expect_whole(const DiskImage& image, const std::string& what) {
     SCOPED_TRACE(what);
     const Found found = life.start_on(image);
-    EXPECT_EQ(found.fate, Found::served) << found.trouble;
+    EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
     EXPECT_EQ(found.log_end, life.log_end());
   }
 
@@ -284,7 +284,7 @@ TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_
   }
   const Found found = life.start_on(image);
   EXPECT_EQ(found.fate, Found::quarantined);
-  EXPECT_NE(found.trouble.find(".log is missing"), std::string::npos) << found.trouble;
+  EXPECT_NE(found.failure_reason.find(".log is missing"), std::string::npos) << found.failure_reason;
   image.files.erase(side_file);
   LogWorld again(7, settings());
   image.put_on(again.disk);

@@ -188,12 +188,12 @@ void WrittenLife::checkpoint() {
   world.settle();
   world.directory().write_checkpoints();
   world.run_jobs();
-  promised_end_ = log().log_end();
+  acknowledged_end_ = log().log_end();
 }
 
 void WrittenLife::stop() {
   world.settle();
-  promised_end_ = log().log_end();
+  acknowledged_end_ = log().log_end();
   world.directory().stop();
   for (int turn = 0; turn < 100 && !world.directory().stopped(); ++turn) world.run_jobs();
   ASSERT_TRUE(world.directory().stopped());
@@ -224,7 +224,7 @@ void WrittenLife::note(size_t start) {
   ASSERT_TRUE(file.ok());
   moment.bytes = std::string(file->view().text().substr(start));
   auto facts = LogFacts::of(world, log(), moment.times);
-  ASSERT_TRUE(facts.has_value()) << log().trouble();
+  ASSERT_TRUE(facts.has_value()) << log().failure_reason();
   moment.facts = std::move(*facts);
   moments_.push_back(std::move(moment));
 }
@@ -250,9 +250,9 @@ std::optional<Offset> WrittenLife::intact_end(const DiskImage& image) const {
 
 void WrittenLife::expect_sound(LogWorld& again) const {
   Log& sound = again.load("sound");
-  ASSERT_EQ(text(sound.state()), "ready") << sound.trouble();
+  ASSERT_EQ(text(sound.state()), "ready") << sound.failure_reason();
   const auto facts = LogFacts::of(again, sound, {});
-  ASSERT_TRUE(facts.has_value()) << sound.trouble();
+  ASSERT_TRUE(facts.has_value()) << sound.failure_reason();
   EXPECT_EQ(facts->values, sound_.values);
   EXPECT_EQ(facts->log_end, sound_.log_end);
 }
@@ -283,10 +283,10 @@ Found WrittenLife::start_on(const DiskImage& image) {
       return {Found::served, facts->log_end, "", std::move(lines)};
     }
   }
-  EXPECT_EQ(text(log.state()), "quarantined") << log.trouble();
+  EXPECT_EQ(text(log.state()), "quarantined") << log.failure_reason();
   EXPECT_EQ(log.read({.offset = log.log_start(), .end = log.log_end(), .size_max = 1}).error(), LogError::quarantined);
   EXPECT_EQ(again.try_append(log, {"x"}).error(), LogError::quarantined);
-  return {Found::quarantined, Offset(-1), log.trouble()};
+  return {Found::quarantined, Offset(-1), log.failure_reason()};
 }
 
 void WrittenLife::expect_it_goes_on(LogWorld& again, std::map<int64_t, std::string> expected) {
@@ -306,7 +306,7 @@ void WrittenLife::expect_it_goes_on(LogWorld& again, std::map<int64_t, std::stri
   again.settle();
   again.crash();
   log = &load();
-  ASSERT_EQ(text(log->state()), "ready") << log->trouble();
+  ASSERT_EQ(text(log->state()), "ready") << log->failure_reason();
   EXPECT_EQ(again.read(*log).values, expected);
 }
 

@@ -53,7 +53,7 @@ std::string describe(const LogFacts& facts);
 struct Found {
   enum Fate : uint8_t { served, quarantined } fate;
   Offset log_end;       // if served
-  std::string trouble;  // if quarantined
+  std::string failure_reason;  // if quarantined
   std::string lines{};  // that the start has logged, if served
 };
 
@@ -83,7 +83,7 @@ class WrittenLife {
   // --- What is to be found
   [[nodiscard]] DiskImage image() { return DiskImage::of(world.disk); }
   // Everything below was acknowledged.
-  [[nodiscard]] Offset promised_end() const { return promised_end_; }
+  [[nodiscard]] Offset acknowledged_end() const { return acknowledged_end_; }
   [[nodiscard]] Offset log_end() const { return moments_.back().facts.log_end; }
   // The end of the last batch up to which every byte is as it was written. Nothing when bytes are damaged that were
   // written before the first noted batch.
@@ -115,7 +115,7 @@ class WrittenLife {
   std::vector<Timestamp> times_;  // of the data batches
   std::vector<Moment> moments_;
   DiskImage past_;
-  Offset promised_end_{0};
+  Offset acknowledged_end_{0};
 };
 
 }  // namespace ottla::log_testing

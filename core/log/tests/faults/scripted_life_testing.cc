@@ -66,7 +66,7 @@ void ScriptedLife::expect_what_was_told() {
       continue;
     }
     Log& log = world_.load(topic);
-    ASSERT_EQ(text(log.state()), "ready") << log.trouble() << "\n" << story();
+    ASSERT_EQ(text(log.state()), "ready") << log.failure_reason() << "\n" << story();
     take_up(log, told);
     expect_values(topic, log, told, true);
   }

@@ -87,7 +87,7 @@ class MergedLog {
     compactor_->tick({&subject, 1}, world.wall, world.now);
     world.settle();
     EXPECT_LT(log().segment_count(), before);
-    EXPECT_GT(log().condemned_count(), 0U);
+    EXPECT_GT(log().pending_deletion_count(), 0U);
   }
 
   static LogSettings settings() {

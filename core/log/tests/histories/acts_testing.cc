@@ -52,7 +52,7 @@ void HistoryRun::act(const Operation& operation) {
   if (operation.act == Act::truncate && log() != nullptr && log()->state() == LogState::dormant && a % 2 == 0) {
     return truncate(*log(), operation);  // this wakes a sleeping log
   }
-  wake();
+  reload();
   if (over()) return;
   Log* found = ready_log();
   if (found == nullptr) {

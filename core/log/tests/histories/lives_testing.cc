@@ -140,7 +140,7 @@ bool HistoryRun::start_and_load(bool exact) {
     return true;
   }
   if (log.state() != LogState::ready) {
-    break_promise("the log is " + std::string(text(log.state())) + " after a start: " + log.trouble());
+    break_promise("the log is " + std::string(text(log.state())) + " after a start: " + log.failure_reason());
     return true;
   }
   if (exact && log.log_end() != model_.log_end) break_promise("a clean stop lost batches");
@@ -162,7 +162,7 @@ bool HistoryRun::start_and_load(bool exact) {
   return disk_.has_power();
 }
 
-void HistoryRun::fall_asleep(uint32_t draw) {
+void HistoryRun::maybe_unload(uint32_t draw) {
   const bool patient = draw % 64 == 1;
   if ((draw % 8 != 0 && !patient) || over()) return;
   if (patient) directory_->sync();
@@ -171,14 +171,14 @@ void HistoryRun::fall_asleep(uint32_t draw) {
     Log* log = ready_log();
     if (log == nullptr || model_.truncating.has_value() || model_.restarting.has_value()) return;
     if (log->sleep(clock_.now())) {
-      ++outcome_.sleeps;
+      ++outcome_.unloads;
       return;
     }
     if (patient) run_while([&] { return log->waits_for_jobs(); }, 100);
   }
 }
 
-void HistoryRun::wake() {
+void HistoryRun::reload() {
   Log* log = this->log();
   if (log == nullptr || log->state() != LogState::dormant || !disk_.has_power()) return;
   log->load();
@@ -187,7 +187,7 @@ void HistoryRun::wake() {
   if (log->state() == LogState::ready) {
     (void)compare_all(*log);
   } else if (!disturbed()) {
-    break_promise("the log is " + std::string(text(log->state())) + " after its sleep: " + log->trouble());
+    break_promise("the log is " + std::string(text(log->state())) + " after its sleep: " + log->failure_reason());
   }
 }
 

@@ -27,7 +27,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
       if (read.error() == LogError::quarantined && quarantine_allowed_) {
         outcome_.quarantined = 1;
       } else if (!disturbed()) {
-        break_promise("a read fails: " + std::string(text(read.error().code())) + " " + log.trouble());
+        break_promise("a read fails: " + std::string(text(read.error().code())) + " " + log.failure_reason());
       }
       return std::nullopt;
     }
@@ -41,7 +41,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
     if (over() || !disk_.has_power()) return std::nullopt;
     if (log.state() == LogState::quarantined && quarantine_allowed_) outcome_.quarantined = 1;
     if (log.state() != LogState::ready) {
-      if (outcome_.quarantined == 0 && recovering_) break_promise("a cold read ends in trouble: " + log.trouble());
+      if (outcome_.quarantined == 0 && recovering_) break_promise("a cold read ends in trouble: " + log.failure_reason());
       return std::nullopt;
     }
     asked.may_block = true;

@@ -145,7 +145,7 @@ void HistoryRun::wait_for(JobId job) {
 }
 
 void HistoryRun::advance(uint32_t draw) {
-  fall_asleep(draw >> 20);
+  maybe_unload(draw >> 20);
   if (over() || !disk_.has_power()) return;
   const Instant until = clock_.now() + Duration::from_us(draw % 97 == 0 ? 300'000 : (draw >> 8) % 1'500);
   if (draw % sync_one_in_ == 0) directory_->sync();
@@ -168,11 +168,11 @@ void HistoryRun::observe() {
       if (quarantine_allowed_) {
         outcome_.quarantined = 1;
       } else {
-        break_promise("quarantined without damage: " + log.trouble());
+        break_promise("quarantined without damage: " + log.failure_reason());
       }
       return;
     case LogState::offline:
-      if (!disturbed()) break_promise("offline without a fault: " + log.trouble());
+      if (!disturbed()) break_promise("offline without a fault: " + log.failure_reason());
       return;
     case LogState::loading: return;
     case LogState::dormant:
@@ -180,8 +180,8 @@ void HistoryRun::observe() {
         break_promise("the ends of a sleeping log are not known");
       break;
   }
-  const bool asleep = log.state() == LogState::dormant;
-  if (!asleep && (model_.truncating.has_value() || model_.restarting.has_value())) changed(log);
+  const bool unloaded = log.state() == LogState::dormant;
+  if (!unloaded && (model_.truncating.has_value() || model_.restarting.has_value())) changed(log);
   if (log.log_end() != model_.log_end) {
     return break_promise("the log ends at " + std::to_string(log.log_end().value()) + " instead of " +
                          std::to_string(model_.log_end.value()));

@@ -86,10 +86,10 @@ class HistoryRun {
   [[nodiscard]] Log* log();
   [[nodiscard]] Timestamp now() const { return epoch_time_ + (clock_.now() - Instant()); }
   Log* ready_log();  // null unless the log is ready and the power is on
-  // The log sometimes falls asleep between two acts, whatever else is running. After wake() it must know all that it
+  // The log sometimes falls asleep between two acts, whatever else is running. After reload() it must know all that it
   // knew.
-  void fall_asleep(uint32_t draw);
-  void wake();
+  void maybe_unload(uint32_t draw);
+  void reload();
 
   // --- adopt_testing.cc
   // Checks that the log has what it must have after a start, and adjusts the model. False when the power was cut

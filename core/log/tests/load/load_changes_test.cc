@@ -80,12 +80,12 @@ TEST(LoadChanges, of_a_truncation) {
        "unlink note 40, begin 45, unlink snapshot 55, write metadata, sync 40, sync folder, sync directory",
        "0..20 20..40 40..45 45..45"},
   };
-  const std::vector<SegmentSummary> living = summaries_of("0..20 20..40 40..55");
+  const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
   const FolderFiles files = folder_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
   for (const Row& row : rows) {
     SCOPED_TRACE(row.story);
     Marks marks;
-    const LoadPlan plan = plan_truncation(living, LeaderEpochs(), Offset(row.cut), files.snapshots);
+    const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(row.cut), files.snapshots);
     ReadLog read = read_log(row.left);
     EXPECT_EQ(
         listed(changes_after_truncation(plan, files, {.served_end = row.served, .rewrite = row.rewrite}, marks, read)),
@@ -102,9 +102,9 @@ TEST(LoadChanges, of_a_truncation) {
 
 // Compaction had put 0..40 in the place of two segments, and the second one's file waits to be unlinked.
 TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
-  const std::vector<SegmentSummary> living = summaries_of("0..40 40..55");
+  const std::vector<SegmentSummary> current = summaries_of("0..40 40..55");
   const FolderFiles files = folder_of("0..40 20..40 40..55");
-  const LoadPlan plan = plan_truncation(living, LeaderEpochs(), Offset(10), {});
+  const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(10), {});
   ReadLog read = read_log("0..10");
   Marks marks;
   EXPECT_EQ(listed(changes_after_truncation(plan, files, {}, marks, read)),
@@ -140,11 +140,11 @@ TEST(LoadChanges, of_a_recovery) {
   for (const Row& row : rows) {
     Marks marks;
     const FolderFiles files = folder_of(row.folder);
-    Companions companions;
-    companions.epochs.emplace();
+    AuxiliaryFiles auxiliary;
+    auxiliary.epochs.emplace();
     const KnownEnds known{
-        .log_start = Offset(row.log_start), .believed_end = Offset(20), .exact = std::nullopt, .synced = std::nullopt};
-    const auto plan = plan_recovery("t-0", files, companions, known, marks);
+        .log_start = Offset(row.log_start), .trusted_end = Offset(20), .exact = std::nullopt, .synced = std::nullopt};
+    const auto plan = plan_recovery("t-0", files, auxiliary, known, marks);
     ASSERT_TRUE(plan.ok());
     ReadLog read = read_log(row.found);
     EXPECT_EQ(listed(changes_after_recovery(*plan, files, known.log_start, marks, read)), row.changes) << row.story;

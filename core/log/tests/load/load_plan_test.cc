@@ -12,23 +12,23 @@ namespace {
 
 KnownEnds after_crash(int64_t recovery_point, int64_t log_start = 0) {
   return {.log_start = Offset(log_start),
-          .believed_end = Offset(recovery_point),
+          .trusted_end = Offset(recovery_point),
           .exact = std::nullopt,
           .synced = std::nullopt};
 }
 
-KnownEnds after_clean_stop(std::string_view active_segment) {
+KnownEnds after_clean_shutdown(std::string_view active_segment) {
   const NotedSegment active = noted(active_segment).front();
   PartitionCheckpoint exact;
   exact.active_base = Offset(active.base);
   exact.log_end = exact.recovery_point = Offset(active.end);
   exact.active_size = (active.end - active.base) * kBatchSize;
-  return {.log_start = Offset(0), .believed_end = Offset(active.end), .exact = exact, .synced = std::nullopt};
+  return {.log_start = Offset(0), .trusted_end = Offset(active.end), .exact = exact, .synced = std::nullopt};
 }
 
-KnownEnds after_sleep(std::string_view active_segment) {
-  KnownEnds known = after_clean_stop(active_segment);
-  known.wakes = true;
+KnownEnds after_unload(std::string_view active_segment) {
+  KnownEnds known = after_clean_shutdown(active_segment);
+  known.is_reload = true;
   return known;
 }
 
@@ -40,8 +40,8 @@ struct Row {
   std::string_view plan;
   std::vector<Offset> snapshots = {Offset(40), Offset(20)};
   std::vector<CompactedRange> compacted = {};
-  bool epochs_are_sound = true;
-  bool indexes_are_sound = true;  // of the active segment
+  bool epochs_are_valid = true;
+  bool indexes_are_valid = true;  // of the active segment
 };
 
 std::string planned(const Row& row, Marks& marks) {
@@ -49,11 +49,11 @@ std::string planned(const Row& row, Marks& marks) {
   files.compacted = row.compacted;
   SideFileContent side_file;
   if (row.side_file != "-") side_file.segments = summaries_of(row.side_file);
-  Companions companions;
-  companions.side_file = row.side_file == "-" ? nullptr : &side_file;
-  if (row.epochs_are_sound) companions.epochs.emplace();
-  companions.active_indexes_are_sound = row.indexes_are_sound;
-  auto plan = plan_recovery("t-0", files, companions, row.known, marks);
+  AuxiliaryFiles auxiliary;
+  auxiliary.side_file = row.side_file == "-" ? nullptr : &side_file;
+  if (row.epochs_are_valid) auxiliary.epochs.emplace();
+  auxiliary.active_indexes_are_valid = row.indexes_are_valid;
+  auto plan = plan_recovery("t-0", files, auxiliary, row.known, marks);
   if (!plan.ok()) return "damage: " + std::get<Damage>(plan.error()).what;
   if (!plan->segments.empty()) {
     plan->read_from(plan->snapshots.empty() ? plan->segments.front().base : plan->snapshots.front());
@@ -66,16 +66,16 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
       {"Everything is written down, so nothing is read.",  //
        "0..20 20..40 40..55",
        "0..20 20..40 40..55",
-       after_clean_stop("40..55"),
+       after_clean_shutdown("40..55"),
        "take 0, take 20, take 40; producers from 55",
        {Offset(55), Offset(40)}},
       {"Without the snapshot at the log's end, producers are replayed from the one before.",  //
-       "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_stop("40..55"),
+       "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_shutdown("40..55"),
        "take 0, take 20, read 40; producers from 40"},
       {"The active segment goes on growing. Without its indexes it is read, which makes them anew.",
        "0..20 20..40 40..55",
        "0..20 20..40 40..55",
-       after_clean_stop("40..55"),
+       after_clean_shutdown("40..55"),
        "take 0, take 20, read 40; producers from 40",
        {Offset(55), Offset(40)},
        {},
@@ -84,25 +84,25 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
       {"The side file could not be written at the stop, and knows less of the active segment.",  //
        "0..20 20..40 40..55",
        "0..20 20..40 40..50",
-       after_clean_stop("40..55"),
+       after_clean_shutdown("40..55"),
        "take 0, take 20, read 40; producers from 40",
        {Offset(55), Offset(40)}},
       {"The active segment lost bytes that were synced.",  //
-       "0..20 20..40 40..50", "0..20 20..40 40..55", after_clean_stop("40..55"),
+       "0..20 20..40 40..50", "0..20 20..40 40..55", after_clean_shutdown("40..55"),
        "damage: t-0/00000000000000000040.log is shorter than it was"},
       {"A file is longer than its segment. After a stop somebody may have written to it, so it is read.",
        "0..20+5 20..40 40..55",
        "0..20 20..40 40..55",
-       after_clean_stop("40..55"),
+       after_clean_shutdown("40..55"),
        "read 0, read 20, read 40; producers from 0",
        {Offset(55)}},
       {"The checkpoint is older than the log: the active segment is read to its end.",  //
-       "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_stop("40..50"),
+       "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_shutdown("40..50"),
        "take 0, take 20, read 40; producers from 40"},
       {"After a sleep nobody else was here: a truncation left those bytes for a reader.",  //
        "0..20+5 20..40 40..55",
        "0..20 20..40 40..55",
-       after_sleep("40..55"),
+       after_unload("40..55"),
        "take 0, take 20, take 40; producers from 55",
        {Offset(55)}},
   };
@@ -180,16 +180,16 @@ TEST(LoadPlan, where_segments_are_missing_or_too_many) {
 }
 
 TEST(LoadPlan, believes_epoch_lines_below_the_recovery_point_only) {
-  Companions companions;
-  companions.epochs.emplace();
-  companions.epochs->assign(LeaderEpoch(1), Offset(0));
-  companions.epochs->assign(LeaderEpoch(3), Offset(10));
+  AuxiliaryFiles auxiliary;
+  auxiliary.epochs.emplace();
+  auxiliary.epochs->assign(LeaderEpoch(1), Offset(0));
+  auxiliary.epochs->assign(LeaderEpoch(3), Offset(10));
   Marks marks;
-  const auto plan = plan_recovery("t-0", folder_of("0..20"), companions, after_crash(8), marks);
+  const auto plan = plan_recovery("t-0", folder_of("0..20"), auxiliary, after_crash(8), marks);
   ASSERT_TRUE(plan.ok());
   EXPECT_EQ(plan->epochs.latest(), LeaderEpoch(1));
   EXPECT_EQ(plan->epochs_unsaved_from, Offset(8));
-  EXPECT_EQ(marks.count(Mark::epoch_line_ahead_of_log), 1U);
+  EXPECT_EQ(marks.count(Mark::epoch_entry_ahead_of_log), 1U);
 }
 
 TEST(LoadPlan, of_a_truncation) {
@@ -204,9 +204,9 @@ TEST(LoadPlan, of_a_truncation) {
       {"The cut lies between two segments: the earlier one goes on.", 20, "drop 20, drop 40; read 0; producers from 0"},
       {"Nothing is left. The first segment stays, empty.", 0, "drop 20, drop 40; read 0; producers from 0"},
   };
-  const std::vector<SegmentSummary> living = summaries_of("0..20 20..40 40..55");
+  const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
   for (const Cut& cut : cuts) {
-    LoadPlan plan = plan_truncation(living, LeaderEpochs(), Offset(cut.at), {Offset(55), Offset(40), Offset(20)});
+    LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(cut.at), {Offset(55), Offset(40), Offset(20)});
     plan.read_from(plan.snapshots.empty() ? plan.segments.front().base : plan.snapshots.front());
     EXPECT_EQ(text(plan), cut.plan) << cut.story;
   }
