@@ -24,7 +24,7 @@ Replica::Replica(ReplicaContext& context, Log& log, const TopicId& topic_id)
 Replica::~Replica() = default;
 
 ReplicaState Replica::state() const {
-  if (!trouble_.empty()) return ReplicaState::failed;
+  if (!failure_reason_.empty()) return ReplicaState::failed;
   switch (log_.state()) {
     case LogState::quarantined:
     case LogState::offline: return ReplicaState::failed;
@@ -141,7 +141,7 @@ void Replica::begin_epoch() {
   if (leads() && !epoch_begun_) {
     if (const auto begun = log_.begin_epoch(leader_epoch_); !begun.ok()) {
       if (begun.error() == LogError::epoch_too_old) {
-        trouble_ = "the log has leader epoch " + std::to_string(log_.epochs().latest().value()) +
+        failure_reason_ = "the log has leader epoch " + std::to_string(log_.epochs().latest().value()) +
                    ", but the metadata is at epoch " + std::to_string(leader_epoch_.value());
       }
       return;

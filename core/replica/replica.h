@@ -11,7 +11,7 @@
 //   loading      the log is being recovered or truncated; requests wait for the notice that it is ready
 //   leading      appends and reads
 //   following    another broker leads; clients get not_leader_or_follower
-//   failed       the log is quarantined or offline: kafka_storage_error, and trouble() says why
+//   failed       the log is quarantined or offline: kafka_storage_error, and failure_reason() says why
 //
 // ReplicaManager owns it and may destroy it in apply() and tick(). So keep its number() and look it up again.
 #pragma once
@@ -64,7 +64,7 @@ class Replica {
   [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
   [[nodiscard]] LogNumber number() const { return log_.number(); }
   [[nodiscard]] ReplicaState state() const;
-  [[nodiscard]] const std::string& trouble() const { return trouble_.empty() ? log_.trouble() : trouble_; }
+  [[nodiscard]] const std::string& failure_reason() const { return failure_reason_.empty() ? log_.failure_reason() : failure_reason_; }
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool leads() const { return leader_ == context_.self; }
@@ -160,7 +160,7 @@ class Replica {
   ReplicaContext& context_;
   Log& log_;
   const TopicId topic_id_;
-  std::string trouble_;  // the replica's own; the log's is in log_.trouble()
+  std::string failure_reason_;  // the replica's own; the log's is in log_.failure_reason()
 
   BrokerId leader_ = kNoBroker;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;

@@ -122,7 +122,7 @@ TEST(LogMaintenance, loses_nothing_when_the_broker_stops_during_a_compaction) {
     const Values values = world.values("t");
     EXPECT_FALSE(world.read_error.has_value());
     EXPECT_EQ(values.count(9) + values.count(10) + values.count(11), 3U) << steps;
-    EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").trouble();
+    EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").failure_reason();
   }
 }
 

@@ -270,7 +270,7 @@ class History {
     }
     if (replica == nullptr) {
       const Replica* there = world_.find(place.first, place.second);
-      violation_ = at + "is not ready: " + (there == nullptr ? "not there" : there->trouble());
+      violation_ = at + "is not ready: " + (there == nullptr ? "not there" : there->failure_reason());
       return;
     }
     ++counts_.checked;

@@ -154,7 +154,7 @@ TEST(ReplicaManager, trusts_a_partitions_own_file_over_an_old_checkpoint) {
   world.crash();
   EXPECT_EQ(world.lines.count_of("set a stray partition aside"), 0U);
   EXPECT_EQ(world.values("t"), (Values{{0, "new"}}));
-  EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").trouble();
+  EXPECT_EQ(world.ready("t").state(), ReplicaState::leading) << world.ready("t").failure_reason();
 }
 
 TEST(ReplicaManager, leaves_the_metadata_log_alone) {

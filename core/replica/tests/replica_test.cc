@@ -301,7 +301,7 @@ TEST(Replica, returns_a_storage_error_when_its_log_is_damaged) {
   (void)world.values(damaged);
   EXPECT_EQ(damaged.state(), ReplicaState::failed);
   EXPECT_EQ(damaged.check_leader(kNoLeaderEpoch), ErrorCode::kafka_storage_error);
-  EXPECT_FALSE(damaged.trouble().empty());
+  EXPECT_FALSE(damaged.failure_reason().empty());
   EXPECT_EQ(world.values("u").size(), 3U);
 }
 
@@ -316,7 +316,7 @@ TEST(Replica, fails_when_the_metadata_is_older_than_its_log) {
   world.restart();
   Replica& replica = world.ready("t");
   EXPECT_EQ(replica.state(), ReplicaState::failed);
-  EXPECT_EQ(replica.trouble(), "the log has leader epoch 1, but the metadata is at epoch 0");
+  EXPECT_EQ(replica.failure_reason(), "the log has leader epoch 1, but the metadata is at epoch 0");
   EXPECT_FALSE(world.append("t", 0, {"b"}).ok());
 }
 
