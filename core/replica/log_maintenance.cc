@@ -147,7 +147,7 @@ void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
 }
 
 void LogMaintenance::compact(const InUse& replicas, Instant now, Timestamp wall) {
-  std::vector<std::vector<Compactor::Subject>> subjects(directories_.size());
+  std::vector<std::vector<Compactor::Candidate>> subjects(directories_.size());
   for (const auto& [number, replica] : replicas) {
     if (!replica->ready() || !replica->log().settings().compacts) continue;
     subjects[directory_of(number)].push_back({.partition = replica->partition(),

@@ -149,7 +149,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
   const StreamNumber stream = progress.stream.number;
   if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
   known(*one).ends = progress.ends;
-  one->confirmed_leadership_check = progress.leadership_check;
+  one->confirmed_check = progress.leadership_check;
   measure_lag(*one, local);
   return true;
 }
@@ -175,7 +175,7 @@ uint64_t PartitionLeader::request_leadership_check() {
 uint64_t PartitionLeader::confirmed_leadership_check() const {
   uint64_t least = check_;
   for (const Follower& one : followers_) {
-    if (may_lead(one)) least = std::min(least, one.confirmed_leadership_check);
+    if (may_lead(one)) least = std::min(least, one.confirmed_check);
   }
   return least;
 }

@@ -148,7 +148,7 @@ class PartitionLeader {
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
-    uint64_t confirmed_leadership_check = 0;
+    uint64_t confirmed_check = 0;
     std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
     PendingUpdate queued_with = PendingUpdate::none;
     // Since when the follower has been behind; never: it has caught up. `catch_up_target` is where the log ended at
@@ -161,7 +161,8 @@ class PartitionLeader {
 
   // Whether the follower would miss tombstones that were dropped before they were sent to it.
   [[nodiscard]] static bool misses_tombstones(const Follower& follower, const Log& log) {
-    return follower.sent_end < log.removed_tombstones_end() && follower.removed_tombstones_end < log.removed_tombstones_end();
+    return follower.sent_end < log.removed_tombstones_end() &&
+           follower.removed_tombstones_end < log.removed_tombstones_end();
   }
   // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {

@@ -136,13 +136,12 @@ void Replica::begin_epoch() {
   const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
   if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
-  high_watermark_ =
-      std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
+  high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (leads() && !epoch_begun_) {
     if (const auto begun = log_.begin_epoch(leader_epoch_); !begun.ok()) {
       if (begun.error() == LogError::epoch_too_old) {
         failure_reason_ = "the log has leader epoch " + std::to_string(log_.epochs().latest().value()) +
-                   ", but the metadata is at epoch " + std::to_string(leader_epoch_.value());
+                          ", but the metadata is at epoch " + std::to_string(leader_epoch_.value());
       }
       return;
     }

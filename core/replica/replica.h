@@ -64,7 +64,9 @@ class Replica {
   [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
   [[nodiscard]] LogNumber number() const { return log_.number(); }
   [[nodiscard]] ReplicaState state() const;
-  [[nodiscard]] const std::string& failure_reason() const { return failure_reason_.empty() ? log_.failure_reason() : failure_reason_; }
+  [[nodiscard]] const std::string& failure_reason() const {
+    return failure_reason_.empty() ? log_.failure_reason() : failure_reason_;
+  }
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool leads() const { return leader_ == context_.self; }

@@ -279,7 +279,8 @@ void ReplicaManager::adopt(size_t directory, Log& log) {
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.partition);
   if (image == nullptr) return mark_stray(directory, log, "no such partition");
   if (!image->has_replica(options_.self)) return mark_stray(directory, log, "not on this broker");
-  if (belongs_to_other_topic(directory, log, topic->id)) return mark_stray(directory, log, "another topic of that name");
+  if (belongs_to_other_topic(directory, log, topic->id))
+    return mark_stray(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
   if (place_of(*topic, partition.partition).log != &log) return mark_stray(directory, log, "in two data directories");
   log.set_settings(settings_of(*topic)->log);
@@ -549,7 +550,7 @@ void ReplicaManager::unload_idle_logs(Timestamp wall) {
     }
     idle_scan_after_ = log->partition();
     if (!is_idle(*log, wall)) continue;
-    if (log->sleep(now_)) {
+    if (log->unload(now_)) {
       forget(log->number());
     } else if (log->waits_for_jobs()) {
       ++begun;
