@@ -20,7 +20,7 @@ ONE = ["ottla node", "ottla topic create greetings", "echo hello | ottla produce
 THREE = [ONE[0], *["ottla node --join localhost:9093"] * 2, *ONE[1:]]
 SECURE = ["ottla node --secure --name 127.0.0.1", "ottla topic create salaries", "ottla user add billing --read 'orders.*' --write 'orders.*'"]
 CERTIFICATE = ROOT / "cluster/net/tests/testdata/localhost.pem"
-ASK_VERSIONS = "0000000a0012000000000001ffff"
+API_VERSIONS_REQUEST = "0000000a0012000000000001ffff"
 METRICS = "python3 -c \"import urllib.request as u; assert b'ottla_quorum_leads 1' in u.urlopen('http://127.0.0.1:9404/metrics').read()\""
 DOWN = "until ottla cluster | grep -q 'Node {} is down'; do sleep 0.1; done"
 
@@ -28,7 +28,7 @@ DOWN = "until ottla cluster | grep -q 'Node {} is down'; do sleep 0.1; done"
 # that was started as the Nth.
 STEPS = {
     "ottla node": ["{}"],
-    "ottla node --dev 3": ["{}", "ottla cluster --bootstrap localhost:9094"],
+    "ottla node --dev 3": ["{}", "ottla cluster --bootstrap-server localhost:9094"],
     "ottla node --secure": ["{} --name 127.0.0.1", "ottla cluster"],
     "ottla node --config server.properties --set log.retention.hours=24": ["echo num.partitions=2 > server.properties", "{}"],
     "--set ottla.metrics.listener=127.0.0.1:9404": ["ottla node {}", METRICS],
@@ -42,8 +42,8 @@ STEPS = {
     "--group billing": [*ONE, "ottla consume greetings {} | grep -q hello"],
     "--json": [*ONE, "ottla consume greetings {}", "ottla cluster {}", "ottla topic list {}", "ottla quorum {}"],
     "ottla produce --json": [*ONE, "ottla consume greetings --json | {} greetings"],
-    "--bootstrap localhost:9094": [*THREE, "stop 1", "ottla cluster {}"],
-    "ottla cluster --bootstrap beta:9092": [*ONE, "{}"],
+    "--bootstrap-server localhost:9094": [*THREE, "stop 1", "ottla cluster {}"],
+    "ottla cluster --bootstrap-server beta:9092": [*ONE, "{}"],
     "ottla cluster remove 3": [*THREE[:3], "stop 3", DOWN.format(3), "{}"],
     "ottla cluster remove 4": [*THREE[:3], THREE[1], "stop 4", DOWN.format(4), "{}"],
     "ottla topic": [*ONE, "{} list"],
@@ -52,15 +52,15 @@ STEPS = {
     "ottla config": [*ONE, "{} show topic greetings"],
     "ottla log dump": [*ONE, "{} ottla-data/greetings-0/*.log"],
     "ottla log dump FILE...": [*ONE, "ottla log dump ottla-data/greetings-0/*.log ottla-data/greetings-0/partition.metadata"],
-    "ottla wire decode --request --header": [f"{{}} {ASK_VERSIONS}"],
+    "ottla wire decode --request --header": [f"{{}} {API_VERSIONS_REQUEST}"],
     "ottla invite": [*SECURE, "{}"],
     "--file": [*SECURE, "ottla invite {} token"],
     "ottla user add": [*SECURE, "{} shop"],
     "ottla user reset admin": [SECURE[0], "stop 1", "{}", "ottla node", "ottla cluster"],
     "ottla acl allow": [*SECURE, "{} billing read topic salaries"],
     "ottla acl why billing write salaries": [*SECURE, "{} || [ $? = 1 ]"],
-    "ottla --config": [*SECURE, "ottla topic list --config billing.properties"],
-    "--config": [*SECURE, "ottla topic list {} billing.properties"],
+    "ottla --command-config": [*SECURE, "ottla topic list --command-config billing.properties"],
+    "--command-config": [*SECURE, "ottla topic list {} billing.properties"],
     "kcat -F": [*SECURE, "{} billing.librdkafka.conf -L"],
     "openssl x509 -subject -nameopt RFC2253": [f"{{}} -noout -in {CERTIFICATE}"],
 }
@@ -68,7 +68,8 @@ STEPS = {
 # Commands that this file does not run, by pattern, and why.
 NOT_RUN = {
     r"make( .*)?": "it builds for minutes, or runs this test; test_a_target_of_make_exists checks the name",
-    r"cmake --(preset|build) .*|\.ci/setup .*|build/(dev|python-env)/.*|python3 -m pytest .*": "a step of make test or make bench, which runs it",
+    r"cmake --(preset|build) .*|\.ci/setup .*|build/(dev|python-env|release/bench)/.*|python3 -m pytest .*": "a step of make test or make bench, which runs it",
+    r"\.ci/run": "it runs this test",
     r"OTTLA_UPDATE_PAGES=1 .*": "it rewrites pages of the repository; make test runs the same test without the variable",
     r"OTTLA_SECURE=1 .*": "it runs all of Kafka's clients again, for minutes",
     r"cmake --install .*": "bindings-tests/abi runs it, with the build under test",
@@ -76,14 +77,14 @@ NOT_RUN = {
     r"pip install ottla": "there is no release yet",
     r"--strict": "an option of mypy, with which package_test.py runs it",
     r"kafka-\S+\.sh.*": "Kafka's scripts are not published with its jars; bindings-tests/kafka runs the classes behind them",
-    r"(mvn|javac?) .*|python \.\./rights\.py": "it overwrites reference data in the repository, from jars that the tests do not fetch",
+    r"(mvn|javac?) .*|python \.\./authorization\.py": "it overwrites reference data in the repository, from jars that the tests do not fetch",
     r"OTTLA_TOKEN=\.\.\. .*|--trust authority\.pem": "manual_test.py runs it, with a real token or certificate",
 }
 BLOCKS_WITH_TESTS = {"README.md": {"console"}, "cluster/MANUAL.md": {"console", "sh"}}  # readme_test.py and manual_test.py run these
 
 
 def pages():
-    """CHANGELOG.md tells of earlier versions."""
+    """CHANGELOG.md describes earlier versions."""
     listed = subprocess.run(["git", "-c", "safe.directory=*", "ls-files", "*.md"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
     return [page for page in listed.split() if page != "CHANGELOG.md"]
 

@@ -1,4 +1,4 @@
-"""Runs the commands of cluster/MANUAL.md as they stand there, in a network of their own where all ports are free."""
+"""Runs the commands of cluster/MANUAL.md as they are written there, in a network of their own where all ports are free."""
 
 import os
 import re
@@ -70,9 +70,9 @@ def plain(output):
 
 def check(network, command, output):
     end = time.monotonic() + LONGEST_SECONDS
-    while plain(said := network.run(command.split())) != plain(output) and time.monotonic() < end:
-        time.sleep(0.1)  # the node that is asked may lag behind the controller
-    assert plain(said) == plain(output)
+    while plain(printed := network.run(command.split())) != plain(output) and time.monotonic() < end:
+        time.sleep(0.1)  # the queried node may lag behind the controller
+    assert plain(printed) == plain(output)
 
 
 def commands():
@@ -90,8 +90,8 @@ def test_three_nodes_on_one_machine(network):
     [replacement] = [command for command, _ in commands() if "node.id=3" in command]
     network.start(replacement)
     end = time.monotonic() + LONGEST_SECONDS
-    while "Nothing is wrong" not in (said := network.run(["ottla", "cluster"])):
-        assert time.monotonic() < end, said
+    while "Nothing is wrong" not in (printed := network.run(["ottla", "cluster"])):
+        assert time.monotonic() < end, printed
         time.sleep(0.5)
 
 
@@ -108,7 +108,7 @@ def test_three_nodes_on_three_machines(network):
     assert len(starts) == 3
     for command in starts:
         network.start(re.sub(r"alpha(?=:)", MACHINES["alpha"], command))
-    text = network.run(["ottla", "cluster", "--bootstrap", f"{MACHINES['gamma']}:9092"])
+    text = network.run(["ottla", "cluster", "--bootstrap-server", f"{MACHINES['gamma']}:9092"])
     assert "3 nodes" in text and all(f"{address}:9092" in text for address in MACHINES.values())
 
 
@@ -126,12 +126,12 @@ def test_a_secure_cluster(network):
     for topic in ("orders.eu", "salaries"):
         network.run(["ottla", "topic", "create", topic])
     network.run(add)
-    listed = network.run(["ottla", "topic", "list", "--config", "billing.properties"])
+    listed = network.run(["ottla", "topic", "list", "--command-config", "billing.properties"])
     assert "orders.eu" in listed
     assert "salaries" not in listed
 
 
-def test_a_node_where_strangers_can_connect(network):
+def test_a_node_with_its_own_tls_and_sasl_settings(network):
     certificate = ROOT / "cluster/net/tests/testdata/localhost.pem"
     settings = settings_files()[1].replace("SASL_SSL://alpha", "SASL_SSL://127.0.0.1")
     settings = settings.replace("/etc/ottla/alpha.pem", str(certificate)).replace("/var/lib/ottla", f"{network.folder}/data")
@@ -141,7 +141,7 @@ def test_a_node_where_strangers_can_connect(network):
     network.run(["ottla", "topic", "create", "salaries"])
     *_, add = shell_lines()
     network.run([*(word.replace("alpha", "127.0.0.1") for word in add), "--trust", str(certificate)])
-    listed = network.run(["ottla", "topic", "list", "--config", "billing.properties"])
+    listed = network.run(["ottla", "topic", "list", "--command-config", "billing.properties"])
     assert "orders.eu" in listed
     assert "salaries" not in listed
 

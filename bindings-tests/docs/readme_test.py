@@ -13,7 +13,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).parents[2]
 CLIENTS = ROOT / "build" / "kafka-clients" / "python"  # the Python clients of bindings-tests/kafka
-PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/dev/bin/ottla")).resolve()
+PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")).resolve()
 
 
 NODE_ADDRESS = "127.0.0.1:9092"  # a node listens here by default
@@ -64,9 +64,9 @@ def test_the_node_in_the_readme_serves_the_client_in_the_readme(node, environmen
     assert commands[0] == ("ottla node", "")
     if shutil.which("kcat") is None:
         pytest.skip("kcat is not installed")
-    asked = [shown for shown in commands if NODE_ADDRESS in shown[0]]
-    assert len(asked) >= 2
-    for command, output in asked:
+    with_address = [shown for shown in commands if NODE_ADDRESS in shown[0]]
+    assert len(with_address) >= 2
+    for command, output in with_address:
         check(command.replace(NODE_ADDRESS, node), output, environment)
 
 
@@ -119,26 +119,26 @@ def test_the_settings_in_the_readme_exist(python, tmp_path):
 
 def test_the_client_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[2].replace('"localhost:9092"', "cluster.bootstrap_servers"), "    ")
-    said = python("-c", f"import ottla\nwith ottla.Cluster() as cluster:\n{shown}")
-    assert re.match(r"\d\n", said) and "{'id': 3, 'country': 'fr'}" in said
+    printed = python("-c", f"import ottla\nwith ottla.Cluster() as cluster:\n{shown}")
+    assert re.match(r"\d\n", printed) and "{'id': 3, 'country': 'fr'}" in printed
 
 
 def test_the_tables_in_the_readme_work(python):
     pytest.importorskip("duckdb", reason="duckdb could not be fetched: the package registry does not answer")
     pytest.importorskip("polars", reason="polars could not be fetched: the package registry does not answer")
     shown = textwrap.indent(shown_code("python")[3], "    ")
-    said = python("-c", f"""import duckdb, ottla, polars
+    printed = python("-c", f"""import duckdb, ottla, polars
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="json")
     orders.send_many([{{"id": 1}}, {{"id": 2}}], key=lambda order: "eu")
 {shown}
 """)
-    assert "eu" in said and "shape: (2, 6)" in said
+    assert "eu" in printed and "shape: (2, 6)" in printed
 
 
 def test_the_group_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[4].replace('group="billing"', 'group="billing", follow=False'), "    ")
-    said = python("-c", f"""import ottla
+    printed = python("-c", f"""import ottla
 handle = lambda record: print(record.value)
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="str")
@@ -146,12 +146,12 @@ with ottla.Cluster() as kafka:
 {shown}
     kafka.group("billing").wait_until_caught_up()
 """)
-    assert said == "tea\nmilk\n"
+    assert printed == "tea\nmilk\n"
 
 
 def test_the_consumer_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[5], "    ")
-    said = python("-c", f"""import ottla
+    printed = python("-c", f"""import ottla
 seen = []
 running = lambda: len(seen) < 2
 handle = lambda record: seen.append(record.value)
@@ -162,12 +162,12 @@ with ottla.Cluster() as kafka:
 {shown}
     print(sorted(seen), [record.value_bytes for record in recent])
 """)
-    assert said.endswith("\n[('orders', 0), ('refunds', 0)]\n[1, 2] [b'2']\n")
+    assert printed.endswith("\n[('orders', 0), ('refunds', 0)]\n[1, 2] [b'2']\n")
 
 
 def test_the_transactions_in_the_readme_work(python):
     shown = textwrap.indent(shown_code("python")[6].replace('group="billing"', 'group="billing", follow=False'), "    ")
-    said = python("-c", f"""import ottla
+    printed = python("-c", f"""import ottla
 bill = lambda record: b"bill for " + record.value_bytes
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="str")
@@ -175,13 +175,13 @@ with ottla.Cluster() as kafka:
 {shown}
     print([record.value for record in kafka.topic("invoices").read()], kafka.group("billing").lag())
 """)
-    assert said == "[b'bill for tea', b'bill for milk'] 0\n"
+    assert printed == "[b'bill for tea', b'bill for milk'] 0\n"
 
 
 def test_the_client_for_asyncio_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[7].replace('"localhost:9092"', "servers"), "    ")
-    said = python("-c", f"import asyncio, ottla\nasync def main(servers):\n{shown}\nwith ottla.Cluster() as cluster:\n    asyncio.run(main(cluster.bootstrap_servers))")
-    assert said == "{'id': 5}\n"
+    printed = python("-c", f"import asyncio, ottla\nasync def main(servers):\n{shown}\nwith ottla.Cluster() as cluster:\n    asyncio.run(main(cluster.bootstrap_servers))")
+    assert printed == "{'id': 5}\n"
 
 
 def test_the_fixtures_in_the_readme_work(python, tmp_path):
@@ -204,8 +204,8 @@ def test_the_c_example_opens_a_cluster(tmp_path):
     build = PROGRAM.parents[1]
     flags = ["-std=c11", "-Wall", "-Wextra", "-pedantic", "-Werror", f"-I{build}/include", f"-L{build}/lib", "-lottla", f"-Wl,-rpath,{build}/lib"]
     subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), "shown.c", *flags, "-o", "shown"], cwd=tmp_path, check=True)
-    said = subprocess.run(["./shown"], cwd=tmp_path, capture_output=True, text=True, timeout=20)
-    assert (said.returncode, said.stderr) == (0, "") and re.fullmatch(r"127\.0\.0\.1:\d+\n", said.stdout)
+    printed = subprocess.run(["./shown"], cwd=tmp_path, capture_output=True, text=True, timeout=20)
+    assert (printed.returncode, printed.stderr) == (0, "") and re.fullmatch(r"127\.0\.0\.1:\d+\n", printed.stdout)
 
 
 PAGES = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", "cluster/MANUAL.md"]
@@ -223,11 +223,11 @@ def test_links_lead_to_files_that_exist(page):
 
 
 def test_architecture_names_only_files_that_exist():
-    """Paths from the root anywhere on the page, and in the table of rooms the files that one starts with."""
+    """Paths from the root anywhere on the page, and in the table of modules the files that one starts with."""
     text = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
-    rooms = re.findall(r"^\| `((?:core|cluster|capi|python)[\w/]*)` \| [^|]*\| (.*) \|$", text, re.M)
-    assert len(rooms) >= 18
-    named = [f"{room}/{file}" for room, files in rooms for file in re.findall(r"`([^`]+)`", files)]
+    modules = re.findall(r"^\| `((?:core|cluster|capi|python)[\w/]*)` \| [^|]*\| (.*) \|$", text, re.M)
+    assert len(modules) >= 18
+    named = [f"{module}/{file}" for module, files in modules for file in re.findall(r"`([^`]+)`", files)]
     named += re.findall(r"`((?:core|cluster|capi|python|bindings-tests)/(?![^`]*(?:NN_|NAME_|\*))[\w/.-]+)`", text)
     assert len(named) >= 70
     missing = [path for path in named if not (ROOT / path).exists()]

@@ -31,8 +31,8 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
 Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
   TlsClient::Options options{.checks_name = wanted.checks_name,
                              .key_password = wanted.key_password,
-                             .knows_1_2 = wanted.knows_1_2,
-                             .knows_1_3 = wanted.knows_1_3,
+                             .enables_1_2 = wanted.knows_1_2,
+                             .enables_1_3 = wanted.knows_1_3,
                              .cipher_suites = wanted.cipher_suites};
   OTTLA_TRY(options.trusted, read_store(wanted.trusted, "ssl.truststore.location"));
   OTTLA_TRY(options.own, read_store(wanted.own, "ssl.keystore.location"));

@@ -1,4 +1,4 @@
-// The socket of one client. The Host and the Brain behind it make all decisions.
+// The socket of one client. The Host and the ProtocolHandler behind it make all decisions.
 #pragma once
 
 #include <utility>

@@ -1,5 +1,5 @@
-// Drives one Brain on a loop, with its listeners, its clients' sockets and its jobs. All bytes that enter or leave a
-// broker pass through here, and nothing here knows what they mean.
+// Drives one ProtocolHandler on a loop, with its listeners, its clients' sockets and its jobs. All bytes that enter or
+// leave a broker pass through here, and nothing here knows what they mean.
 //
 // In each turn the host
 //

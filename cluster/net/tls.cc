@@ -79,9 +79,11 @@ std::optional<std::string> find_cipher_suite(const SSL_CTX* context, std::string
 }
 
 // Sets the versions of TLS and the cipher suites. Returns what is wrong.
-std::string use_protocols(SSL_CTX* context, bool knows_1_2, bool knows_1_3, const std::vector<std::string>& suites) {
+std::string use_protocols(SSL_CTX* context, bool enables_1_2, bool enables_1_3,
+                          const std::vector<std::string>& suites) {
   const OpenSsl& ssl = OpenSsl::get();
-  if (!knows_1_2 && !knows_1_3) return "ssl.enabled.protocols: expects TLSv1.2, or TLSv1.3 if ssl.protocol allows it";
+  if (!enables_1_2 && !enables_1_3)
+    return "ssl.enabled.protocols: expects TLSv1.2, or TLSv1.3 if ssl.protocol allows it";
   if (!suites.empty()) {
     std::string of_1_2;
     std::string of_1_3;
@@ -96,13 +98,13 @@ std::string use_protocols(SSL_CTX* context, bool knows_1_2, bool knows_1_3, cons
       std::string& list = suite.find("_WITH_") == suite.npos ? of_1_3 : of_1_2;
       list += (list.empty() ? "" : ":") + *name;
     }
-    knows_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
-    knows_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
-    if (!knows_1_2 && !knows_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
+    enables_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
+    enables_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
+    if (!enables_1_2 && !enables_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
     ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_DH_AUTO, 1, nullptr);  // a server needs parameters for TLS_DHE_ suites
   }
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, knows_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, knows_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr);
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, enables_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, enables_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr);
   return "";
 }
 
@@ -184,7 +186,7 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  std::string problem = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  std::string problem = use_protocols(context, options.enables_1_2, options.enables_1_3, options.cipher_suites);
   if (problem.empty()) problem = use_certificates(context, options.certificates);
   if (problem.empty()) problem = use_key(context, options.key, options.key_password);
   if (problem.empty() && options.trusted) {
@@ -224,7 +226,7 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   std::shared_ptr<TlsClient> client(new TlsClient(context, options.checks_name));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  std::string problem = use_protocols(context, options.knows_1_2, options.knows_1_3, options.cipher_suites);
+  std::string problem = use_protocols(context, options.enables_1_2, options.enables_1_3, options.cipher_suites);
   if (!problem.empty()) return Failure(std::move(problem));
   if (!options.pinned.empty()) {
     client->pinned_ = options.pinned;

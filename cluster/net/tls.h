@@ -72,8 +72,8 @@ class TlsServer {
     std::string certificates;  // PEM: the server's own one first, then its chain
     std::string key;           // PEM
     std::optional<std::string> key_password{};
-    bool knows_1_2 = true;  // beside TLS 1.3
-    bool knows_1_3 = true;
+    bool enables_1_2 = true;  // beside TLS 1.3
+    bool enables_1_3 = true;
     std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate that one of these CAs has signed
     bool needs_certificate = false;        // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
@@ -107,8 +107,8 @@ class TlsClient {
     std::optional<std::string> key_password{};
     // In place of `trusted`: the fingerprint of the only trusted CA. The server has to include that CA in its chain.
     std::string pinned{};
-    bool knows_1_2 = true;  // these three as for a server
-    bool knows_1_3 = true;
+    bool enables_1_2 = true;  // these three as for a server
+    bool enables_1_3 = true;
     std::vector<std::string> cipher_suites{};
   };
   static Result<std::shared_ptr<TlsClient>, std::string> make(const Options& options);

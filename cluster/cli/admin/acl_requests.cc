@@ -30,18 +30,18 @@ std::string pattern_text(const ResourcePattern& pattern) {
   return pattern.name + (pattern.pattern == PatternType::prefixed ? "*" : "");
 }
 
-void create_acls(ClusterClient& client, const std::vector<StandardAcl>& rules) {
+void create_acls(ClusterClient& client, const std::vector<StandardAcl>& acls) {
   using Request = wire::CreateAclsRequest;
-  const auto creations = client.arena().array<Request::Creation>(rules.size());
-  for (size_t i = 0; i < rules.size(); ++i) {
-    const StandardAcl& rule = rules[i];
-    creations[i] = {.resource_type = static_cast<int8_t>(rule.resource.type),
-                    .resource_name = client.arena().copy(rule.resource.name),
-                    .resource_pattern_type = static_cast<int8_t>(rule.resource.pattern),
-                    .principal = client.arena().copy(rule.principal.text()),
-                    .host = client.arena().copy(rule.host),
-                    .operation = static_cast<int8_t>(rule.operation),
-                    .permission_type = static_cast<int8_t>(rule.permission)};
+  const auto creations = client.arena().array<Request::Creation>(acls.size());
+  for (size_t i = 0; i < acls.size(); ++i) {
+    const StandardAcl& acl = acls[i];
+    creations[i] = {.resource_type = static_cast<int8_t>(acl.resource.type),
+                    .resource_name = client.arena().copy(acl.resource.name),
+                    .resource_pattern_type = static_cast<int8_t>(acl.resource.pattern),
+                    .principal = client.arena().copy(acl.principal.text()),
+                    .host = client.arena().copy(acl.host),
+                    .operation = static_cast<int8_t>(acl.operation),
+                    .permission_type = static_cast<int8_t>(acl.permission)};
   }
   Request request;
   request.creations = creations;
@@ -56,10 +56,10 @@ std::vector<StandardAcl> list_acls(ClusterClient& client) {
   const auto response = client.send_to<wire::DescribeAclsResponse>(
       {}, request, [](const wire::DescribeAclsResponse& received) { return received.error_code; });
   check(response.error_code, response.error_message);
-  std::vector<StandardAcl> rules;
+  std::vector<StandardAcl> acls;
   for (const auto& resource : response.resources) {
     for (const auto& acl : resource.acls) {
-      rules.push_back(
+      acls.push_back(
           {.id = {},
            .resource = {static_cast<ResourceType>(resource.resource_type),
                         static_cast<PatternType>(resource.pattern_type), std::string(resource.resource_name.view())},
@@ -69,21 +69,21 @@ std::vector<StandardAcl> list_acls(ClusterClient& client) {
            .permission = static_cast<AclPermission>(acl.permission_type)});
     }
   }
-  return rules;
+  return acls;
 }
 
-size_t delete_acls(ClusterClient& client, const std::vector<StandardAcl>& rules) {
+size_t delete_acls(ClusterClient& client, const std::vector<StandardAcl>& acls) {
   using Request = wire::DeleteAclsRequest;
-  const auto filters = client.arena().array<Request::Filter>(rules.size());
-  for (size_t i = 0; i < rules.size(); ++i) {
-    const StandardAcl& rule = rules[i];
-    filters[i] = {.resource_type_filter = static_cast<int8_t>(rule.resource.type),
-                  .resource_name_filter = client.arena().copy(rule.resource.name),
-                  .pattern_type_filter = static_cast<int8_t>(rule.resource.pattern),
-                  .principal_filter = client.arena().copy(rule.principal.text()),
-                  .host_filter = client.arena().copy(rule.host),
-                  .operation = static_cast<int8_t>(rule.operation),
-                  .permission_type = static_cast<int8_t>(rule.permission)};
+  const auto filters = client.arena().array<Request::Filter>(acls.size());
+  for (size_t i = 0; i < acls.size(); ++i) {
+    const StandardAcl& acl = acls[i];
+    filters[i] = {.resource_type_filter = static_cast<int8_t>(acl.resource.type),
+                  .resource_name_filter = client.arena().copy(acl.resource.name),
+                  .pattern_type_filter = static_cast<int8_t>(acl.resource.pattern),
+                  .principal_filter = client.arena().copy(acl.principal.text()),
+                  .host_filter = client.arena().copy(acl.host),
+                  .operation = static_cast<int8_t>(acl.operation),
+                  .permission_type = static_cast<int8_t>(acl.permission)};
   }
   Request request;
   request.filters = filters;

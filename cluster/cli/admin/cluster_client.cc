@@ -186,7 +186,7 @@ std::set<int32_t> ClusterClient::find_reachable(const std::map<int32_t, ClientEn
 }
 
 ClientResponse ClusterClient::call(const ClientTarget& to, const wire::Message& request,
-                                   const ClientAdmin::Composer& build, wire::Version highest) {
+                                   const ClientAdmin::RequestBuilder& build, wire::Version highest) {
   const auto reply = std::make_shared<std::optional<ClientResponse>>();  // which may come too late
   const auto done = [reply](ErrorCode error, const ClientResponse& received) {
     *reply = received;

@@ -125,7 +125,7 @@ class ClusterClient {
  private:
   [[noreturn]] void throw_request_failed(ErrorCode error) const;
   [[noreturn]] void throw_unsupported_api(int16_t api_key) const;
-  ClientResponse call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::Composer& build,
+  ClientResponse call(const ClientTarget& to, const wire::Message& request, const ClientAdmin::RequestBuilder& build,
                       wire::Version highest);
   // Backs off and returns true if the error is retriable and the retry deadline has not passed.
   bool should_retry(ErrorCode error);

@@ -88,7 +88,7 @@ struct MissingNodes {
 };
 // Calls `send`, which may throw a CommandError, for each node that may lead a partition of the internal `topic`.
 MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
-                                  const std::function<void(BrokerId)>& ask);
+                                  const std::function<void(BrokerId)>& send);
 
 // Fetches the log end offsets of all replicas from their nodes (log_end_offsets.cc).
 void fetch_log_end_offsets(ClusterClient& client, ClusterDescription& info);

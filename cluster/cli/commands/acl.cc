@@ -64,18 +64,18 @@ StandardAcl read_acl(const AclOptions& options, AclPermission permission) {
           .permission = permission};
 }
 
-std::string acl_text(const StandardAcl& rule) {
-  const bool allows = rule.permission == AclPermission::allow;
-  return rule.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(rule.operation)) + " " +
-         lower_case(resource_type_name(rule.resource.type)) + " " + pattern_text(rule.resource) +
-         (rule.host == "*" ? "" : " from " + rule.host);
+std::string acl_text(const StandardAcl& acl) {
+  const bool allows = acl.permission == AclPermission::allow;
+  return acl.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(acl.operation)) + " " +
+         lower_case(resource_type_name(acl.resource.type)) + " " + pattern_text(acl.resource) +
+         (acl.host == "*" ? "" : " from " + acl.host);
 }
 
 void add_acl(const AclOptions& options, AclPermission permission) {
   ClusterClient client(options);
-  const StandardAcl rule = read_acl(options, permission);
-  create_acls(client, {rule});
-  print_message(options, acl_text(rule) + ".");
+  const StandardAcl acl = read_acl(options, permission);
+  create_acls(client, {acl});
+  print_message(options, acl_text(acl) + ".");
 }
 
 void remove_acl(const AclOptions& options) {
@@ -89,23 +89,23 @@ void remove_acl(const AclOptions& options) {
 void print_acls(const AclOptions& options) {
   ClusterClient client(options);
   TextTable table({"USER", "PERMISSION", "OPERATION", "RESOURCE-TYPE", "NAME", "HOST"});
-  for (const StandardAcl& rule : list_acls(client)) {
-    const bool allows = rule.permission == AclPermission::allow;
+  for (const StandardAcl& acl : list_acls(client)) {
+    const bool allows = acl.permission == AclPermission::allow;
     if (!options.json) {
-      table.add_acl({rule.principal.name, allows ? "allow" : "deny", lower_case(acl_operation_name(rule.operation)),
-                     lower_case(resource_type_name(rule.resource.type)), pattern_text(rule.resource), rule.host});
+      table.add({acl.principal.name, allows ? "allow" : "deny", lower_case(acl_operation_name(acl.operation)),
+                 lower_case(resource_type_name(acl.resource.type)), pattern_text(acl.resource), acl.host});
       continue;
     }
     std::string text;
     JsonWriter json(text);
     json.begin_object();
-    json.key("principal"), json.string(rule.principal.text());
-    json.key("permission"), json.string(acl_permission_name(rule.permission));
-    json.key("operation"), json.string(acl_operation_name(rule.operation));
-    json.key("resourceType"), json.string(resource_type_name(rule.resource.type));
-    json.key("patternType"), json.string(pattern_type_name(rule.resource.pattern));
-    json.key("resourceName"), json.string(rule.resource.name);
-    json.key("host"), json.string(rule.host);
+    json.key("principal"), json.string(acl.principal.text());
+    json.key("permission"), json.string(acl_permission_name(acl.permission));
+    json.key("operation"), json.string(acl_operation_name(acl.operation));
+    json.key("resourceType"), json.string(resource_type_name(acl.resource.type));
+    json.key("patternType"), json.string(pattern_type_name(acl.resource.pattern));
+    json.key("resourceName"), json.string(acl.resource.name);
+    json.key("host"), json.string(acl.host);
     json.end_object();
     std::puts(text.c_str());
   }
@@ -119,8 +119,8 @@ void explain(AclOptions options) {
   if (names_only_topic) options.name = std::exchange(options.type, "topic");
   const StandardAcl wanted = read_acl(options, AclPermission::allow);
   ClusterClient client(options);
-  const std::vector<StandardAcl> rules = list_acls(client);
-  const Authorizer authorizer(rules);
+  const std::vector<StandardAcl> acls = list_acls(client);
+  const Authorizer authorizer(acls);
   const auto verdict = authorizer.authorize({wanted.principal, options.host}, wanted.operation, wanted.resource.type,
                                             wanted.resource.name);
   if (options.json) {

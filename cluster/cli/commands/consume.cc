@@ -163,7 +163,7 @@ template <class Reader, class Take>
 void read_all(Reader& reader, Take take) {
   RecordColumns records;
   while (!is_interrupted()) {
-    const auto outcome = reader.take(records, monotonic_now() + kPollInterval);
+    const auto outcome = reader.poll(records, monotonic_now() + kPollInterval);
     if (!outcome.ok()) throw CommandError(outcome.error().text);
     if (*outcome == RecordReader::Outcome::end) return;
     if (*outcome == RecordReader::Outcome::records) take(records);
@@ -211,7 +211,7 @@ void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientS
   GroupReader reader(client, settings, {.group = options.group, .topics = {options.topic}, .follows = options.follow});
   read_all(reader, [&](const RecordColumns& records) {
     print(options, records);
-    reader.done(records.partition, Offset(records.offsets.back() + 1));
+    reader.store_offset(records.partition, Offset(records.offsets.back() + 1));
   });
   const auto closed = reader.close(monotonic_now() + kRequestTimeout);
   if (!closed.ok()) throw CommandError(closed.error().text);

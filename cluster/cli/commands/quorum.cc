@@ -59,8 +59,8 @@ void print_text(const QuorumInfo& info) {
               static_cast<long long>(info.high_watermark));
   TextTable table({"NODE", "ROLE", "LOG-END-OFFSET", "LAG", "LAST-FETCH", "ADDRESS"});
   for (const QuorumMember& member : info.members) {
-    table.add_voter({std::to_string(member.id), role_of(info, member), number_text(member.log_end),
-                     number_text(info.lag_of(member)), last_fetch_text(info, member), address_of(member)});
+    table.add({std::to_string(member.id), role_of(info, member), number_text(member.log_end),
+               number_text(info.lag_of(member)), last_fetch_text(info, member), address_of(member)});
   }
   std::vector<Diagnosis> diagnoses;
   diagnose(info, diagnoses);

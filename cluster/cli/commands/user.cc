@@ -118,21 +118,21 @@ void set_password(const UserOptions& options, ScramMechanism mechanism, const st
 }
 
 std::vector<StandardAcl> acls_of(const UserOptions& options) {
-  std::vector<StandardAcl> rules;
+  std::vector<StandardAcl> acls;
   const auto add = [&](const std::vector<std::string>& patterns, ResourceType type, AclOperation operation) {
     for (const std::string& pattern : patterns) {
-      rules.push_back({.id = {},
-                       .resource = read_pattern(type, pattern),
-                       .principal = {"User", options.name},
-                       .host = "*",
-                       .operation = operation,
-                       .permission = AclPermission::allow});
+      acls.push_back({.id = {},
+                      .resource = read_pattern(type, pattern),
+                      .principal = {"User", options.name},
+                      .host = "*",
+                      .operation = operation,
+                      .permission = AclPermission::allow});
     }
   };
   add(options.reads, ResourceType::topic, AclOperation::read);
   add(options.writes, ResourceType::topic, AclOperation::write);
   add(options.groups, ResourceType::group, AclOperation::read);
-  return rules;
+  return acls;
 }
 
 void add_user(const UserOptions& options) {
@@ -152,7 +152,7 @@ void add_user(const UserOptions& options) {
     if (std::filesystem::exists(name)) throw CommandError(name + ": File exists; --file names another one");
   }
   ClusterClient client(options);
-  if (const auto rules = acls_of(options); !rules.empty()) create_acls(client, rules);
+  if (const auto acls = acls_of(options); !acls.empty()) create_acls(client, acls);
   // The files come first: a password that nobody knows would lock the user out.
   for (const auto& [name, text] : files) {
     if (const auto written = write_secret(name, text); !written.ok()) throw CommandError(written.error());

@@ -47,10 +47,10 @@ TEST_F(EphemeralDirectoryTest, is_removed_with_its_content_when_its_owner_ends) 
 }
 
 TEST_F(EphemeralDirectoryTest, leftovers_of_a_killed_process_are_removed) {
-  OtherProcess other([](const auto& tell) {
+  OtherProcess other([](const auto& notify) {
     const auto directory = EphemeralDirectory::make();
     write_file(directory->path() + "/left");
-    tell();
+    notify();
     ::pause();
     return true;
   });

@@ -1,5 +1,6 @@
 #include "cluster/node/config/divide_settings.h"
 
+#include "cluster/net/socket.h"
 #include "cluster/node/config/endpoints.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"

@@ -88,7 +88,7 @@ void ClusterFinder::on_description(size_t index, const NodeDescription& descript
   }
   if (voter.at.id != kNoBroker && voter.at.id != node.id) {
     if (std::exchange(voter.is_reported, true)) return;
-    options_.sink->error("a node has another node.id than the settings say",
+    options_.sink->error("a node has another node.id than in the settings",
                          {{"address", voter.at.address}, {"expected", voter.at.id.value()}, {"node", node.id.value()}});
     return;
   }

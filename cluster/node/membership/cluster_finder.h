@@ -45,7 +45,7 @@ class ClusterFinder final : private LoopMember {
   std::vector<FileDescriptor> stop_listening() { return host_->release_listeners(); }
   [[nodiscard]] const std::optional<Found>& found() const { return found_; }
   // Set when the search has failed for good.
-  [[nodiscard]] const std::string& trouble() const { return error_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
   static constexpr Duration kPollInterval = Duration::from_ms(100);

@@ -51,12 +51,12 @@ Result<ClusterFinder::Found, StartError> find_cluster(Loop& loop, const NodeOpti
   bool is_cancelled = false;
   loop.run_until([&] {
     is_cancelled = options.is_cancelled && options.is_cancelled();
-    return is_cancelled || finder.found().has_value() || !finder.trouble().empty();
+    return is_cancelled || finder.found().has_value() || !finder.error().empty();
   });
   std::vector<FileDescriptor> sockets = finder.stop_listening();
   for (size_t i = 0; i < sockets.size(); ++i) listeners[i]->socket = std::move(sockets[i]);
   if (is_cancelled) return Failure(stops_early);
-  if (!finder.trouble().empty()) return Failure(StartError{finder.trouble(), ErrorCode::bad_setting});
+  if (!finder.error().empty()) return Failure(StartError{finder.error(), ErrorCode::bad_setting});
   return *finder.found();
 }
 

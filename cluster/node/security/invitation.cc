@@ -126,7 +126,7 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
        {secure_file::kNodesTrust, response.nodes_authority},
        {secure_file::kServer, files.server_file(response.server_certificate, for_clients.private_key)},
        {secure_file::kTrust, response.clients_authority},
-       {secure_file::kLoginSecret, response.sasl_secret}});
+       {secure_file::kSaslSecret, response.sasl_secret}});
 }
 
 }  // namespace ottla

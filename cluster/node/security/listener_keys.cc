@@ -20,8 +20,8 @@ class KeyReader {
   Result<TlsServer::Options, std::string> tls() {
     TlsServer::Options options;
     const std::vector<std::string> versions = list(settings::kSslEnabledProtocols);
-    options.knows_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
-    options.knows_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
+    options.enables_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
+    options.enables_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
     options.cipher_suites = list(settings::kSslCipherSuites);
     if (const auto password = node_.find(settings::kSslKeyPassword, keys_.listener)) options.key_password = *password;
     OTTLA_TRY(const std::string own,

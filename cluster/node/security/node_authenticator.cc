@@ -66,8 +66,9 @@ Result<void, std::string> NodeAuthenticator::open() {
   self_ = *identity;
   certificate_ = info->pem;
   // The chain includes the CA, because an invited node knows only its fingerprint.
-  OTTLA_TRY(server_, TlsServer::make(
-                         {.certificates = certificate_ + trusted, .key = own, .knows_1_2 = false, .trusted = trusted}));
+  OTTLA_TRY(
+      server_,
+      TlsServer::make({.certificates = certificate_ + trusted, .key = own, .enables_1_2 = false, .trusted = trusted}));
   OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
   return {};
 }
@@ -157,17 +158,17 @@ void NodeAuthenticator::request_from_voter() {
       .server_key = keys->public_key,
       .names = files_.names()};
   const auto on_response = [this, is_voter,
-                            key = keys->private_key](const Result<CertificateResponse, std::string>& answer) {
+                            key = keys->private_key](const Result<CertificateResponse, std::string>& response) {
     is_request_in_flight_ = false;
-    if (!answer.ok() || !answer->refusal.empty()) {
+    if (!response.ok() || !response->refusal.empty()) {
       return warn_once(is_voter ? "waits for the CA keys" : "cannot renew the certificate",
-                       answer.ok() ? answer->refusal : answer.error());
+                       response.ok() ? response->refusal : response.error());
     }
     if (is_voter) {
-      unwritten_[secure_file::kNodesAuthority] = nodes_authority_ = answer->nodes_authority;
-      unwritten_[secure_file::kAuthority] = clients_authority_ = answer->clients_authority;
+      unwritten_[secure_file::kNodesAuthority] = nodes_authority_ = response->nodes_authority;
+      unwritten_[secure_file::kAuthority] = clients_authority_ = response->clients_authority;
     } else {
-      unwritten_[secure_file::kServer] = server_file_ = files_.server_file(answer->server_certificate, key);
+      unwritten_[secure_file::kServer] = server_file_ = files_.server_file(response->server_certificate, key);
     }
   };
   is_request_in_flight_ = true;

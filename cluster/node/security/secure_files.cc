@@ -155,15 +155,15 @@ Result<void, std::string> SecureFiles::make(Entropy& entropy) {
   }
   // Once the node has its certificate, new CAs would only lock the others out.
   if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_bootstrap_files(entropy));
-  OTTLA_TRY(login_secret_, folder_.read(secure_file::kLoginSecret));
+  OTTLA_TRY(sasl_secret_, folder_.read(secure_file::kSaslSecret));
   const auto before = folder_.read(secure_file::kNames);
   if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(folder_.write(secure_file::kNames, given_names_));
   return renew_certificate();
 }
 
 Result<void, std::string> SecureFiles::make_bootstrap_files(Entropy& entropy) const {
-  if (!folder_.has(secure_file::kLoginSecret))
-    OTTLA_TRY_DONE(folder_.write(secure_file::kLoginSecret, make_password(entropy)));
+  if (!folder_.has(secure_file::kSaslSecret))
+    OTTLA_TRY_DONE(folder_.write(secure_file::kSaslSecret, make_password(entropy)));
   OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
                                       "Ottla's authority for " + names_.front()));
   return make_authority_files(folder_, secure_file::kNodesAuthority, secure_file::kNodesTrust,
@@ -177,7 +177,7 @@ void SecureFiles::apply_to(NodeOptions& options) const {
                          {{"setting", name}});
   }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
-  options.sasl_secret = login_secret_;
+  options.sasl_secret = sasl_secret_;
   options.renew_certificate = [this] {
     const auto renewed = renew_certificate();
     return renewed.ok() ? std::string() : renewed.error();

@@ -43,7 +43,7 @@ class SecureFiles {
 
   [[nodiscard]] const SecureFolder& folder() const { return folder_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
-  [[nodiscard]] const std::string& sasl_secret() const { return login_secret_; }
+  [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
   [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
   [[nodiscard]] bool is_due(const std::string& server_file) const;
@@ -61,7 +61,7 @@ class SecureFiles {
   bool has_made_folder_ = false;
   bool has_own_certificate_ = false;
   std::string password_;  // empty: the cluster has it already
-  std::string login_secret_;
+  std::string sasl_secret_;
 };
 
 }  // namespace ottla

@@ -21,7 +21,7 @@ class Linked {
   }
   void send(int32_t to, uint64_t number) {
     std::vector<PeerEnvelope> messages;
-    messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = TransactionCheckResult()}});
+    messages.push_back({.to = BrokerId(to), .message = {.correlation_id = number, .what = TransactionCheckResult()}});
     links_.send(messages);
     EXPECT_TRUE(messages.empty());
   }
