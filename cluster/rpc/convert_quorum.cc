@@ -11,12 +11,12 @@ void write(const BootstrapRequest& said, peer::QuorumMessage::Builder message) {
   write_ids(voters, to.initVoters(count_of(voters)));
 }
 void write(const BootstrapResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [round, node, is_empty, agrees] = said;
+  const auto& [round, node, is_empty, voters_match] = said;
   auto to = message.initFoundingAnswer();
   to.setRound(round);
   write(node, to.initNode());
   to.setIsEmpty(is_empty);
-  to.setAgrees(agrees);
+  to.setAgrees(voters_match);
 }
 void write(const TimeoutNow& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch] = said;
@@ -63,12 +63,12 @@ void write(const StreamRequest& said, peer::QuorumMessage::Builder message) {
   write(log, to.initLog());
 }
 void write(const StreamResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, stream, asked, continues, here, snapshot] = said;
+  const auto& [epoch, stream, asked, matches, here, snapshot] = said;
   auto to = message.initStreamResponse();
   to.setEpoch(epoch.value());
   to.setStream(stream);
   write(asked, to.initAsked());
-  to.setContinues(continues);
+  to.setContinues(matches);
   write(here, to.initHere());
   if (snapshot.has_value()) write(*snapshot, to.initSnapshot());
 }
@@ -88,7 +88,7 @@ void write(const SnapshotChunk& said, peer::QuorumMessage::Builder message) {
   to.setSize(size);
   to.setBytes(data_of(bytes));
 }
-void write(const Push& said, peer::QuorumMessage::Builder message) {
+void write(const AppendEntriesRequest& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch, stream, start, batches, committed_end, question] = said;
   auto to = message.initPush();
   to.setEpoch(epoch.value());
@@ -98,7 +98,7 @@ void write(const Push& said, peer::QuorumMessage::Builder message) {
   to.setCommittedEnd(committed_end.value());
   to.setQuestion(question);
 }
-void write(const Progress& said, peer::QuorumMessage::Builder message) {
+void write(const AppendEntriesResponse& said, peer::QuorumMessage::Builder message) {
   const auto& [epoch, stream, log_end, synced_end, answered] = said;
   auto to = message.initProgress();
   to.setEpoch(epoch.value());
@@ -126,7 +126,7 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
       return BootstrapResponse{.round = from.getRound(),
                             .node = read_voter(from.getNode()),
                             .is_empty = from.getIsEmpty(),
-                            .agrees = from.getAgrees()};
+                            .voters_match = from.getAgrees()};
     }
     case peer::QuorumMessage::TAKE_OVER: return TimeoutNow{.epoch = LeaderEpoch(message.getTakeOver().getEpoch())};
     case peer::QuorumMessage::VOTE_REQUEST: {
@@ -165,7 +165,7 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
           .epoch = LeaderEpoch(from.getEpoch()),
           .stream = from.getStream(),
           .asked = read_position(from.getAsked()),
-          .continues = from.getContinues(),
+          .matches = from.getContinues(),
           .here = read_epoch_end(from.getHere()),
           .snapshot = from.hasSnapshot() ? std::optional(read_snapshot(from.getSnapshot())) : std::nullopt};
     }
@@ -185,7 +185,7 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
     }
     case peer::QuorumMessage::PUSH: {
       const auto from = message.getPush();
-      return Push{.epoch = LeaderEpoch(from.getEpoch()),
+      return AppendEntriesRequest{.epoch = LeaderEpoch(from.getEpoch()),
                   .stream = from.getStream(),
                   .start = Offset(from.getStart()),
                   .batches = read_data(from.getBatches()),
@@ -194,7 +194,7 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
     }
     case peer::QuorumMessage::PROGRESS: {
       const auto from = message.getProgress();
-      return Progress{.epoch = LeaderEpoch(from.getEpoch()),
+      return AppendEntriesResponse{.epoch = LeaderEpoch(from.getEpoch()),
                       .stream = from.getStream(),
                       .log_end = Offset(from.getLogEnd()),
                       .synced_end = Offset(from.getSyncedEnd()),

@@ -19,7 +19,7 @@ constexpr int kDoublingsMax = 4;
 
 }  // namespace
 
-Standing Quorum::standing() const {
+PersistentState Quorum::persistent_state() const {
   return {.self = self(), .cluster = {}, .epoch = voted_epoch_, .voted = voted_, .log = position()};
 }
 
@@ -41,7 +41,7 @@ Duration Quorum::turn_to_ask() const {
 
 bool Quorum::hears_leader() const {
   if (role_ == Role::leader) return true;
-  return leader_ != kNoBroker && now_ < heard_ + options_.silence_max;
+  return leader_ != kNoBroker && now_ < heard_ + options_.election_timeout;
 }
 
 void Quorum::elect() {
@@ -51,19 +51,19 @@ void Quorum::elect() {
   }
   if (log_end() == Offset(0)) {  // it founds a cluster, or waits for a leader
     founding_.self = self();
-    if (may_found(founding_)) return campaign();
+    if (may_bootstrap(founding_)) return campaign();
   }
   if (is_alone()) return campaign();
   if (now_ < election_at_ || cutting_ || ready_log() == nullptr) return;
   leader_ = kNoBroker;
-  if (!may_campaign(standing(), voters())) return look_for_leader();
+  if (!may_campaign(persistent_state(), voters())) return look_for_leader();
   role_ = Role::pre_vote;
   ask_for_votes(true, std::max(voted_epoch_, latest_) + 1);
 }
 
 // A leader calls the voters. The others have to call it.
 void Quorum::look_for_leader() {
-  election_at_ = now_ + options_.silence_max / kCallsPerSilence;
+  election_at_ = now_ + options_.election_timeout / kCallsPerSilence;
   ask_who_leads();
   if (log_end() == Offset(0)) ask_who_is_empty();
 }
@@ -189,11 +189,11 @@ void Quorum::hear(BrokerId from, const VoteRequest& asked) {
   if (leader_ == from) leader_ = kNoBroker;  // who asks for votes does not lead any more
   // The node may have been removed from the voters, and not know that yet. Then no leader calls it.
   if (asked.pre_vote && hears_leader()) hear(from, FindLeaderRequest());
-  if (asked.pre_vote) return answer(!hears_leader() && would_vote(standing(), question));
-  if (!may_vote(standing(), question)) return answer(false);
+  if (asked.pre_vote) return answer(!hears_leader() && grants_pre_vote(persistent_state(), question));
+  if (!may_vote(persistent_state(), question)) return answer(false);
   if (vote_is_saved_ && question.epoch == voted_epoch_ && voted_ == question.candidate) return answer(true);
   step_down();
-  election_at_ = now_ + options_.silence_max + turn_to_ask();
+  election_at_ = now_ + options_.election_timeout + turn_to_ask();
   save_ballot(Saving::vote, question.epoch, question.candidate, from);
 }
 

@@ -27,7 +27,7 @@ void Quorum::follow(BrokerId leader, LeaderEpoch epoch) {
 
 void Quorum::heard_from_leader() {
   heard_ = now_;
-  election_at_ = now_ + options_.silence_max + turn_to_ask();
+  election_at_ = now_ + options_.election_timeout + turn_to_ask();
 }
 
 void Quorum::ask_for_stream() {
@@ -39,7 +39,7 @@ void Quorum::ask_for_stream() {
 
 // True if the leader of this epoch was replaced. It is told so.
 bool Quorum::is_outdated(BrokerId from, LeaderEpoch epoch) {
-  if (may_follow(standing(), {}, epoch)) return false;
+  if (may_follow(persistent_state(), {}, epoch)) return false;
   send(from, EpochFenced{.latest = voted_epoch_});
   return true;
 }
@@ -58,7 +58,7 @@ void Quorum::hear(BrokerId from, const StreamResponse& response) {
   const Log* log = ready_log();
   if (from != leader_ || response.epoch != epoch_ || log == nullptr || cutting_) return;
   const LogPosition now = position();
-  if (response.continues) {
+  if (response.matches) {
     if (response.asked != now || response.stream <= stream_) return;
     stream_ = response.stream;
     owes_progress_ = true;
@@ -69,7 +69,7 @@ void Quorum::hear(BrokerId from, const StreamResponse& response) {
     return;
   }
   const EpochEnd own = log->epochs().end_of(response.here.epoch, log->log_end());
-  if (const auto end = cut_end(response.asked, now, response.here, own)) cut(*end);
+  if (const auto end = truncation_offset(response.asked, now, response.here, own)) cut(*end);
 }
 
 // Only what was not committed may differ. If more does, disks were lost beyond what the quorum bears, or the leader is
@@ -94,7 +94,7 @@ void Quorum::go_on_after_cut() {
   if (leader_ != kNoBroker) ask_for_stream();
 }
 
-void Quorum::hear(BrokerId from, const Push& pushed) {
+void Quorum::hear(BrokerId from, const AppendEntriesRequest& pushed) {
   if (is_outdated(from, pushed.epoch)) return;
   if (from != leader_ || pushed.epoch != epoch_) return follow(from, pushed.epoch);
   heard_from_leader();
@@ -139,7 +139,7 @@ void Quorum::tell_progress() {
   told_log_end_ = end;
   told_synced_end_ = synced;
   send(leader_,
-       Progress{.epoch = epoch_, .stream = stream_, .log_end = end, .synced_end = synced, .answered = question_heard_});
+       AppendEntriesResponse{.epoch = epoch_, .stream = stream_, .log_end = end, .synced_end = synced, .answered = question_heard_});
 }
 
 }  // namespace ottla

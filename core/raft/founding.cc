@@ -13,14 +13,14 @@ constexpr Duration kTellEvery = Duration::from_s(10);
 
 }  // namespace
 
-Founding Quorum::make_founding(const Options& options) {
+BootstrapState Quorum::make_founding(const Options& options) {
   if (!options.voters.has_value()) return {};
   const auto& ids = *options.voters;
-  Founding founding;
-  founding.configured = ids.size();
-  founding.is_lowest = !ids.empty() && *std::min_element(ids.begin(), ids.end()) == options.self;
-  founding.joins = std::find(ids.begin(), ids.end(), options.self) == ids.end();
-  return founding;
+  BootstrapState bootstrap;
+  bootstrap.configured = ids.size();
+  bootstrap.is_lowest = !ids.empty() && *std::min_element(ids.begin(), ids.end()) == options.self;
+  bootstrap.joins = std::find(ids.begin(), ids.end(), options.self) == ids.end();
+  return bootstrap;
 }
 
 // Only the node that is to found the cluster asks, and only the voters that the settings name.
@@ -37,7 +37,7 @@ void Quorum::ask_who_is_empty() {
   for (const BrokerId id : *options_.voters) {
     if (id == options_.self) continue;
     ask_whether_empty(id);
-    if (founding_.said_empty.find(id) == nullptr) missing += (missing.empty() ? "" : ", ") + std::to_string(id.value());
+    if (founding_.reported_empty.find(id) == nullptr) missing += (missing.empty() ? "" : ", ") + std::to_string(id.value());
   }
   if (missing.empty() || now_ < tell_at_) return;
   tell_at_ = now_ + kTellEvery;
@@ -48,23 +48,23 @@ void Quorum::hear(BrokerId from, const BootstrapRequest& question) {
   send(from, BootstrapResponse{.round = question.round,
                             .node = self(),
                             .is_empty = log_end() == Offset(0),
-                            .agrees = options_.voters == question.voters});
+                            .voters_match = options_.voters == question.voters});
 }
 
 void Quorum::hear(BrokerId from, const BootstrapResponse& answer) {
   if (log_end() > Offset(0) || answer.node.id != from) return;
-  if (!answer.agrees) {
+  if (!answer.voters_match) {
     sink_.error("cannot found a cluster: another node's settings name other voters", {{"node", from.value()}});
     return;
   }
   if (!answer.is_empty) {  // there is a cluster
-    founding_.said_empty = founding_.said_empty_twice = {};
+    founding_.reported_empty = founding_.confirmed_empty = {};
     return;
   }
-  const auto all_said_so = [&] { return founding_.said_empty.count() + 1 == founding_.configured; };
+  const auto all_said_so = [&] { return founding_.reported_empty.count() + 1 == founding_.configured; };
   const bool is_second_round = all_said_so();
   if (is_second_round && answer.round != founding_round_) return;  // it was asked before all had said so
-  heard_empty(founding_, answer.node);
+  record_empty(founding_, answer.node);
   if (is_second_round || !all_said_so()) return;
   ++founding_round_;
   ask_who_is_empty();

@@ -97,7 +97,7 @@ uint64_t Quorum::confirmed_leadership_check() const {
 // was cut off, and the silence says nothing about the other.
 FormerLeader Quorum::former_leader() const {
   const Duration silence = now_ - followed_heard_;
-  return silence < options_.silence_max * 2 ? FormerLeader{.node = followed_, .silence = silence} : FormerLeader();
+  return silence < options_.election_timeout * 2 ? FormerLeader{.node = followed_, .silence = silence} : FormerLeader();
 }
 
 uint64_t Quorum::request_leadership_check() {
@@ -112,7 +112,7 @@ void Quorum::push_to_all() {
   if (followers_.empty()) return;
   const bool is_due = now_ >= announce_at_;
   if (is_due) {
-    announce_at_ = now_ + options_.silence_max / kCallsPerSilence;
+    announce_at_ = now_ + options_.election_timeout / kCallsPerSilence;
     watch_followers();
   }
   change_voters();
@@ -134,7 +134,7 @@ void Quorum::push(Follower& follower, bool is_due) {
     follower.told_committed = committed_end_;
     follower.told_question = question_;
     is_due = false;
-    send(follower.node.id, Push{.epoch = epoch_,
+    send(follower.node.id, AppendEntriesRequest{.epoch = epoch_,
                                 .stream = follower.stream,
                                 .start = start,
                                 .batches = std::move(batches),
@@ -147,7 +147,7 @@ void Quorum::push(Follower& follower, bool is_due) {
   if (log != nullptr && follower.sent_end < log->log_start()) return push_batches({}, log->log_start());
   const Offset end = sendable_end(leadership());
   while (log != nullptr && follower.sent_end < end && follower.sent_size < kWindow) {
-    auto records = forwards_.read(*log, follower.sent_end, end, options_.push_size_max);
+    auto records = forwards_.read(*log, follower.sent_end, end, options_.append_size_max);
     if (!records.ok() || !records->has_value() || (*records)->batches.empty()) break;
     // After a failed sync the cache may show something else until the log has written its last batches again.
     const std::optional<Offset> next = next_after((*records)->batches);
@@ -181,11 +181,11 @@ void Quorum::hear(BrokerId from, const StreamRequest& request) {
   const LeaderEpoch before_start = at_start == snapshots_.kept().end() ? kNoLeaderEpoch : at_start->epoch;
   std::optional<SnapshotId> snapshot;
   if (needs_snapshot(request.log, log->log_start(), before_start)) snapshot = snapshots_.kept().back();
-  const bool continues = !snapshot.has_value() && may_continue(request.log, here);
+  const bool matches = !snapshot.has_value() && log_matches(request.log, here);
   Follower& follower = follower_of(request.node);
   note_heard(follower);
   follower.may_vote = request.may_vote;
-  follower.stream = continues ? ++streams_ : 0;
+  follower.stream = matches ? ++streams_ : 0;
   follower.goal = log->log_end();
   follower.caught_up = now_;
   follower.sent_end = request.log.end;
@@ -195,12 +195,12 @@ void Quorum::hear(BrokerId from, const StreamRequest& request) {
   send(from, StreamResponse{.epoch = epoch_,
                             .stream = follower.stream,
                             .asked = request.log,
-                            .continues = continues,
+                            .matches = matches,
                             .here = here,
                             .snapshot = snapshot});
 }
 
-void Quorum::hear(BrokerId from, const Progress& progress) {
+void Quorum::hear(BrokerId from, const AppendEntriesResponse& progress) {
   if (role_ != Role::leader || progress.epoch != epoch_) return;
   for (Follower& follower : followers_) {
     if (follower.node.id != from || follower.stream != progress.stream || progress.stream == 0) continue;

@@ -26,7 +26,7 @@ std::string text(const BeginQuorumEpoch& m) { return "I lead epoch " + number(m.
 std::string text(const EpochFenced& m) { return "there is epoch " + number(m.latest); }
 std::string text(const StreamRequest& m) { return text(m.log); }
 std::string text(const StreamResponse& m) {
-  if (m.continues) return "go on";
+  if (m.matches) return "go on";
   if (m.snapshot.has_value()) return "take the snapshot of " + number(m.snapshot->end);
   return "epoch " + number(m.here.epoch) + " ends at " + number(m.here.end_offset) + " here";
 }
@@ -35,11 +35,11 @@ std::string text(const SnapshotChunk& m) {
   return "the snapshot from byte " + std::to_string(m.position) + " to " +
          std::to_string(m.position + static_cast<int64_t>(m.bytes.size())) + " of " + std::to_string(m.size);
 }
-std::string text(const Push& m) {
+std::string text(const AppendEntriesRequest& m) {
   const std::string committed = ", committed " + number(m.committed_end);
   return (m.batches.empty() ? "nothing" : "batches") + (" from " + number(m.start)) + committed;
 }
-std::string text(const Progress& m) { return "I have " + number(m.log_end) + ", synced " + number(m.synced_end); }
+std::string text(const AppendEntriesResponse& m) { return "I have " + number(m.log_end) + ", synced " + number(m.synced_end); }
 
 }  // namespace
 

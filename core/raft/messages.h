@@ -34,7 +34,7 @@ struct BootstrapResponse {
   uint64_t round = 0;  // of the question
   Voter node;
   bool is_empty = false;
-  bool agrees = false;  // its settings name the same voters
+  bool voters_match = false;  // its settings name the same voters
 };
 
 struct VoteRequest {
@@ -74,7 +74,7 @@ struct StreamResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   LogPosition asked;                   // as in the request
-  bool continues = false;              // the batches follow. Otherwise the follower cuts its log, and asks again
+  bool matches = false;              // the batches follow. Otherwise the follower cuts its log, and asks again
   EpochEnd here;                       // where the follower's last epoch ends in the leader's log
   std::optional<SnapshotId> snapshot;  // the follower needs this first
 };
@@ -93,7 +93,7 @@ struct SnapshotChunk {
   Bytes bytes;
 };
 
-struct Push {
+struct AppendEntriesRequest {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   Offset start;   // the follower's log end when it arrives
@@ -102,7 +102,7 @@ struct Push {
   uint64_t question = 0;  // the newest (core/log/leadership_check.h)
 };
 
-struct Progress {
+struct AppendEntriesResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   Offset log_end;
@@ -116,7 +116,7 @@ struct TimeoutNow {
 
 using QuorumMessage = std::variant<BootstrapRequest, BootstrapResponse, TimeoutNow, VoteRequest, VoteResponse,
                                    FindLeaderRequest, LeaderHint, BeginQuorumEpoch, EpochFenced, StreamRequest,
-                                   StreamResponse, SnapshotRequest, SnapshotChunk, Push, Progress>;
+                                   StreamResponse, SnapshotRequest, SnapshotChunk, AppendEntriesRequest, AppendEntriesResponse>;
 
 struct QuorumEnvelope {
   BrokerId to = kNoBroker;

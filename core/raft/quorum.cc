@@ -91,7 +91,7 @@ Instant Quorum::next_deadline() const {
 
 bool Quorum::completed(JobId id, Job& result) {
   if (snapshots_.completed(id, result, now_)) {
-    if (const auto end = snapshots_.superfluous_log_end()) (void)drop_prefix(*end).ok();
+    if (const auto end = snapshots_.obsolete_log_end()) (void)drop_prefix(*end).ok();
     return true;
   }
   if (snapshot_piece_read(id, result)) return true;
@@ -258,10 +258,10 @@ LogResult<> Quorum::save_snapshot(Snapshot snapshot) {
 }
 
 LogResult<> Quorum::drop_prefix(Offset end) {
-  const std::optional<Offset> superfluous = snapshots_.superfluous_log_end();
-  if (!superfluous.has_value()) return {};
+  const std::optional<Offset> obsolete = snapshots_.obsolete_log_end();
+  if (!obsolete.has_value()) return {};
   if (log_ == nullptr) return Failure(LogError::not_ready);
-  end = std::min(end, *superfluous);
+  end = std::min(end, *obsolete);
   if (end <= log_->log_start()) return {};
   OTTLA_TRY_DONE(log_->raise_log_start(end));
   if (log_->release_below_log_start(now_) > 0) directory_.write_checkpoints();

@@ -64,9 +64,9 @@ struct QuorumOptions {
   int64_t snapshot_after = int64_t{20} << 20;           // metadata.log.max.record.bytes.between.snapshots
   Duration snapshot_interval = Duration::from_s(3600);  // metadata.log.max.snapshot.interval.ms; 0: none
   bool may_vote = true;                                 // as process.roles says
-  size_t push_size_max = 256 * limits::kKiB;            // of the batches in one message, unless one batch is larger
+  size_t append_size_max = 256 * limits::kKiB;            // of the batches in one message, unless one batch is larger
   size_t voters_wanted = 3;  // up to which the leader makes nodes voters as soon as they have caught up
-  Duration silence_max = Duration::from_ms(1500);  // after which a node does not count as there any more
+  Duration election_timeout = Duration::from_ms(1500);  // after which a node does not count as there any more
 };
 
 class Quorum final : public ReplicatedLog, public LeadershipCheck {
@@ -174,7 +174,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   static constexpr Duration kRetryDelay = Duration::from_s(1);
   static constexpr Duration kAnswerWait = Duration::from_ms(200);  // for an answer, before it asks again
   static constexpr Duration kLatenessMax = Duration::from_ms(200);
-  static constexpr int kCallsPerSilence = 5;  // of a leader, in silence_max
+  static constexpr int kCallsPerSilence = 5;  // of a leader, in election_timeout
   static constexpr int32_t kEpochJump = 1000;
 
   // quorum_start.cc
@@ -187,7 +187,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void retry_later();
 
   // founding.cc
-  static Founding make_founding(const Options& options);
+  static BootstrapState make_founding(const Options& options);
   void ask_whether_empty(BrokerId voter);
   void ask_who_is_empty();
   void hear(BrokerId from, const BootstrapRequest& question);
@@ -221,12 +221,12 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void check_majority();
   [[nodiscard]] Leadership leadership() const;
   [[nodiscard]] Offset majority_end() const;
-  [[nodiscard]] bool is_heard(const Follower& one) const { return now_ < one.heard + options_.silence_max; }
+  [[nodiscard]] bool is_heard(const Follower& one) const { return now_ < one.heard + options_.election_timeout; }
   [[nodiscard]] bool is_there(const Follower& one) const { return one.stream != 0 && is_heard(one); }
   void note_heard(Follower& follower);
   Follower& follower_of(const Voter& node);
   void hear(BrokerId from, const StreamRequest& request);
-  void hear(BrokerId from, const Progress& progress);
+  void hear(BrokerId from, const AppendEntriesResponse& progress);
 
   // voter_changes.cc
   void watch_followers();
@@ -248,7 +248,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   bool is_outdated(BrokerId from, LeaderEpoch epoch);
   void hear(BrokerId from, const BeginQuorumEpoch& announced);
   void hear(BrokerId from, const StreamResponse& response);
-  void hear(BrokerId from, const Push& pushed);
+  void hear(BrokerId from, const AppendEntriesRequest& pushed);
 
   // snapshot_transfer.cc
   void hear(BrokerId from, const SnapshotRequest& request);
@@ -263,7 +263,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   static std::optional<Offset> next_after(BytesView batches);
   [[nodiscard]] Offset readable_end() const;
   [[nodiscard]] Voter self() const { return {.id = options_.self, .directory = directory_id_}; }
-  [[nodiscard]] Standing standing() const;
+  [[nodiscard]] PersistentState persistent_state() const;
   [[nodiscard]] LogPosition position() const;
   [[nodiscard]] bool is_alone() const { return voters().count() == 1 && voters().has(self()); }
   [[nodiscard]] bool takes_batches() const;
@@ -353,7 +353,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   DecompressionScratch scratch_;
   std::vector<QuorumEnvelope> outgoing_;
   QuorumSnapshots snapshots_;
-  Founding founding_;
+  BootstrapState founding_;
 
   RecordsReader reader_;    // for the observer
   RecordsReader forwards_;  // for followers, and for the start

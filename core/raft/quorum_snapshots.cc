@@ -41,11 +41,11 @@ LogResult<> QuorumSnapshots::save(Snapshot snapshot, const QuorumMembers& member
   if (job_.has_value()) return Failure(LogError::not_ready);
   const bool newer = kept_.empty() || snapshot.end > kept_.back().end;
   if (!newer || snapshot.epoch < LeaderEpoch(0)) return Failure(LogError::offset_out_of_range);
-  std::vector<SnapshotId> superfluous(kept_.begin(), kept_.end() - (kept_.empty() ? 0 : 1));
+  std::vector<SnapshotId> obsolete(kept_.begin(), kept_.end() - (kept_.empty() ? 0 : 1));
   size_since_last_ = 0;
   plan_next(now);
   job_ = jobs_.start(
-      std::make_unique<SnapshotSave>(disk_, folder_, std::move(snapshot), members, wall, std::move(superfluous)));
+      std::make_unique<SnapshotSave>(disk_, folder_, std::move(snapshot), members, wall, std::move(obsolete)));
   return {};
 }
 
@@ -62,14 +62,14 @@ bool QuorumSnapshots::completed(JobId id, Job& result, Instant now) {
   }
   sink_.info("saved a snapshot of the metadata", {{"snapshot", snapshot_file_name(save.id())}});
   std::erase_if(kept_, [&](const SnapshotId& kept) {
-    return std::find(save.superfluous().begin(), save.superfluous().end(), kept) != save.superfluous().end();
+    return std::find(save.obsolete().begin(), save.obsolete().end(), kept) != save.obsolete().end();
   });
   kept_.push_back(save.id());
   std::sort(kept_.begin(), kept_.end());  // a newer one may have come from the leader meanwhile
   return true;
 }
 
-std::optional<Offset> QuorumSnapshots::superfluous_log_end() const {
+std::optional<Offset> QuorumSnapshots::obsolete_log_end() const {
   if (kept_.size() < 2) return std::nullopt;
   return kept_[kept_.size() - 2].end;
 }

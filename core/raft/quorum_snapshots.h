@@ -54,7 +54,7 @@ class QuorumSnapshots {
   // Returns false if the job belongs to another owner.
   bool completed(JobId id, Job& result, Instant now);
   // The log below this offset is no longer needed; none if it is needed completely.
-  [[nodiscard]] std::optional<Offset> superfluous_log_end() const;
+  [[nodiscard]] std::optional<Offset> obsolete_log_end() const;
 
  private:
   static constexpr Duration kRetryDelay = Duration::from_s(60);

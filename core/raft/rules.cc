@@ -6,12 +6,12 @@ namespace ottla {
 
 // --- Founding
 
-void heard_empty(Founding& founding, const Voter& other) {
-  if (!founding.said_empty.has(other)) {
-    founding.said_empty.put(other);
-    founding.said_empty_twice = {};
-  } else if (founding.said_empty.count() + 1 == founding.configured) {
-    founding.said_empty_twice.put(other);
+void record_empty(BootstrapState& bootstrap, const Voter& other) {
+  if (!bootstrap.reported_empty.has(other)) {
+    bootstrap.reported_empty.put(other);
+    bootstrap.confirmed_empty = {};
+  } else if (bootstrap.reported_empty.count() + 1 == bootstrap.configured) {
+    bootstrap.confirmed_empty.put(other);
   }
 }
 
@@ -23,16 +23,16 @@ void heard_empty(Founding& founding, const Voter& other) {
 //
 // A node that is configured alone has nobody to ask. Once others have joined it, it is started to join, like them: it
 // may come back with an empty disk.
-bool may_found(const Founding& founding) {
-  if (founding.joins) return false;
-  const size_t empty = founding.said_empty.count() + 1;
-  if (!founding.is_lowest || empty != founding.configured) return false;
-  return founding.said_empty_twice == founding.said_empty;
+bool may_bootstrap(const BootstrapState& bootstrap) {
+  if (bootstrap.joins) return false;
+  const size_t empty = bootstrap.reported_empty.count() + 1;
+  if (!bootstrap.is_lowest || empty != bootstrap.configured) return false;
+  return bootstrap.confirmed_empty == bootstrap.reported_empty;
 }
 
 // Two voters stop when either of them does. So of two configured ones only the founder votes: next_voters() has more.
-VoterSet first_voters(const Founding& founding) {
-  return founding.configured == 2 ? VoterSet{founding.self} : founding.said_empty.with(founding.self);
+VoterSet first_voters(const BootstrapState& bootstrap) {
+  return bootstrap.configured == 2 ? VoterSet{bootstrap.self} : bootstrap.reported_empty.with(bootstrap.self);
 }
 
 // --- Votes
@@ -44,27 +44,27 @@ bool has_majority(const VoterSet& voters, std::span<const Voter> those) {
   return static_cast<size_t>(count) > voters.count() / 2;
 }
 
-bool may_campaign(const Standing& me, const VoterSet& voters) {
+bool may_campaign(const PersistentState& me, const VoterSet& voters) {
   return me.log.end > Offset(0) && is_voter(voters, me.self);
 }
 
 // The candidate's log says who votes. The voter's own log may be older, and is not asked. It may even be empty: until
 // the first batch has gone round only the founder has it, and a founder that restarts then needs the others' votes.
-bool would_vote(const Standing& me, const Candidacy& question) {
+bool grants_pre_vote(const PersistentState& me, const Candidacy& question) {
   if (!is_voter(VoterSet{question.asked}, me.self)) return false;
   if (me.log.end == Offset(0)) return true;
   return question.cluster == me.cluster && question.log >= me.log;
 }
 
-bool may_vote(const Standing& me, const Candidacy& question) {
-  if (!would_vote(me, question)) return false;
+bool may_vote(const PersistentState& me, const Candidacy& question) {
+  if (!grants_pre_vote(me, question)) return false;
   const bool is_free = me.voted.id == kNoBroker || me.voted == question.candidate;
   return question.epoch > me.epoch || (question.epoch == me.epoch && is_free);
 }
 
 // --- Following
 
-bool may_follow(const Standing& me, const Uuid& cluster, LeaderEpoch epoch) {
+bool may_follow(const PersistentState& me, const Uuid& cluster, LeaderEpoch epoch) {
   return epoch >= me.epoch && (me.log.end == Offset(0) || cluster == me.cluster);
 }
 
@@ -73,13 +73,13 @@ bool needs_snapshot(const LogPosition& follower, Offset log_start, LeaderEpoch b
   return log_start > Offset(0) && follower.epoch != before_start;
 }
 
-bool may_continue(const LogPosition& follower, const EpochEnd& here) {
+bool log_matches(const LogPosition& follower, const EpochEnd& here) {
   return follower.end == Offset(0) || (here.epoch == follower.epoch && here.end_offset >= follower.end);
 }
 
 // Only what differs is cut: the leader may count the rest already. An answer to an older question may come from before
 // the leader wrote what the follower has acknowledged since.
-std::optional<Offset> cut_end(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
+std::optional<Offset> truncation_offset(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
                               const EpochEnd& own) {
   if (asked != now) return std::nullopt;
   return std::max(Offset(0), std::min(there.end_offset, own.end_offset));

@@ -16,21 +16,21 @@ namespace ottla {
 // --- Founding
 
 // What the voters that the settings name have said to this one.
-struct Founding {
+struct BootstrapState {
   Voter self;
   size_t configured = 1;      // how many voters the settings name, this one among them
   bool is_lowest = true;      // this one has the lowest id of them
   bool joins = false;         // it was told to join a cluster, so it never founds one
-  VoterSet said_empty;        // the others that have said that their directories are empty
-  VoterSet said_empty_twice;  // and have said so again, since all of them had said it
+  VoterSet reported_empty;        // the others that have said that their directories are empty
+  VoterSet confirmed_empty;  // and have said so again, since all of them had said it
 };
 
 // Takes up that `other`, a configured voter, has just said that its directory is empty.
-void heard_empty(Founding& founding, const Voter& other);
+void record_empty(BootstrapState& bootstrap, const Voter& other);
 // True when the node may write the first batch of a new cluster. Its own log is empty.
-bool may_found(const Founding& founding);
+bool may_bootstrap(const BootstrapState& bootstrap);
 // The voters that the first batch names.
-VoterSet first_voters(const Founding& founding);
+VoterSet first_voters(const BootstrapState& bootstrap);
 
 // --- Votes
 
@@ -43,7 +43,7 @@ struct LogPosition {
 };
 
 // What a node has on its disk.
-struct Standing {
+struct PersistentState {
   Voter self;
   Uuid cluster;                        // zero while the log is empty
   LeaderEpoch epoch = kNoLeaderEpoch;  // the latest that it has taken part in
@@ -64,25 +64,25 @@ struct Candidacy {
 bool is_voter(const VoterSet& voters, const Voter& node);
 bool has_majority(const VoterSet& voters, std::span<const Voter> those);
 // A node may stand for election when its own log names it as a voter.
-bool may_campaign(const Standing& me, const VoterSet& voters);
+bool may_campaign(const PersistentState& me, const VoterSet& voters);
 // The answer before an election: whether the node would vote for the candidate in a new epoch.
-bool would_vote(const Standing& me, const Candidacy& question);
+bool grants_pre_vote(const PersistentState& me, const Candidacy& question);
 // The answer in an election. The vote must be on the disk before it is told.
-bool may_vote(const Standing& me, const Candidacy& question);
+bool may_vote(const PersistentState& me, const Candidacy& question);
 
 // --- Following
 
 // Whether the node takes part in this leader's epoch.
-bool may_follow(const Standing& me, const Uuid& cluster, LeaderEpoch epoch);
+bool may_follow(const PersistentState& me, const Uuid& cluster, LeaderEpoch epoch);
 // Whether the leader has dropped what the follower lacks, or what would show that their logs differ. `before_start` is
 // the epoch of the last batch below the leader's log start, if it knows that.
 bool needs_snapshot(const LogPosition& follower, Offset log_start, LeaderEpoch before_start);
 // The leader's answer to a follower that tells its position: true if the follower's log is the beginning of the
 // leader's. `here` is where the follower's last epoch ends in the leader's log.
-bool may_continue(const LogPosition& follower, const EpochEnd& here);
+bool log_matches(const LogPosition& follower, const EpochEnd& here);
 // Where a follower cuts its log if it may not continue; it asks again then. `there` is the leader's `here`, and `own`
 // is where that epoch ends in the follower's log. Returns nullopt for an answer to an older question.
-std::optional<Offset> cut_end(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
+std::optional<Offset> truncation_offset(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
                               const EpochEnd& own);
 
 // --- Leading

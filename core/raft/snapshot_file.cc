@@ -199,11 +199,11 @@ Job::Step SnapshotSave::step() {
       return Step::done;
     }
     saved_ = true;
-  } else if (unlinked_ < superfluous_.size()) {
+  } else if (unlinked_ < obsolete_.size()) {
     // If one cannot be deleted, the next start finds it, and a later snapshot deletes it.
-    (void)disk_.unlink(folder_ + "/" + snapshot_file_name(superfluous_[unlinked_++])).ok();
+    (void)disk_.unlink(folder_ + "/" + snapshot_file_name(obsolete_[unlinked_++])).ok();
   }
-  return unlinked_ == superfluous_.size() ? Step::done : Step::more;
+  return unlinked_ == obsolete_.size() ? Step::done : Step::more;
 }
 
 Job::Step SnapshotChunkRead::step() {
@@ -212,12 +212,12 @@ Job::Step SnapshotChunkRead::step() {
 }
 
 IoResult<> SnapshotChunkRead::read() {
-  constexpr int64_t kPieceSizeMax = 256 * static_cast<int64_t>(limits::kKiB);
+  constexpr int64_t kChunkSizeMax = 256 * static_cast<int64_t>(limits::kKiB);
   OTTLA_TRY(const FilePtr file, disk_.open(folder_ + "/" + snapshot_file_name(id_), Access::read));
   OTTLA_TRY(size_, file->size());
   if (position_ < 0 || position_ >= size_) return Failure(IoError(IoError::short_read, IoOperation::read));
   BytesBuffer bytes;
-  bytes.resize(static_cast<size_t>(std::min(size_ - position_, kPieceSizeMax)));
+  bytes.resize(static_cast<size_t>(std::min(size_ - position_, kChunkSizeMax)));
   OTTLA_TRY(const size_t count, file->read(position_, std::span<uint8_t>(bytes.data(), bytes.size())));
   if (count != bytes.size()) return Failure(IoError(IoError::short_read, IoOperation::read));
   bytes_ = bytes.freeze();
@@ -235,7 +235,7 @@ Job::Step SnapshotStore::step() {
     return Step::done;
   }
   // If one cannot be deleted, the next start finds it, and a later snapshot deletes it.
-  for (const SnapshotId& old : superfluous_) {
+  for (const SnapshotId& old : obsolete_) {
     if (old != id_) (void)disk_.unlink(folder_ + "/" + snapshot_file_name(old)).ok();
   }
   return Step::done;

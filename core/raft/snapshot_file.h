@@ -123,12 +123,12 @@ class SnapshotStore final : public Job {
  public:
   static constexpr std::string_view kName = "store snapshot";
 
-  SnapshotStore(Disk& disk, std::string folder, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> superfluous)
+  SnapshotStore(Disk& disk, std::string folder, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
       : disk_(disk),
         folder_(std::move(folder)),
         id_(id),
         bytes_(std::move(bytes)),
-        superfluous_(std::move(superfluous)) {}
+        obsolete_(std::move(obsolete)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -143,7 +143,7 @@ class SnapshotStore final : public Job {
   std::string folder_;
   SnapshotId id_;
   Bytes bytes_;
-  std::vector<SnapshotId> superfluous_;
+  std::vector<SnapshotId> obsolete_;
   bool is_damaged_ = false;
   std::optional<IoError> error_;
   QuorumMembers members_;
@@ -156,20 +156,20 @@ class SnapshotSave final : public Job {
   static constexpr std::string_view kName = "save snapshot";
 
   SnapshotSave(Disk& disk, std::string folder, ReplicatedLog::Snapshot snapshot, const QuorumMembers& members,
-               Timestamp now, std::vector<SnapshotId> superfluous)
+               Timestamp now, std::vector<SnapshotId> obsolete)
       : disk_(disk),
         folder_(std::move(folder)),
         snapshot_(std::move(snapshot)),
         members_(members),
         now_(now),
-        superfluous_(std::move(superfluous)) {}
+        obsolete_(std::move(obsolete)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] bool saved() const { return saved_; }
   [[nodiscard]] SnapshotId id() const { return {.end = snapshot_.end, .epoch = snapshot_.epoch}; }
-  [[nodiscard]] const std::vector<SnapshotId>& superfluous() const { return superfluous_; }
+  [[nodiscard]] const std::vector<SnapshotId>& obsolete() const { return obsolete_; }
 
  private:
   Disk& disk_;
@@ -177,7 +177,7 @@ class SnapshotSave final : public Job {
   ReplicatedLog::Snapshot snapshot_;
   QuorumMembers members_;
   Timestamp now_;
-  std::vector<SnapshotId> superfluous_;
+  std::vector<SnapshotId> obsolete_;
   size_t unlinked_ = 0;
   bool saved_ = false;
   std::optional<IoError> error_;

@@ -59,7 +59,7 @@ bool Quorum::is_becoming_voter(BrokerId node) const {
   if (!is_candidate(*follower)) return false;
   std::vector<Voter> candidates;
   for (const Follower& one : followers_) {
-    const bool counts = one.node.id == node || now_ < one.caught_up + options_.silence_max;
+    const bool counts = one.node.id == node || now_ < one.caught_up + options_.election_timeout;
     if (counts && is_candidate(one)) candidates.push_back(one.node);
   }
   return planned_members(candidates).voters != voters();
@@ -198,7 +198,7 @@ void Quorum::hand_over() {
 
 void Quorum::hear(BrokerId from, const TimeoutNow& asked) {
   if (from != leader_ || asked.epoch != epoch_ || role_ != Role::follower || cutting_) return;
-  if (!may_campaign(standing(), voters())) return;
+  if (!may_campaign(persistent_state(), voters())) return;
   leader_ = kNoBroker;  // nobody leads the next epoch yet
   campaign();
 }

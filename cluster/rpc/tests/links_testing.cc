@@ -62,7 +62,7 @@ LinkedNode::~LinkedNode() {
 }
 
 void LinkedNode::say(int32_t to, uint64_t number, size_t size) {
-  Push push;
+  AppendEntriesRequest push;
   const std::string filling(size, 'x');
   push.batches = Bytes::copy_of(BytesView::of(filling));
   std::vector<PeerEnvelope> messages;

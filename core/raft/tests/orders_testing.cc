@@ -33,7 +33,7 @@ bool may_lose_disk(const State& s, int id, const Orders& orders) {
   if (!are_there(decided, s.nodes) || (decided.directory(id) != 0 && voters(decided).count() < 3)) return false;
   for (const Node& node : s.nodes) {
     const Bits its = latest_voters(node.log);
-    if (!are_there(node.said_empty, s.nodes)) return false;
+    if (!are_there(node.reported_empty, s.nodes)) return false;
     if (common_end(node.log, s.committed) == node.log.end) continue;  // it is only behind
     if (!are_there(its, s.nodes)) return false;
     if (its.directory(id) != 0 && voters(its).count() < 3 && !is_joining) return false;
@@ -51,7 +51,7 @@ bool can_go_on(const State& s, const Orders& orders) {
     Node& me = then.nodes[turn % kNodes];
     if (turn < kNodes && me.role != Role::leader) continue;
     if (turn >= kNodes) {
-      if (!may_campaign(standing(me), voters(latest_voters(me.log)))) continue;
+      if (!may_campaign(persistent_state(me), voters(latest_voters(me.log)))) continue;
       campaign(me, newest + 1);
       for (Node& node : then.nodes) {
         if (node.id != me.id && votes_for(node, me, may_vote)) vote(node, me);
@@ -61,7 +61,7 @@ bool can_go_on(const State& s, const Orders& orders) {
     }
     me.synced_end = me.log.end;
     for (Node& node : then.nodes) {
-      if (node.id != me.id && may_follow(standing(node), cluster_id(me.log), LeaderEpoch(me.epoch))) {
+      if (node.id != me.id && may_follow(persistent_state(node), cluster_id(me.log), LeaderEpoch(me.epoch))) {
         follow(node, me, me.log.end);
       }
     }
@@ -93,7 +93,7 @@ const char* broken(const State& s, const Orders& orders) {
 std::string name(int id) { return {static_cast<char>('A' + id)}; }
 
 void accidents(const State& s, const Node& me, const Orders& orders, auto step) {
-  if (me.role != Role::follower || me.said_empty != Bits()) step(me, " restarts", restart);
+  if (me.role != Role::follower || me.reported_empty != Bits()) step(me, " restarts", restart);
   if (may_lose_disk(s, me.id, orders)) step(me, " loses disk", lose_disk);
   if (me.synced_end < me.log.end) step(me, " syncs", [](Node& then) { then.synced_end = then.log.end; });
 }
@@ -103,19 +103,19 @@ void found_a_cluster(const State& s, const Node& me, const Orders& orders, auto 
   for (int id = 1; id < orders.founders; ++id) {
     const Node& node = s.nodes[id];
     if (!is_empty(node)) continue;
-    Founding heard = founding(me, orders);
-    heard_empty(heard, voter(node));
+    BootstrapState heard = bootstrap(me, orders);
+    record_empty(heard, voter(node));
     step(me, " hears " + name(id) + " empty", [&](Node& then) {
-      then.said_empty = bits(heard.said_empty);
-      then.said_empty_twice = bits(heard.said_empty_twice);
+      then.reported_empty = bits(heard.reported_empty);
+      then.confirmed_empty = bits(heard.confirmed_empty);
     });
   }
-  if (may_found(founding(me, orders))) step(me, " founds", [&](Node& then) { found(then, orders); });
+  if (may_bootstrap(bootstrap(me, orders))) step(me, " founds", [&](Node& then) { found(then, orders); });
 }
 
 void elect(const State& s, const Node& me, const Orders& orders, auto step) {
-  if (!may_campaign(standing(me), voters(latest_voters(me.log))) || me.log.end == orders.entries) return;
-  const auto would = [&](const Node& node) { return votes_for(node, me, would_vote); };
+  if (!may_campaign(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == orders.entries) return;
+  const auto would = [&](const Node& node) { return votes_for(node, me, grants_pre_vote); };
   if (has_majority_of(me, s.nodes, would)) {
     for (const Node& node : s.nodes) {  // it goes on from the newest epoch that it hears of when it asks
       if (node.epoch < me.epoch || node.epoch >= orders.epochs) continue;
@@ -156,13 +156,13 @@ void messages(const State& s, const Node& from, const Node& me, const Orders& or
   if (from.role == Role::candidate && votes_for(me, from, may_vote)) {
     step(me, " votes" + (late ? how : " for " + name(from.id)), [&](Node& then) { vote(then, from); });
   }
-  if (from.role != Role::leader || !may_follow(standing(me), cluster_id(from.log), LeaderEpoch(from.epoch))) return;
+  if (from.role != Role::leader || !may_follow(persistent_state(me), cluster_id(from.log), LeaderEpoch(from.epoch))) return;
   const LogPosition now = position(me.log);
   const EpochEnd there = end_of(from.log, now.epoch);
-  if (late && !may_continue(now, there)) {  // it is the answer to what the node had said by then
+  if (late && !log_matches(now, there)) {  // it is the answer to what the node had said by then
     const Position said = s.late_asked[me.id];
     const LogPosition then_said{.epoch = LeaderEpoch(said.end == 0 ? -1 : said.epoch), .end = Offset(said.end)};
-    const auto cut = cut_end(then_said, now, there, end_of(me.log, there.epoch));
+    const auto cut = truncation_offset(then_said, now, there, end_of(me.log, there.epoch));
     if (!cut.has_value()) return;
     step(me, " cuts late", [&](Node& then) {
       enter(then, from.epoch, from.epoch == me.epoch ? me.voted : Bits());
@@ -208,7 +208,7 @@ State start(const Orders& orders) {
   State s;
   for (int id = 0; id < kNodes; ++id) s.nodes[id].id = static_cast<uint8_t>(id);
   if (!orders.founded) return s;
-  for (int id = 1; id < orders.founders; ++id) s.nodes[0].said_empty = s.nodes[0].said_empty.with(id, 1);
+  for (int id = 1; id < orders.founders; ++id) s.nodes[0].reported_empty = s.nodes[0].reported_empty.with(id, 1);
   found(s.nodes[0], orders);
   s.nodes[0].synced_end = 1;
   for (int id = 1; id < orders.founders; ++id) follow(s.nodes[id], s.nodes[0], 1);

@@ -62,8 +62,8 @@ struct Node {
   // In its memory.
   Role role = Role::follower;
   uint8_t committed_end = 0;  // what it has committed in this epoch; 0: nothing yet
-  Bits said_empty;
-  Bits said_empty_twice;
+  Bits reported_empty;
+  Bits confirmed_empty;
 };
 
 struct State {
@@ -147,7 +147,7 @@ inline int common_end(const ToyLog& a, const ToyLog& b) {
   return end;
 }
 
-inline Standing standing(const Node& me) {
+inline PersistentState persistent_state(const Node& me) {
   Voter voted;
   for (int id = 0; id < kNodes; ++id) {
     if (me.voted.directory(id) != 0) voted = voter(id, me.voted.directory(id));
@@ -209,7 +209,7 @@ inline int committed_end(const Node& leader, const Node* nodes, const Orders& or
 inline void step_down(Node& me) {
   me.role = Role::follower;
   me.committed_end = 0;
-  me.said_empty = me.said_empty_twice = {};
+  me.reported_empty = me.confirmed_empty = {};
 }
 
 inline void restart(Node& me) {
@@ -229,17 +229,17 @@ inline void append(Node& me, Entry entry, const Orders& orders) {
   if (!orders.syncs_late) me.synced_end = me.log.end;
 }
 
-inline Founding founding(const Node& me, const Orders& orders) {
+inline BootstrapState bootstrap(const Node& me, const Orders& orders) {
   return {.self = voter(me),
           .configured = static_cast<size_t>(orders.founders),
           .is_lowest = me.id == 0,
           .joins = me.id >= orders.founders || (orders.founders == 1 && me.directory > 1),
-          .said_empty = voters(me.said_empty),
-          .said_empty_twice = voters(me.said_empty_twice)};
+          .reported_empty = voters(me.reported_empty),
+          .confirmed_empty = voters(me.confirmed_empty)};
 }
 
 inline void found(Node& me, const Orders& orders) {
-  const Bits first = bits(first_voters(founding(me, orders)));
+  const Bits first = bits(first_voters(bootstrap(me, orders)));
   enter(me, 1, only(me));
   me.role = Role::leader;
   me.log.cluster = only(me).bits;
@@ -263,8 +263,8 @@ inline void agree(Node& me, const ToyLog& leader) {
   for (;;) {
     const LogPosition now = position(me.log);
     const EpochEnd there = end_of(leader, now.epoch);
-    if (may_continue(now, there)) return;
-    me.log.truncate(static_cast<int>(cut_end(now, now, there, end_of(me.log, there.epoch))->value()));
+    if (log_matches(now, there)) return;
+    me.log.truncate(static_cast<int>(truncation_offset(now, now, there, end_of(me.log, there.epoch))->value()));
   }
 }
 
@@ -302,7 +302,7 @@ inline void commit(State& s, Node& leader, const Orders& orders) {
 
 inline bool votes_for(const Node& me, const Node& candidate, const auto& rule) {
   const auto asks = question(candidate, me.id);
-  return asks.has_value() && rule(standing(me), *asks);
+  return asks.has_value() && rule(persistent_state(me), *asks);
 }
 
 // Whether the nodes that fit are a majority of the candidate's voters.
