@@ -9,8 +9,6 @@
 
 namespace ottla {
 
-using namespace batch_format;
-
 Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& batch, size_t size_max,
                                                               BytesBuffer& out) {
   ++counts_.batches_read;
@@ -109,7 +107,7 @@ Result<BatchFilter::Survey, BatchRefusal> BatchFilter::survey(const BatchView& b
     found.plain_size += record.size();
     if (!record.has_value() && !batch.attributes().control()) found.has_tombstone = true;
   }
-  found.plain_size += kHeaderSize;
+  found.plain_size += batch_format::kHeaderSize;
   return found;
 }
 
@@ -185,17 +183,18 @@ BytesView BatchFilter::drop_records(const BatchView& batch, BytesBuffer& out) {
 
 BytesView append_placeholder(BytesView header, BytesBuffer& out) {
   const size_t start = out.size();
-  std::copy_n(header.data(), kHeaderSize, out.extend(kHeaderSize));
+  std::copy_n(header.data(), batch_format::kHeaderSize, out.extend(batch_format::kHeaderSize));
   uint8_t* to = out.data() + start;
-  store_be(to + kLength, static_cast<int32_t>(kHeaderSize - kLengthEnd));
-  store_be(to + kAttributes,
-           static_cast<uint16_t>(load_be<uint16_t>(header.data() + kAttributes) & BatchAttributes::kLogAppendTime));
-  store_be(to + kBaseTimestamp, Timestamp::none().ms());
-  store_be(to + kProducerId, kNoProducer.value());
-  store_be(to + kProducerEpoch, kNoProducerEpoch.value());
-  store_be(to + kBaseSequence, kNoSequence.value());
-  store_be(to + kRecordCount, int32_t{0});
-  store_be(to + kCrc, crc32c(BytesView(to, kHeaderSize).from(kAttributes)));
+  store_be(to + batch_format::kLength, static_cast<int32_t>(batch_format::kHeaderSize - batch_format::kLengthEnd));
+  store_be(to + batch_format::kAttributes,
+           static_cast<uint16_t>(load_be<uint16_t>(header.data() + batch_format::kAttributes) &
+                                 BatchAttributes::kLogAppendTime));
+  store_be(to + batch_format::kBaseTimestamp, Timestamp::none().ms());
+  store_be(to + batch_format::kProducerId, kNoProducer.value());
+  store_be(to + batch_format::kProducerEpoch, kNoProducerEpoch.value());
+  store_be(to + batch_format::kBaseSequence, kNoSequence.value());
+  store_be(to + batch_format::kRecordCount, int32_t{0});
+  store_be(to + batch_format::kCrc, crc32c(BytesView(to, batch_format::kHeaderSize).from(batch_format::kAttributes)));
   return out.view().from(start);
 }
 

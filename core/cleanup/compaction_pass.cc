@@ -37,7 +37,7 @@ class CompactionPass::CopyVisitor final : public SegmentScan::Visitor {
 CompactionPass::CompactionPass(CompactionInput input)
     : input_(std::move(input)), keys_(input_.secret, input_.map_size_max), mapped_end_(input_.first_dirty) {
   map_transactions_.emplace(input_.aborted);
-  while (source_ < input_.sources.size() && input_.sources[source_].facts.end <= input_.first_dirty) ++source_;
+  while (source_ < input_.sources.size() && input_.sources[source_].info.end <= input_.first_dirty) ++source_;
 }
 
 CompactionPass::Progress CompactionPass::step() {
@@ -81,20 +81,20 @@ std::string CompactionPass::path_of(Offset base, std::string_view suffix) const 
 }
 
 IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
-  const SegmentInfo& facts = input_.sources[source_].facts;
-  OTTLA_TRY(const FilePtr file, input_.disk->open(path_of(facts.base), Access::read));
+  const SegmentInfo& info = input_.sources[source_].info;
+  OTTLA_TRY(const FilePtr file, input_.disk->open(path_of(info.base), Access::read));
   SegmentScan::Bounds bounds;
-  bounds.size_max = facts.size;
-  scan_.emplace(file, facts.base, bounds, &visitor);
+  bounds.size_max = info.size;
+  scan_.emplace(file, info.base, bounds, &visitor);
   return {};
 }
 
 bool CompactionPass::is_whole(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
-  const bool sums_differ = source.sums.covered_end() == source.facts.size && read.sums().all() != source.sums.all();
-  if (!damage_.has_value() && (read.size() != source.facts.size || sums_differ)) {
+  const bool sums_differ = source.sums.covered_end() == source.info.size && read.sums().all() != source.sums.all();
+  if (!damage_.has_value() && (read.size() != source.info.size || sums_differ)) {
     damage_ =
-        path_of(source.facts.base) + " is damaged " + (sums_differ ? "below " : "at ") + std::to_string(read.size());
+        path_of(source.info.base) + " is damaged " + (sums_differ ? "below " : "at ") + std::to_string(read.size());
   }
   return !damage_.has_value();
 }
@@ -120,7 +120,7 @@ IoResult<> CompactionPass::map_step() {
   OTTLA_TRY(const bool more, scan_step());
   if (more && !map_full_ && !damage_.has_value()) return {};
   const CompactionSource& source = input_.sources[source_];
-  if (!map_full_ && is_whole(source)) mapped_end_ = std::max(mapped_end_, source.facts.end);
+  if (!map_full_ && is_whole(source)) mapped_end_ = std::max(mapped_end_, source.info.end);
   scan_.reset();
   ++source_;
   return {};
@@ -143,7 +143,7 @@ void CompactionPass::map_batch(const BatchView& batch) {
     for (;;) {
       const auto more = records.next(record);
       if (!more.ok()) {
-        damage_ = path_of(input_.sources[source_].facts.base) + ": the batch at offset " +
+        damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
                   std::to_string(batch.base_offset().value()) + " cannot be read";
         return;
       }
@@ -170,10 +170,10 @@ void CompactionPass::map_batch(const BatchView& batch) {
 void CompactionPass::begin_compaction() {
   mapped_end_ = std::min(mapped_end_, std::max(input_.compactable_end, input_.first_dirty));
   map_transactions_.reset();
-  std::vector<SegmentInfo> facts;
-  facts.reserve(input_.sources.size());
-  for (const CompactionSource& source : input_.sources) facts.push_back(source.facts);
-  groups_ = group_segments(facts, mapped_end_, *input_.settings);
+  std::vector<SegmentInfo> info;
+  info.reserve(input_.sources.size());
+  for (const CompactionSource& source : input_.sources) info.push_back(source.info);
+  groups_ = group_segments(info, mapped_end_, *input_.settings);
   for (const ProducerId id : lasts_.sorted_keys()) {
     LastOfProducer* remembered = input_.producers.find(id);
     // A producer that is known by markers alone has a newer epoch than its data, and only the marker says so.
@@ -193,13 +193,13 @@ void CompactionPass::begin_compaction() {
 
 IoResult<> CompactionPass::open_group() {
   source_ = group().first;
-  const Offset base = input_.sources[source_].facts.base;
+  const Offset base = input_.sources[source_].info.base;
   const std::string path = path_of(base, kCleanedLogSuffix);
   OTTLA_TRY_DONE(unlink_if_exists(*input_.disk, path));
   content_.emplace(base);
   changed_ = group().end - group().first > 1;
   unread_ = 0;
-  for (size_t i = group().first; i < group().end; ++i) unread_ += input_.sources[i].facts.size;
+  for (size_t i = group().first; i < group().end; ++i) unread_ += input_.sources[i].info.size;
   dropped_header_.clear();
   OTTLA_TRY(compacted_file_, input_.disk->create(path));
   visitor_ = std::make_unique<CopyVisitor>(*this);
@@ -238,7 +238,7 @@ void CompactionPass::copy_batch(const BatchView& batch) {
   const int64_t room = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
   const auto outcome = filter_->apply(batch, static_cast<size_t>(std::max<int64_t>(room, 0)), out_);
   if (!outcome.ok()) {
-    damage_ = path_of(input_.sources[source_].facts.base) + ": the batch at offset " +
+    damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
               std::to_string(batch.base_offset().value()) + " cannot be read";
     return;
   }
@@ -278,9 +278,9 @@ IoResult<> CompactionPass::close_copy() {
 
 IoResult<> CompactionPass::mark_group() {
   const CompactionSource& first = input_.sources[group().first];
-  const Offset end = input_.sources[group().end - 1].facts.end;
+  const Offset end = input_.sources[group().end - 1].info.end;
   ReplacementNote note{.files = {ReplacementNote::File::of(content_->sums(), content_->size(), end),
-                                 ReplacementNote::File::of(first.sums, first.facts.size, first.facts.end)}};
+                                 ReplacementNote::File::of(first.sums, first.info.size, first.info.end)}};
   // An earlier pass may have made the first segment, and some of its originals may be left. Until the new file has its
   // name, they go by the old note's entry for that file, so the new note repeats it.
   const std::string path = path_of(content_->base(), kReplacementNoteSuffix);
@@ -303,10 +303,10 @@ IoResult<> CompactionPass::mark_group() {
 CompactedGroup CompactionPass::take_group() {
   OTTLA_ASSERT(phase_ == Phase::marking && content_.has_value());
   CompactedGroup result{.first = content_->base(),
-                        .end = input_.sources[group().end - 1].facts.end,
+                        .end = input_.sources[group().end - 1].info.end,
                         .segment = {.content = std::move(*content_), .verified = true, .sealed = false},
                         .removed_tombstones_end = filter_->counts().removed_tombstones_end};
-  for (size_t i = group().first; i < group().end; ++i) result.size_before += input_.sources[i].facts.size;
+  for (size_t i = group().first; i < group().end; ++i) result.size_before += input_.sources[i].info.size;
   content_.reset();
   ++group_index_;
   phase_ = Phase::opening;

@@ -48,7 +48,7 @@ namespace ottla {
 
 // A closed segment to read.
 struct CompactionSource {
-  SegmentInfo facts;
+  SegmentInfo info;
   ChunkSums sums;  // compared with what is read, as far as they cover it
 };
 

@@ -7,22 +7,22 @@
 namespace ottla {
 
 std::vector<SegmentInfo> segment_infos(const Log& log) {
-  std::vector<SegmentInfo> facts;
-  facts.reserve(log.segment_count());
+  std::vector<SegmentInfo> info;
+  info.reserve(log.segment_count());
   for (size_t i = 0; i < log.segment_count(); ++i) {
     const SegmentContent& content = log.segment(i).content();
     const SegmentIndexes* indexes = content.indexes();
-    facts.push_back({.base = content.base(),
-                     .end = i + 1 < log.segment_count() ? log.segment(i + 1).base() : log.log_end(),
-                     .size = content.size(),
-                     .first_timestamp = content.first_timestamp(),
-                     .largest_timestamp = content.largest_timestamp(),
-                     .index_size = indexes != nullptr ? static_cast<int64_t>(indexes->offsets.encoded_size())
-                                                      : int64_t{content.index_sum().size},
-                     .time_index_size = indexes != nullptr ? static_cast<int64_t>(indexes->times.encoded_size())
-                                                           : int64_t{content.time_index_sum().size}});
+    info.push_back({.base = content.base(),
+                    .end = i + 1 < log.segment_count() ? log.segment(i + 1).base() : log.log_end(),
+                    .size = content.size(),
+                    .first_timestamp = content.first_timestamp(),
+                    .largest_timestamp = content.largest_timestamp(),
+                    .index_size = indexes != nullptr ? static_cast<int64_t>(indexes->offsets.encoded_size())
+                                                     : int64_t{content.index_sum().size},
+                    .time_index_size = indexes != nullptr ? static_cast<int64_t>(indexes->times.encoded_size())
+                                                          : int64_t{content.time_index_sum().size}});
   }
-  return facts;
+  return info;
 }
 
 CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,

@@ -129,18 +129,18 @@ Compactor::State& Compactor::state_of(const Log& log) {
   return state;
 }
 
-void Compactor::tick(std::span<const Subject> subjects, Timestamp wall, Instant at) {
+void Compactor::tick(std::span<const Candidate> candidates, Timestamp wall, Instant at) {
   if (compacting() || directory_.stopping()) return;
   Log* chosen = nullptr;
   CompactionRange best;
   Offset read_from;
-  for (const Subject& subject : subjects) {
-    Log* log = directory_.find(subject.partition);
+  for (const Candidate& candidate : candidates) {
+    Log* log = directory_.find(candidate.partition);
     if (log == nullptr || log->state() != LogState::ready || !log->settings().compacts) continue;
     const State& state = state_of(*log);
     if (log->segment_count() < 2 || at < state.not_before) continue;
     const CompactionRange range =
-        compactable_range(segment_infos(*log), log->log_start(), compactable_below(*log, subject.high_watermark),
+        compactable_range(segment_infos(*log), log->log_start(), compactable_below(*log, candidate.high_watermark),
                           state.compacted_end, log->settings(), wall);
     if (!range.wants_compaction(log->settings().min_cleanable_dirty_ratio)) continue;
     const bool better =
@@ -148,7 +148,7 @@ void Compactor::tick(std::span<const Subject> subjects, Timestamp wall, Instant 
     if (!better) continue;
     chosen = log;
     best = range;
-    read_from = subject.read_from;
+    read_from = candidate.read_from;
   }
   if (chosen != nullptr && !start_pass(*chosen, best, read_from, wall, at))
     states_[chosen->partition()].not_before = at + options_.retry_after;
@@ -167,9 +167,9 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   input.disk = &directory_.disk;
   input.marks = &directory_.marks;
   input.folder = log.folder();
-  const std::vector<SegmentInfo> facts = segment_infos(log);
-  for (size_t i = 0; i < facts.size() && facts[i].base < range.compactable_end; ++i) {
-    input.sources.push_back({.facts = facts[i], .sums = log.segment(i).content().sums()});
+  const std::vector<SegmentInfo> info = segment_infos(log);
+  for (size_t i = 0; i < info.size() && info[i].base < range.compactable_end; ++i) {
+    input.sources.push_back({.info = info[i], .sums = log.segment(i).content().sums()});
   }
   input.first_dirty = range.first_dirty;
   input.compactable_end = range.compactable_end;
@@ -234,11 +234,11 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
   directory_.job_ended(id);
   auto& done = finished<CompactionJob>(job);
   Log* log = directory_.find(log_);
-  if (log != nullptr && !take_up(*log, done, at)) log->end_compaction();
+  if (log != nullptr && !handle_result(*log, done, at)) log->end_compaction();
   return true;
 }
 
-bool Compactor::take_up(Log& log, CompactionJob& done, Instant at) {
+bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
   // If the log was truncated or got into trouble, the result is of no use, and a later pass or start removes its file.
   // The same holds once a stop has begun, because the description of the log's files is not written again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;

@@ -34,7 +34,7 @@ class Compactor {
     Duration retry_after = Duration::from_s(15);       // pause for a log whose pass failed
   };
   // A log to look after, with its high watermark.
-  struct Subject {
+  struct Candidate {
     TopicPartition partition;
     Offset high_watermark;
     Offset read_from{INT64_MAX};  // by copies on other brokers that catch up
@@ -45,7 +45,7 @@ class Compactor {
 
   // Begins a pass if none is running and one of the logs needs it. `at` is the clock for retries, `wall` the one for
   // lags and delete horizons.
-  void tick(std::span<const Subject> subjects, Timestamp wall, Instant at);
+  void tick(std::span<const Candidate> candidates, Timestamp wall, Instant at);
   // Continues a paused pass when its pause is over. `bytes_per_second`: log.cleaner.io.max.bytes.per.second.
   void resume(double bytes_per_second, Instant at);
   [[nodiscard]] Instant next_deadline() const;
@@ -81,7 +81,7 @@ class Compactor {
   bool start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at);
   void continue_pass(std::unique_ptr<CompactionPass> pass, Instant at);
   // Takes the result of a job. True: the pass goes on.
-  bool take_up(Log& log, CompactionJob& done, Instant at);
+  bool handle_result(Log& log, CompactionJob& done, Instant at);
   void pass_ended(CompactionPass::Progress progress, CompactionPass& pass, Instant at);
 
   LogDirectory& directory_;

@@ -37,7 +37,7 @@ bool wants_retention(const Log& dormant, Timestamp now) {
   if (dormant.size() == 0) return false;
   const std::optional<OldestSegment> oldest = dormant.oldest_segment();
   if (!oldest.has_value()) return true;
-  const SegmentInfo facts[] = {
+  const SegmentInfo info[] = {
       {.base = dormant.log_start(),
        .end = oldest->end,
        .size = oldest->size,
@@ -45,7 +45,7 @@ bool wants_retention(const Log& dormant, Timestamp now) {
       {.base = oldest->end, .end = dormant.log_end(), .size = dormant.size() - oldest->size},
   };
   const size_t count = oldest->end == dormant.log_end() && oldest->size == dormant.size() ? 1 : 2;
-  const std::span<const SegmentInfo> known = std::span(facts).first(count);
+  const std::span<const SegmentInfo> known = std::span(info).first(count);
   return plan_retention(known, dormant.log_start(), dormant.log_end(), dormant.settings(), now).count() > 0;
 }
 

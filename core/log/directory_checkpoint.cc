@@ -6,11 +6,11 @@
 namespace ottla {
 namespace {
 
-constexpr std::string_view kLetters = "otck";
-constexpr int16_t kVersion = 3;
-constexpr uint16_t kClean = 1;
+constexpr std::string_view kCheckpointMagic = "otck";
+constexpr int16_t kCheckpointVersion = 3;
+constexpr uint16_t kCleanShutdownFlag = 1;
 constexpr size_t kEntrySizeMin = 2 + 1 + 4 + 16 + 10 * 8;
-constexpr OldestSegment kUnknown{.end = Offset(-1), .size = 0, .largest_timestamp = Timestamp::none()};
+constexpr OldestSegment kUnknownOldest{.end = Offset(-1), .size = 0, .largest_timestamp = Timestamp::none()};
 
 bool is_valid(const PartitionCheckpoint& at) {
   return at.log_start >= Offset(0) && at.log_start <= at.log_end &&            //
@@ -25,8 +25,8 @@ bool is_valid(const PartitionCheckpoint& at) {
 }  // namespace
 
 void encode_directory_checkpoint(const DirectoryCheckpoint& checkpoint, BytesBuffer& out) {
-  FramedFileWriter file(kLetters, kVersion, out);
-  append_be(out, static_cast<uint16_t>(checkpoint.clean ? kClean : 0));
+  FramedFileWriter file(kCheckpointMagic, kCheckpointVersion, out);
+  append_be(out, static_cast<uint16_t>(checkpoint.clean ? kCleanShutdownFlag : 0));
   append_be(out, static_cast<uint32_t>(checkpoint.partitions.size()));
   const TopicPartition* previous = nullptr;
   for (const PartitionCheckpoint& at : checkpoint.partitions) {
@@ -44,20 +44,21 @@ void encode_directory_checkpoint(const DirectoryCheckpoint& checkpoint, BytesBuf
     append_be(out, at.high_watermark.value());
     append_be(out, at.active_size);
     append_be(out, at.total_size);
-    const OldestSegment oldest = at.oldest.value_or(kUnknown);
+    const OldestSegment oldest = at.oldest.value_or(kUnknownOldest);
     append_be(out, oldest.end.value());
     append_be(out, oldest.size);
     append_be(out, oldest.largest_timestamp.ms());
   }
-  file.seal();
+  file.finish();
 }
 
 FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_framed_file(kLetters, kVersion, limits::kCheckpointFileSizeMax, bytes));
+  OTTLA_TRY(ByteReader body,
+            open_framed_file(kCheckpointMagic, kCheckpointVersion, limits::kCheckpointFileSizeMax, bytes));
   DirectoryCheckpoint checkpoint;
   const auto flags = body.number<uint16_t>();
-  if ((flags & ~kClean) != 0) return Failure(FormatFlaw::bad_version);
-  checkpoint.clean = (flags & kClean) != 0;
+  if ((flags & ~kCleanShutdownFlag) != 0) return Failure(FormatFlaw::bad_version);
+  checkpoint.clean = (flags & kCleanShutdownFlag) != 0;
   const size_t count = body.count(kEntrySizeMin);
   if (count > limits::kPartitionsPerDirectoryMax) return Failure(FormatFlaw::too_large);
   checkpoint.partitions.reserve(count);
@@ -76,7 +77,7 @@ FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
     const OldestSegment oldest{.end = Offset(body.number<int64_t>()),
                                .size = body.number<int64_t>(),
                                .largest_timestamp = Timestamp::from_ms(body.number<int64_t>())};
-    if (oldest != kUnknown) at.oldest = oldest;
+    if (oldest != kUnknownOldest) at.oldest = oldest;
     if (body.failed()) return Failure(FormatFlaw::size_mismatch);
     std::copy(id.begin(), id.end(), at.topic_id.bytes.begin());
     if (topic_name_fault(at.partition.topic)) return Failure(FormatFlaw::bad_text);

@@ -14,7 +14,7 @@ struct DormantLog {
   enum class Since : uint8_t {
     unclean_shutdown,  // the log may go on above what is known here
     clean_shutdown,    // everything here is exact
-    sleep,         // the same, and this process has been running all the time
+    unload,            // the same, and this process has been running all the time
   };
 
   // As the start of a data directory finds it.
@@ -28,7 +28,7 @@ struct DormantLog {
     return log;
   }
   // `served`: readers may still hold slices of its files.
-  static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Since::sleep, served); }
+  static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Since::unload, served); }
 
   [[nodiscard]] bool is_exact() const { return since != Since::unclean_shutdown; }
   // After an unclean stop: how much of the active segment the last checkpoint knew to be synced.

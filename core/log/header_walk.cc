@@ -8,10 +8,8 @@
 
 namespace ottla {
 
-using namespace batch_format;
-
 IoResult<bool> HeaderWalk::next(Header& out) {
-  constexpr size_t kWanted = kHeaderSize;
+  constexpr size_t kWanted = batch_format::kHeaderSize;
   if (position_ >= end_) return false;
   const auto left = static_cast<size_t>(std::min<int64_t>(end_ - position_, kWindow));
   if (left < kWanted) return Failure(IoError(IoError::short_read, IoOperation::read_cached));
@@ -25,11 +23,11 @@ IoResult<bool> HeaderWalk::next(Header& out) {
     window_size_ = count;
   }
   const uint8_t* header = window_.data() + (position_ - window_start_);
-  const auto length = load_be<int32_t>(header + kLength);
-  const auto delta = load_be<int32_t>(header + kLastOffsetDelta);
-  const auto base = load_be<int64_t>(header + kBaseOffset);
-  const int64_t size = static_cast<int64_t>(kLengthEnd) + length;
-  if (size < static_cast<int64_t>(kHeaderSize) || size > end_ - position_ || delta < 0 || base < 0) {
+  const auto length = load_be<int32_t>(header + batch_format::kLength);
+  const auto delta = load_be<int32_t>(header + batch_format::kLastOffsetDelta);
+  const auto base = load_be<int64_t>(header + batch_format::kBaseOffset);
+  const int64_t size = static_cast<int64_t>(batch_format::kLengthEnd) + length;
+  if (size < static_cast<int64_t>(batch_format::kHeaderSize) || size > end_ - position_ || delta < 0 || base < 0) {
     return Failure(IoError(IoError::short_read, IoOperation::read_cached));
   }
   out = {.position = position_, .size = size, .base = Offset(base), .last = Offset(base) + delta};

@@ -112,7 +112,7 @@ class Log {
   // Makes the log dormant again (log_sleep.cc). Its ends stay exact, and slices that readers hold stay good. False when
   // the log is busy, or has to write first what a stop would write: a later call succeeds. load() wakes the log as
   // after a clean stop. The host gets no notice.
-  bool sleep(Instant now);
+  bool unload(Instant now);
 
   // --- Append (log_append.cc). One write each, and no allocation in steady state.
 
@@ -233,7 +233,7 @@ class Log {
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was cut yet.
   [[nodiscard]] bool waits_for_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
   // Gives back memory that only a busy partition needs.
-  void rest();
+  void trim_memory();
 
  private:
   using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
@@ -255,7 +255,7 @@ class Log {
   void mark_dirty(Segment& segment);
   void become_dirty();
   // Updates everything after a batch was written. `header` as it is in the file.
-  void take_up(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body);
+  void apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body);
 
   // log_roll.cc
   LogResult<> begin_segment(Offset base);
@@ -280,7 +280,7 @@ class Log {
   void search_done(const OffsetForTime& job);
 
   // log_sync.cc, log_seal.cc, log_segments.cc, log_sleep.cc
-  void on_stale_sync(const SyncItem& item, bool succeeded);
+  void on_stale_sync(bool succeeded);
   void sync_failed();
   std::vector<Offset> notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking);
   void sealed(SealJob& job);
@@ -311,7 +311,7 @@ class Log {
   Unsealed unsealed_;
   SegmentDeletionQueue deletions_;
 
-  bool append_failing_ = false;                       // the last write failed
+  bool append_failing_ = false;                              // the last write failed
   std::shared_ptr<std::atomic<bool>> compaction_cancelled_;  // set while a compaction pass runs; true: it should end
   std::optional<JobId> seal_job_;
   std::vector<JobId> read_jobs_;  // cold reads and searches by time

@@ -1,14 +1,14 @@
+// Appends to a Log, and the rolling of its segments.
 #include <algorithm>
 #include <utility>
 
 #include "core/base/endian.h"
 #include "core/log/log.h"
 #include "core/log/producer_replay.h"
+#include "core/model/limits.h"
 #include "core/record/batch_patch.h"
 
 namespace ottla {
-
-using namespace batch_format;
 
 namespace {
 
@@ -58,7 +58,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   const auto size = static_cast<int64_t>(batch.size());
   OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
   BatchHeader header;
-  std::copy_n(append.batch.data(), kHeaderSize, header.begin());
+  std::copy_n(append.batch.data(), batch_format::kHeaderSize, header.begin());
   set_base_offset(header, first);
   set_leader_epoch(header, append.epoch);
   if (append.timestamp_type != batch.attributes().timestamp_type() || append.max_timestamp != batch.max_timestamp()) {
@@ -66,7 +66,8 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   }
   const BytesView parts[] = {BytesView(header), batch.body()};
   OTTLA_TRY_DONE(write(parts, size));
-  take_up(header, producer, append.batch.slice(kHeaderSize, batch.size() - kHeaderSize));
+  apply_appended(header, producer,
+                 append.batch.slice(batch_format::kHeaderSize, batch.size() - batch_format::kHeaderSize));
   return AppendedBatch{.first_offset = first, .last_offset = last, .timestamp = append.max_timestamp};
 }
 
@@ -79,17 +80,17 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
     BytesView run(rest.data(), 0);
     Offset end = log_end_;
     LeaderEpoch epoch = epochs_.latest();
-    std::optional<LogError> refused;
+    std::optional<LogError> rejection;
     while (run.size() < rest.size()) {
       const auto batch = BatchView::first_of(rest.from(run.size()));
       if (!batch.ok() || !is_valid(*batch)) {
-        refused = LogError::batch_malformed;
+        rejection = LogError::batch_malformed;
       } else if (batch->base_offset() < end) {
-        refused = LogError::offset_not_after_end;
+        rejection = LogError::offset_not_after_end;
       } else if (batch->leader_epoch() < epoch) {
-        refused = LogError::epoch_too_old;
+        rejection = LogError::epoch_too_old;
       }
-      if (refused.has_value()) break;
+      if (rejection.has_value()) break;
       const auto size = static_cast<int64_t>(batch->size());
       if (run.empty()) {
         OTTLA_TRY_DONE(maybe_roll(size, batch->base_offset(), batch->last_offset(), batch->max_timestamp(), now));
@@ -101,7 +102,7 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       end = batch->next_offset();
       epoch = batch->leader_epoch();
     }
-    if (run.empty()) return Failure(*refused);
+    if (run.empty()) return Failure(*rejection);
     OTTLA_TRY_DONE(write({&run, 1}, static_cast<int64_t>(run.size())));
     for (BytesView left = run; !left.empty();) {
       const BatchView batch = BatchView::first_of(left).value();
@@ -111,21 +112,21 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
         if (auto facts = ProducerBatch::of(batch); facts.ok()) producer = *facts;
       }
       BatchHeader header;
-      std::copy_n(batch.bytes().data(), kHeaderSize, header.begin());
-      take_up(header, producer, batches.slice_of(batch.body()));
+      std::copy_n(batch.bytes().data(), batch_format::kHeaderSize, header.begin());
+      apply_appended(header, producer, batches.slice_of(batch.body()));
       left = left.from(batch.size());
     }
     rest = rest.from(run.size());
-    if (refused.has_value()) return Failure(*refused);
+    if (rejection.has_value()) return Failure(*rejection);
   }
   return {};
 }
 
-void Log::take_up(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
+void Log::apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
   const PlacedBatch placed = PlacedBatch::of(BytesView(header));
   Segment& segment = active_segment();
   segment.append(placed, settings_->index_interval);
-  const LeaderEpoch epoch(load_be<int32_t>(header.data() + kLeaderEpoch));
+  const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
   if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) {
     unsealed_.epochs_changed(placed.base_offset);
   }
@@ -212,6 +213,100 @@ void Log::become_dirty() {
   if (sync_.bytes_dirty()) return;
   sync_.bytes_changed();
   host_.on_dirty(*this);
+}
+
+// --- Rolling: when a log begins a new segment
+
+LogResult<> Log::roll() {
+  OTTLA_TRY_DONE(check_open());
+  if (active().empty()) return {};
+  return begin_segment(log_end_);
+}
+
+LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now) {
+  if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
+  OTTLA_TRY_DONE(roll_for_jump(first_offset, last_offset));
+  const SegmentContent& content = active().content();
+  if (content.empty()) return {};
+  const auto jitter = settings_->segment_jitter_max.ms();
+  // Spread by the log's number and the segment's base, so that partitions that fill alike do not all roll at once.
+  const int64_t earlier = jitter > 0
+                              ? static_cast<int64_t>((number_.value() * 0x9e3779b97f4a7c15U + content.base().value()) %
+                                                     static_cast<uint64_t>(jitter))
+                              : 0;
+  const Timestamp first = content.first_timestamp();
+  const Timestamp at = largest.ms() >= 0 ? largest : now;
+  // Until the first round has synced the folder, the log rolls only where it must: see sync_progress.h.
+  const bool may_wait =
+      !sync_.folder_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
+  if (!may_wait && content.size() + size > settings_->segment_size_max) {
+    host_.marks.hit(Mark::rolled_by_size);
+  } else if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >
+                 settings_->segment_index_size_max ||
+             static_cast<int64_t>(content.indexes()->times.encoded_size() + 2 * TimeIndex::kEntrySize) >
+                 settings_->segment_index_size_max) {
+    host_.marks.hit(Mark::rolled_by_index);
+  } else if (!may_wait && first.ms() >= 0 && at.ms() >= 0 &&
+             (at - first).ms() > settings_->segment_age_max.ms() - earlier) {
+    host_.marks.hit(Mark::rolled_by_time);
+  } else {
+    return {};
+  }
+  OTTLA_TRY_DONE(begin_segment(log_end_));
+  return maybe_roll(size, first_offset, last_offset, largest, now);
+}
+
+// A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a
+// segment of its own. An empty segment before it stays: by that, recovery knows that nothing is missing below the jump
+// (load_tail.cc).
+LogResult<> Log::roll_for_jump(Offset first_offset, Offset last_offset) {
+  if (last_offset - active().base() <= INT32_MAX) return {};
+  host_.marks.hit(Mark::rolled_by_offset);
+  if (!active().empty()) OTTLA_TRY_DONE(begin_segment(log_end_));
+  if (last_offset - active().base() <= INT32_MAX) return {};
+  return begin_segment(first_offset);
+}
+
+// The active segment was begun above the log end, for a batch that could not be written. Nothing else may go into it.
+bool Log::undo_jump() {
+  if (active().base() <= log_end_) return true;
+  OTTLA_ASSERT(active().empty() && segments_.size() > 1);
+  if (!host_.disk.unlink(path_of(active())).ok()) return false;
+  segments_.pop_back();
+  sync_.names_changed();
+  return true;
+}
+
+// The new segment's name and bytes may reach the disk while the old one's tail is unsynced, and a crash then leaves the
+// old one torn below the new one's base. Recovery cuts the old segment and drops the new one with it: a batch counts
+// only when every batch before it is there.
+LogResult<> Log::begin_segment(Offset base) {
+  auto segment = std::make_unique<Segment>(base);
+  const std::string path = path_of(*segment);
+  auto file = host_.files.create(path);
+  if (!file.ok() && file.error() == IoError::exists) {
+    // An earlier attempt to roll may have left it. It holds nothing of the log: recovery knows every file that counts.
+    if (const auto gone = host_.disk.unlink(path); !gone.ok()) return Failure(LogError(gone.error()));
+    file = host_.files.create(path);
+  }
+  if (!file.ok()) return Failure(LogError(file.error()));
+  if (settings_->preallocate) {
+    const auto reserved = (*file)->preallocate(settings_->segment_size_max);
+    if (!reserved.ok() && reserved.error() != IoError::unsupported) {
+      host_.sink.warn("cannot preallocate a segment", {{"error", describe(reserved.error(), path)}});
+    }
+    segment->reserved_end = settings_->segment_size_max;
+  }
+  if (!segments_.empty()) {
+    release_preallocation();
+    active_segment().content().complete_time_index();
+    unsealed_.segment_closed(active().size(), producers_, log_end_);
+  }
+  host_.files.adopt(segment->file, std::move(*file));
+  segments_.push_back(std::move(segment));
+  sync_.names_changed();
+  host_.on_new_segment(*this);
+  return {};
 }
 
 }  // namespace ottla

@@ -119,7 +119,7 @@ class LogDirectory final : public LogHost {
   JobId start(LogNumber log, std::unique_ptr<Job> job) override;
   void on_dirty(Log& log) override;
   void on_new_segment(Log& log) override;
-  void condemned(Log& log, Instant due) override;
+  void on_deletion_scheduled(Log& log, Instant due) override;
   void ran_out_of_space() override;
   void lower_recovery_point(Log& log) override;
   void notify_changed(Log& log) override;

@@ -46,7 +46,7 @@ class LogHost {
   // here.
   virtual void on_new_segment(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
-  virtual void condemned(Log& log, Instant due) = 0;
+  virtual void on_deletion_scheduled(Log& log, Instant due) = 0;
   // The disk is full. Every log should give back the room that it has reserved.
   virtual void ran_out_of_space() = 0;
   // The log is about to be cut below the recovery point that the checkpoints give. The host writes new ones, and calls

@@ -72,7 +72,9 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
 // A seal and a load both write the side file, so they take turns. on_stale_sync() tells why a cut waits for a sync. A
 // compaction pass would leave its replacement note beside a segment that was cut since, or that is another one by then.
 void Log::maybe_start_load() {
-  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() || compaction_cancelled_ != nullptr) return;
+  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() ||
+      compaction_cancelled_ != nullptr)
+    return;
   if (syncing()) return;
   const PlannedLoad& plan = pending_load_.plan();
   LoadJob::Input input{.disk = &host_.disk,
@@ -83,7 +85,7 @@ void Log::maybe_start_load() {
                        .log_start = log_start_,
                        .trusted_end = synced_end(),
                        .exact = std::nullopt,
-                       .is_reload = dormant_.since == DormantLog::Since::sleep,
+                       .is_reload = dormant_.since == DormantLog::Since::unload,
                        .synced = dormant_.synced(),
                        .known = std::nullopt,
                        .truncate_to = plan.truncate_to,
@@ -128,12 +130,12 @@ void Log::loaded(LoadJob& job) {
                      {"offset", output.log_end.value()},
                      {"high_watermark", high_watermark_.value()}});
   }
-  for (const RecoveryTruncation& cut : output.cuts) {
+  for (const RecoveryTruncation& truncation : output.truncations) {
     host_.sink.warn("recovery cut a log", {{"partition", partition_.text()},
-                                           {"offset", cut.at.value()},
-                                           {"bytes", cut.size},
-                                           {"segments", cut.segment_count},
-                                           {"reason", cut.reason}});
+                                           {"offset", truncation.at.value()},
+                                           {"bytes", truncation.size},
+                                           {"segments", truncation.segment_count},
+                                           {"reason", truncation.reason}});
   }
   topic_id_ = output.topic_id;
   log_start_ = output.log_start;
@@ -179,9 +181,9 @@ void Log::load_failed(IoError error) {
   const std::string what = describe(error, folder());
   // A start that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
   // failed sync is final: the next one succeeds, and does not tell what the cache forgot (file.h).
-  const bool passing =
+  const bool transient =
       (error == IoError::no_space && error.operation() != IoOperation::sync) || error == IoError::too_many_files;
-  if (!segments_.empty() || !passing) return go_offline(what);
+  if (!segments_.empty() || !transient) return go_offline(what);
   // The job opens a few files at once, beside the pool.
   for (size_t closed = 0; error == IoError::too_many_files && closed < 8 && host_.files.close_one();) ++closed;
   host_.sink.warn("cannot load a log", {{"partition", partition_.text()}, {"reason", what}});
@@ -248,7 +250,7 @@ void Log::rewrite_unsynced(std::optional<Offset> end) {
     if (!written.ok()) {
       return go_offline("cannot write batches again after a failed sync: " + std::string(text(written.error().code())));
     }
-    take_up(batch.header, producer_of(batch), batch.body);
+    apply_appended(batch.header, producer_of(batch), batch.body);
   }
   host_.marks.hit(Mark::failed_sync_rescued);
 }
@@ -274,6 +276,45 @@ bool Log::completed(JobId id, Job& job) {
     search_done(finished<OffsetForTime>(job));
   }
   host_.notify_changed(*this);
+  return true;
+}
+
+// --- Unloading an idle log
+//
+// A sleep is a clean stop of one log: it writes what a stop writes, and memory keeps what a checkpoint would say. A
+// wake is a start after a clean stop, and the same rules hold. Three things differ, because the process goes on:
+//
+//   Readers may still hold slices of the files. If a log slept, woke and was then cut in place, such a reader would see
+//   batches appended since. So after a wake everything in the files counts as served.
+//
+//   A file may go on above its segment's end, since an earlier cut left bytes there for readers. A load can tell this
+//   from a file that has grown, because the side file is known to be from the same moment.
+//
+//   The generation stays the same, since no job from before the sleep is left. So the compactor, which remembers by
+//   generation how far it has compacted, need not begin again.
+
+bool Log::can_unload() const {
+  if (state_ != LogState::ready || dirty() || waits_for_jobs() || !read_jobs_.empty()) return false;
+  if (log_end_ != synced_end() || compaction_cancelled_ != nullptr) return false;
+  // A start drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
+  if (segments_.size() > 1 && segments_[1]->base() <= log_start_) return false;
+  return deletions_.count() == 0 && !producers_.has_verifications();
+}
+
+bool Log::unload(Instant now) {
+  if (!can_unload() || seal(now, true).has_value()) return false;
+  const PartitionCheckpoint at = checkpoint();
+  OTTLA_ASSERT(at.recovery_point == log_end_, at.recovery_point, log_end_);
+  const bool served =
+      std::any_of(segments_.begin(), segments_.end(), [](const auto& segment) { return segment->served_end() > 0; });
+  dormant_ = DormantLog::unloaded(at, served);
+  segments_ = decltype(segments_)();
+  epochs_ = {};
+  producers_ = ProducerState(settings_->producers_max);
+  unsealed_ = {};
+  sync_.batches() = {};
+  state_ = LogState::dormant;
+  host_.marks.hit(Mark::unloaded);
   return true;
 }
 

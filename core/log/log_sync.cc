@@ -1,8 +1,10 @@
-// A log's part in sync rounds and checkpoints, and what it does when a sync fails.
+// The durability of a Log: sync rounds, failed syncs, checkpoints, and the sealing of closed segments.
 #include <algorithm>
 #include <utility>
 
+#include "core/base/crc32c.h"
 #include "core/log/log.h"
+#include "core/log/seal_job.h"
 
 namespace ottla {
 
@@ -38,7 +40,7 @@ SyncItem Log::sync_item(SyncWhat what) {
 
 void Log::synced(const SyncItem& item, bool succeeded) {
   sync_.ended();
-  if (item.generation != generation_) return on_stale_sync(item, succeeded);
+  if (item.generation != generation_) return on_stale_sync(succeeded);
   const auto was_in_item = [&](const Segment& segment) {
     return std::find(item.bases.begin(), item.bases.end(), segment.base()) != item.bases.end();
   };
@@ -55,8 +57,8 @@ void Log::synced(const SyncItem& item, bool succeeded) {
 //
 // A cut cannot run beside a sync. It would sync the same files itself, and after a failure here that second sync would
 // succeed and say nothing (file.h): batches below the cut would count as durable that the disk never got. And batches
-// appended after the cut could have offsets below item.end, although only the old bytes there reached the disk.
-void Log::on_stale_sync(const SyncItem& item, bool succeeded) {
+// appended after the cut could have offsets below the sync's end, although only the old bytes there reached the disk.
+void Log::on_stale_sync(bool succeeded) {
   host_.marks.hit(Mark::stale_sync_dropped);
   if (state_ != LogState::loading) return;
   const PlannedLoad planned = pending_load_.plan();
@@ -68,8 +70,8 @@ void Log::on_stale_sync(const SyncItem& item, bool succeeded) {
   // Two cuts in one: the log is cut to its synced end, and memory's batches between that and the planned cut come back.
   // This may be lower than the planned cut, so the checkpoints may have to be lowered further.
   schedule_load({.truncate_to = std::min(synced_end(), planned.truncate_to.value_or(synced_end())),
-            .rewrite = true,
-            .rewrite_end = planned.truncate_to});
+                 .rewrite = true,
+                 .rewrite_end = planned.truncate_to});
 }
 
 void Log::sync_failed() {
@@ -83,7 +85,8 @@ void Log::sync_failed() {
 }
 
 PartitionCheckpoint Log::checkpoint() const {
-  const Offset recovery_point = pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
+  const Offset recovery_point =
+      pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
   const bool open = !segments_.empty();
   // Only a ready log may say where it ends, or a dormant one that knows it exactly. A start believes that end after a
   // clean stop: it would cut off what lies above, and make no names and bytes below durable. But a log that nobody
@@ -101,6 +104,116 @@ PartitionCheckpoint Log::checkpoint() const {
           .active_size = open ? active().size() : dormant_.active_size,
           .total_size = size(),
           .oldest = state_ == LogState::ready || !open ? oldest_segment() : std::nullopt};
+}
+
+// --- Sealing: the input of a SealJob, and what its result means
+
+std::optional<JobId> Log::seal(Instant now, bool all) {
+  auto job = make_seal(now, all);
+  if (job == nullptr) return std::nullopt;
+  seal_begun(host_.start(number_, std::move(job)));
+  return seal_job_;
+}
+
+std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
+  if (state_ != LogState::ready || seal_job_.has_value()) return nullptr;
+  SealJob::Input input;
+  input.disk = &host_.disk;
+  input.folder = folder();
+  input.generation = generation_;
+  input.durable = all;
+  // A log without a single append needs no files: the next start is as quick without them.
+  const bool blank = log_start_ == log_end_ && segments_.size() == 1 && active().empty() && producers_.empty();
+  const bool closes_active = all && !blank;
+  if (closes_active) unsealed_.take_snapshot(producers_, log_end_);
+  if (all) release_preallocation();
+  for (const auto& segment : segments_) {
+    const bool active = segment == segments_.back();
+    if (segment->sealed() || (active && !closes_active)) continue;
+    // The side file cannot list an unsynced segment (below), and this one may leave the log before it is synced.
+    if ((segment->dirty || segment->syncing) && !all) continue;
+    SegmentContent& content = segment->content();
+    OTTLA_ASSERT(content.indexes() != nullptr);
+    content.complete_time_index();
+    EncodedIndexes encoded = EncodedIndexes::of(*content.indexes());
+    content.set_file_sums(EncodedIndexes::sum(encoded.index), EncodedIndexes::sum(encoded.time_index),
+                          EncodedIndexes::sum(encoded.aborted_index));
+    input.indexes.emplace_back(segment->base(), std::move(encoded));
+    input.segments.push_back(segment->base());
+  }
+  SegmentDeletionQueue::ToUnlink due = deletions_.begin_unlinking(now, all);
+  input.to_unlink = std::move(due.bases);
+  input.to_close = std::move(due.to_close);
+  for (const auto& segment : segments_) {
+    OTTLA_ASSERT(std::find(input.to_unlink.begin(), input.to_unlink.end(), segment->base()) == input.to_unlink.end(),
+                 segment->base());
+  }
+  input.notes_to_unlink = notes_to_unlink(input.segments, input.to_unlink);
+  if (input.indexes.empty() && input.to_unlink.empty() && input.notes_to_unlink.empty() &&
+      !unsealed_.snapshot_waits() && !unsealed_.side_file_changed() && !unsealed_.epochs_from().has_value()) {
+    return nullptr;
+  }
+  BytesBuffer bytes;
+  epochs_.encode(bytes);
+  input.epochs = bytes.freeze();
+  input.epochs_end = log_end_;
+  input.side.topic_id = topic_id_;
+  input.side.leader_epochs_crc = crc32c(*input.epochs);
+  for (const auto& segment : segments_) {
+    const bool sealed = segment->sealed() || std::find(input.segments.begin(), input.segments.end(), segment->base()) !=
+                                                 input.segments.end();
+    // A crash may leave less of a segment that is not synced, so recovery has to read that one.
+    if (sealed && (segment->end() <= synced_end() || all)) input.side.segments.push_back(segment->content().summary());
+  }
+  if (const auto& snapshot = unsealed_.snapshot(); snapshot.has_value()) {
+    if (!snapshot->written) input.snapshot.emplace(snapshot->offset, snapshot->bytes);
+    input.side.windows_offset = snapshot->offset;
+    input.side.windows = snapshot->windows;
+  }
+  unsealed_.side_file_taken();
+  return std::make_unique<SealJob>(std::move(input));
+}
+
+// Compaction's replacement notes of segments that the side file will list. None while a pass runs, because it may write
+// one at any moment; and none of a segment whose originals are still there.
+std::vector<Offset> Log::notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking) {
+  unsealed_.listed(sealing);
+  if (compaction_cancelled_ != nullptr) return {};
+  std::vector<Offset> notes;
+  for (size_t index = 0; index < segments_.size(); ++index) {
+    const Offset base = segments_[index]->base();
+    const Offset end = index + 1 < segments_.size() ? segments_[index + 1]->base() : log_end_;
+    if (unsealed_.may_have_note(base) && !deletions_.any_between(base, end, unlinking)) notes.push_back(base);
+  }
+  unsealed_.notes_unlinked(notes);
+  unsealed_.forget_notes_below(segments_.front()->base());
+  return notes;
+}
+
+void Log::sealed(SealJob& job) {
+  const SealJob::Input& input = job.input();
+  if (job.error().has_value()) {
+    // The next tick tries again. Only the time that a start takes depends on these files.
+    unsealed_.change_side_file();
+    deletions_.unlinking_failed();
+    host_.sink.warn("cannot write the files beside a log", {{"error", describe(*job.error(), input.folder)}});
+    return;
+  }
+  deletions_.unlinked(input.to_unlink);
+  if (input.generation != generation_) return unsealed_.change_side_file();
+  for (const auto& segment : segments_) {
+    if (std::find(input.segments.begin(), input.segments.end(), segment->base()) == input.segments.end()) continue;
+    const auto listed = std::find_if(input.side.segments.begin(), input.side.segments.end(),
+                                     [&](const SegmentSummary& summary) { return summary.base == segment->base(); });
+    if (listed == input.side.segments.end()) {
+      unsealed_.change_side_file();
+    } else if (listed->size == segment->size() && listed->chunks == segment->content().sums().all()) {
+      // (Otherwise the active segment has grown since, or compaction replaced a closed one. It is written again.)
+      segment->set_sealed(true);
+    }
+  }
+  if (input.snapshot.has_value()) unsealed_.snapshot_written(input.snapshot->first);
+  unsealed_.epochs_written(epochs_, *input.epochs, input.epochs_end);
 }
 
 }  // namespace ottla

@@ -9,9 +9,10 @@ namespace ottla {
 LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, Offset offset, Offset end,
                                                                      size_t size_max) {
   using Records = ReplicatedLog::Records;
-  const auto place = std::find_if(cold_.begin(), cold_.end(), [&](const Place& one) { return one.offset == offset; });
-  const bool was_cold = place != cold_.end();
-  if (was_cold && place->job.has_value()) return std::optional<Records>();
+  const auto pending =
+      std::find_if(cold_.begin(), cold_.end(), [&](const PendingRead& one) { return one.offset == offset; });
+  const bool was_cold = pending != cold_.end();
+  if (was_cold && pending->job.has_value()) return std::optional<Records>();
   const ReadRequest request{
       .offset = offset, .end = end, .size_max = static_cast<int64_t>(size_max), .may_block = was_cold};
   OTTLA_TRY(const LogRead read, log.read(request));
@@ -30,11 +31,11 @@ LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, O
     if (!cold) records.batches = bytes.freeze();
   }
   if (!cold) {
-    if (was_cold) cold_.erase(place);
+    if (was_cold) cold_.erase(pending);
     return std::optional<Records>(std::move(records));
   }
-  const int attempts = was_cold ? place->attempts + 1 : 1;
-  if (was_cold) cold_.erase(place);
+  const int attempts = was_cold ? pending->attempts + 1 : 1;
+  if (was_cold) cold_.erase(pending);
   if (attempts > kAttemptsMax) return Failure(LogError::io);
   OTTLA_TRY(const JobId job, log.start_cold_read(request));
   cold_.push_back({.offset = offset, .job = job, .attempts = attempts});
@@ -42,15 +43,15 @@ LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, O
 }
 
 void RecordsReader::job_ended(JobId id) {
-  for (Place& place : cold_) {
-    if (place.job == id) place.job.reset();
+  for (PendingRead& pending : cold_) {
+    if (pending.job == id) pending.job.reset();
   }
 }
 
 std::vector<Offset> RecordsReader::take_readable() {
   std::vector<Offset> readable;
-  for (Place& place : cold_) {
-    if (!place.job.has_value() && !std::exchange(place.told, true)) readable.push_back(place.offset);
+  for (PendingRead& pending : cold_) {
+    if (!pending.job.has_value() && !std::exchange(pending.reported, true)) readable.push_back(pending.offset);
   }
   return readable;
 }

@@ -21,14 +21,14 @@ class RecordsReader {
   std::vector<Offset> take_readable();
 
  private:
-  struct Place {
+  struct PendingRead {
     Offset offset;
     std::optional<JobId> job;  // none once it has ended
     int attempts = 1;
-    bool told = false;
+    bool reported = false;
   };
   static constexpr int kAttemptsMax = 3;
-  std::vector<Place> cold_;
+  std::vector<PendingRead> cold_;
 };
 
 }  // namespace ottla

@@ -7,19 +7,17 @@
 
 namespace ottla {
 
-using namespace batch_format;
-
 PlacedBatch PlacedBatch::of(BytesView header) {
-  OTTLA_ASSERT(header.size() >= kHeaderSize, header.size());
+  OTTLA_ASSERT(header.size() >= batch_format::kHeaderSize, header.size());
   const uint8_t* from = header.data();
-  const Offset base(load_be<int64_t>(from + kBaseOffset));
+  const Offset base(load_be<int64_t>(from + batch_format::kBaseOffset));
   return {.base_offset = base,
-          .last_offset = base + load_be<int32_t>(from + kLastOffsetDelta),
-          .largest = Timestamp::from_ms(load_be<int64_t>(from + kMaxTimestamp)),
+          .last_offset = base + load_be<int32_t>(from + batch_format::kLastOffsetDelta),
+          .largest = Timestamp::from_ms(load_be<int64_t>(from + batch_format::kMaxTimestamp)),
           .unchecked = header.first(kUncheckedSize),
-          .crc = load_be<uint32_t>(from + kCrc),
-          .size = static_cast<int64_t>(kLengthEnd) + load_be<int32_t>(from + kLength),
-          .has_records = load_be<int32_t>(from + kRecordCount) > 0};
+          .crc = load_be<uint32_t>(from + batch_format::kCrc),
+          .size = static_cast<int64_t>(batch_format::kLengthEnd) + load_be<int32_t>(from + batch_format::kLength),
+          .has_records = load_be<int32_t>(from + batch_format::kRecordCount) > 0};
 }
 
 SegmentContent::SegmentContent(Offset base)

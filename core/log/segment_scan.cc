@@ -9,8 +9,6 @@
 
 namespace ottla {
 
-using namespace batch_format;
-
 SegmentScan::SegmentScan(std::shared_ptr<const File> file, Offset base, const Bounds& bounds, Visitor* visitor)
     : file_(std::move(file)), bounds_(bounds), visitor_(visitor), content_(base), epoch_(bounds.epoch_min) {}
 
@@ -52,12 +50,12 @@ IoResult<bool> SegmentScan::step() {
     } else if (content_.end() >= bounds_.offset_max) {
       stop = Stop::bound;
     } else {
-      OTTLA_TRY_DONE(fill(kHeaderSize));
+      OTTLA_TRY_DONE(fill(batch_format::kHeaderSize));
       const BytesView head = window_.view().from(window_at_);
-      if (head.size() >= kLengthEnd) {
-        const auto length = load_be<int32_t>(head.data() + kLength);
-        if (length > 0 && kLengthEnd + static_cast<size_t>(length) <= limits::kBatchSizeMax) {
-          OTTLA_TRY_DONE(fill(kLengthEnd + static_cast<size_t>(length)));
+      if (head.size() >= batch_format::kLengthEnd) {
+        const auto length = load_be<int32_t>(head.data() + batch_format::kLength);
+        if (length > 0 && batch_format::kLengthEnd + static_cast<size_t>(length) <= limits::kBatchSizeMax) {
+          OTTLA_TRY_DONE(fill(batch_format::kLengthEnd + static_cast<size_t>(length)));
         }
       }
       stop = take_batch();
@@ -86,7 +84,7 @@ std::optional<SegmentScan::Stop> SegmentScan::take_batch() {
   }
   if (!batch.crc_matches()) return Stop::damaged;
   if (batch.last_offset() >= bounds_.offset_max) return Stop::bound;
-  if (batch.base_offset() < content_.end() || batch.leader_epoch() < epoch_) return Stop::back;
+  if (batch.base_offset() < content_.end() || batch.leader_epoch() < epoch_) return Stop::out_of_order;
   if (visitor_ != nullptr) {
     if (!visitor_->accept(batch)) return Stop::damaged;
     visitor_->visit(batch, content_);

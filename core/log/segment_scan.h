@@ -20,12 +20,12 @@ namespace ottla {
 class SegmentScan {
  public:
   enum class Stop : uint8_t {
-    end,      // the file's end, after a whole batch
-    bound,    // the next batch would reach offset_max
-    zeros,    // only zeros from here on: the file's size reached the disk and its bytes did not
+    end,               // the file's end, after a whole batch
+    bound,             // the next batch would reach offset_max
+    zeros,             // only zeros from here on: the file's size reached the disk and its bytes did not
     incomplete_batch,  // the file ends inside a batch
-    damaged,  // a batch whose checksum or header is wrong
-    back,     // a whole batch whose offset or leader epoch goes back
+    damaged,           // a batch whose checksum or header is wrong
+    out_of_order,      // a whole batch whose offset or leader epoch decreases
   };
 
   struct Bounds {

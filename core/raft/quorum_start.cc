@@ -24,7 +24,7 @@ void Quorum::go_on() {
   if (step_ == Step::failed || job_.has_value() || retry_at_ != Instant::never()) return;
   if (log_ == nullptr) log_ = directory_.find(metadata_partition());
   if (log_ != nullptr && (log_->state() == LogState::quarantined || log_->state() == LogState::offline)) {
-    return fail(log_->trouble());
+    return fail(log_->failure_reason());
   }
   if (step_ == Step::log) open_log();
   if (step_ == Step::files && !job_.has_value()) read_files();

@@ -28,19 +28,19 @@ void CompactedLog::expect_producers_go_on() {
 
 void CompactedLog::compact(Duration after) {
   world.wall = world.wall + after;
-  const Compactor::Subject subject{{"t", PartitionIndex(0)}, log().log_end()};
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
   const uint64_t passes = compactor_->passes_count();
   for (int tick = 0; tick < 60 && compactor_->passes_count() == passes && world.disk.has_power(); ++tick) {
-    compactor_->tick({&subject, 1}, world.wall, world.now);
+    compactor_->tick({&candidate, 1}, world.wall, world.now);
     world.settle();
   }
 }
 
 bool CompactedLog::begin_pass(int steps) {
-  const Compactor::Subject subject{{"t", PartitionIndex(0)}, log().log_end()};
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
   for (int tick = 0; tick < 10 && !compactor_->compacting(); ++tick) {
     world.run_jobs();
-    compactor_->tick({&subject, 1}, world.wall, world.now);
+    compactor_->tick({&candidate, 1}, world.wall, world.now);
   }
   for (int step = 0; step < steps && world.jobs.count() > 0; ++step) {
     auto done = world.jobs.step();
@@ -67,9 +67,9 @@ std::map<int64_t, bool> CompactedLog::markers() {
   std::map<int64_t, bool> found;
   for_each_batch(log, [&](const BatchView& batch) {
     if (!batch.attributes().control()) return;
-    const auto facts = ProducerBatch::of(batch);
-    ASSERT_TRUE(facts.ok() && facts->marker.has_value());
-    found[batch.base_offset().value()] = facts->marker->commit;
+    const auto info = ProducerBatch::of(batch);
+    ASSERT_TRUE(info.ok() && info->marker.has_value());
+    found[batch.base_offset().value()] = info->marker->commit;
   });
   return found;
 }

@@ -11,11 +11,11 @@
 namespace {
 
 using namespace ottla;
-using log_testing::HandMadeLog;
+using log_testing::FakeLog;
 
 void run(CompressionType compression, const char* name) {
   sim::SimDisk disk(1, {.write_back_per_mille = 0});
-  HandMadeLog log(disk);
+  FakeLog log(disk);
   Prng prng(1);
   constexpr int kRecords = 1'000'000;
   constexpr int kBatch = 100;
@@ -29,11 +29,11 @@ void run(CompressionType compression, const char* name) {
   }
   log.roll();
   int64_t size = 0;
-  for (const CompactionSource& source : log.sources()) size += source.facts.size;
+  for (const CompactionSource& source : log.sources()) size += source.info.size;
   const auto start = std::chrono::steady_clock::now();
   const bool done = log.compact(Timestamp::from_ms(10'000));
   const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
-  const size_t left = HandMadeLog::read(disk).records.size();
+  const size_t left = FakeLog::read(disk).records.size();
   std::printf("%-5s %s %.2f s, %.0f records/s, %.0f MiB/s of log, %zu records left\n", name,
               done ? "done in" : "FAILED", seconds, kRecords / seconds, static_cast<double>(size) / seconds / (1 << 20),
               left);

@@ -12,16 +12,15 @@
 namespace ottla {
 namespace {
 
+using log_testing::at_ms;
 using log_testing::CompactedRecord;
-using log_testing::HandMadeLog;
+using log_testing::FakeLog;
 using log_testing::newest;
 using log_testing::WrittenBatch;
 using sim::SimDisk;
 
-constexpr Timestamp at(int64_t ms) { return Timestamp::from_ms(ms); }
-
 // Writes batches of every kind: transactions that end either way, tombstones, all codecs, several segments.
-void write_some_of_everything(HandMadeLog& log, Prng& prng, int batches) {
+void write_some_of_everything(FakeLog& log, Prng& prng, int batches) {
   std::set<int64_t> open;
   for (int i = 0; i < batches; ++i) {
     const auto id = static_cast<int64_t>(prng.below(3));
@@ -59,8 +58,7 @@ LogSettings small_segments() {
 }
 
 // Checks what must hold for a log after any number of passes, whole or broken off.
-void expect_the_same_log(const HandMadeLog::Content& before, const HandMadeLog::Content& after,
-                         const std::string& what) {
+void expect_the_same_log(const FakeLog::Content& before, const FakeLog::Content& after, const std::string& what) {
   EXPECT_EQ(newest(after.records), newest(before.records)) << what;
   EXPECT_EQ(after.end, before.end) << what;
   std::map<Offset, CompactedRecord> original;
@@ -83,33 +81,33 @@ void expect_the_same_log(const HandMadeLog::Content& before, const HandMadeLog::
 TEST(Compaction, changes_no_value_that_a_consumer_of_committed_records_sees) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SimDisk disk(seed);
-    HandMadeLog log(disk);
+    FakeLog log(disk);
     Prng prng(seed);
     write_some_of_everything(log, prng, 60);
-    const auto before = HandMadeLog::read(disk);
+    const auto before = FakeLog::read(disk);
     size_t records = before.records.size();
     for (int64_t now = 10'000; now < 10'800; now += static_cast<int64_t>(prng.below(150))) {
-      ASSERT_TRUE(log.compact(at(now), small_segments(), prng.chance(1, 3) ? 5 * 24 : limits::kCleanerMapSizeMax));
+      ASSERT_TRUE(log.compact(at_ms(now), small_segments(), prng.chance(1, 3) ? 5 * 24 : limits::kCleanerMapSizeMax));
       if (prng.chance(1, 4)) log.set_compacted_end(Offset(0));
-      const auto after = HandMadeLog::read(disk);
+      const auto after = FakeLog::read(disk);
       expect_the_same_log(before, after, "seed " + std::to_string(seed));
       EXPECT_LE(after.records.size(), records);
       records = after.records.size();
       if (HasFailure()) return;
     }
-    while (log.compacted_end() < log.end()) ASSERT_TRUE(log.compact(at(20'000), small_segments()));
-    EXPECT_TRUE(HandMadeLog::read(disk).uncommitted.empty()) << seed;
+    while (log.compacted_end() < log.end()) ASSERT_TRUE(log.compact(at_ms(20'000), small_segments()));
+    EXPECT_TRUE(FakeLog::read(disk).uncommitted.empty()) << seed;
   }
 }
 
 // Removes what a start removes after a broken pass, as far as it concerns batches (core/log/load/load_folder.cc).
 void remove_leftovers(SimDisk& disk) {
-  const auto entries = disk.list(HandMadeLog::kFolder);
+  const auto entries = disk.list(FakeLog::kFolder);
   ASSERT_TRUE(entries.ok());
   for (const DirectoryEntry& entry : *entries) {
     const auto name = parse_offset_file_name(entry.name);
     if (name.has_value() && name->state == kCleanedSuffix) {
-      ASSERT_TRUE(disk.unlink(std::string(HandMadeLog::kFolder) + "/" + entry.name).ok());
+      ASSERT_TRUE(disk.unlink(std::string(FakeLog::kFolder) + "/" + entry.name).ok());
     }
   }
 }
@@ -119,16 +117,17 @@ TEST(Compaction, loses_nothing_whenever_the_power_goes) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
       SimDisk disk(seed * 1000 + changes);
-      HandMadeLog log(disk);
+      FakeLog log(disk);
       Prng prng(seed);
       write_some_of_everything(log, prng, 60);
-      const auto before = HandMadeLog::read(disk);
+      const auto before = FakeLog::read(disk);
       disk.cut_power_after(changes);
-      const bool first = log.compact(at(10'000), small_segments());
-      const bool done = first && log.compact(at(10'200), small_segments()) && log.compact(at(10'400), small_segments());
+      const bool first = log.compact(at_ms(10'000), small_segments());
+      const bool done =
+          first && log.compact(at_ms(10'200), small_segments()) && log.compact(at_ms(10'400), small_segments());
       disk.crash();
       remove_leftovers(disk);
-      expect_the_same_log(before, HandMadeLog::read(disk),
+      expect_the_same_log(before, FakeLog::read(disk),
                           "seed " + std::to_string(seed) + ", cut after " + std::to_string(changes));
       if (HasFailure()) return;
       if (done) break;
@@ -146,12 +145,12 @@ TEST(Compaction, leaves_the_log_as_it_was_when_an_operation_fails) {
     for (const IoError::Code code : {IoError::io, IoError::no_space}) {
       for (uint64_t nth = 1;; ++nth) {
         SimDisk disk(nth);
-        HandMadeLog log(disk);
+        FakeLog log(disk);
         Prng prng(3);
         write_some_of_everything(log, prng, 40);
-        const auto before = HandMadeLog::read(disk);
+        const auto before = FakeLog::read(disk);
         disk.faults().add({.operation = operation, .nth = nth, .code = code});
-        CompactionPass pass(log.input(at(10'000), small_segments()));
+        CompactionPass pass(log.input(at_ms(10'000), small_segments()));
         CompactionPass::Progress progress = CompactionPass::Progress::more;
         while (progress == CompactionPass::Progress::more || progress == CompactionPass::Progress::group_done) {
           progress = pass.step();
@@ -159,7 +158,7 @@ TEST(Compaction, leaves_the_log_as_it_was_when_an_operation_fails) {
             (void)pass.take_group();  // as if the log did not want it
         }
         disk.faults().clear();
-        EXPECT_EQ(HandMadeLog::read(disk).batches, before.batches);
+        EXPECT_EQ(FakeLog::read(disk).batches, before.batches);
         if (progress == CompactionPass::Progress::finished) break;
         ++failures;
         ASSERT_TRUE(pass.error().has_value());

@@ -22,7 +22,7 @@ std::optional<std::string> text(const std::optional<BytesView>& bytes) {
 }
 
 std::string path_of(Offset base, std::string_view suffix) {
-  return std::string(HandMadeLog::kFolder) + "/" + offset_file_name(base, suffix);
+  return std::string(FakeLog::kFolder) + "/" + offset_file_name(base, suffix);
 }
 
 }  // namespace
@@ -46,12 +46,12 @@ std::vector<int64_t> offsets(const std::vector<CompactedRecord>& records) {
   return result;
 }
 
-HandMadeLog::HandMadeLog(Disk& disk) : disk_(disk) {
+FakeLog::FakeLog(Disk& disk) : disk_(disk) {
   EXPECT_TRUE(disk.make_directory(kFolder).ok());
   EXPECT_TRUE(disk.sync_directory("").ok());
 }
 
-void HandMadeLog::write(const WrittenBatch& batch) {
+void FakeLog::write(const WrittenBatch& batch) {
   BatchOptions options;
   options.base_offset = end_;
   options.leader_epoch = LeaderEpoch(3);
@@ -71,7 +71,7 @@ void HandMadeLog::write(const WrittenBatch& batch) {
   append(builder_.finish());
 }
 
-void HandMadeLog::end_transaction(ProducerId producer, bool commit) {
+void FakeLog::end_transaction(ProducerId producer, bool commit) {
   BytesBuffer out;
   append(append_transaction_end({.type = commit ? ControlRecordType::commit : ControlRecordType::abort,
                                  .marker = {.coordinator_epoch = 1},
@@ -83,7 +83,7 @@ void HandMadeLog::end_transaction(ProducerId producer, bool commit) {
                                 builder_, out));
 }
 
-void HandMadeLog::append(BytesView batch) {
+void FakeLog::append(BytesView batch) {
   const BatchView parsed = BatchView::only(batch).value();
   bytes_.append(batch);
   content_.append(PlacedBatch::of(batch), 4096);
@@ -99,36 +99,36 @@ void HandMadeLog::append(BytesView batch) {
   end_ = parsed.next_offset();
 }
 
-void HandMadeLog::roll() {
+void FakeLog::roll() {
   const auto file = disk_.create(path_of(content_.base(), kLogSuffix));
   ASSERT_TRUE(file.ok());
   ASSERT_TRUE((*file)->write(0, bytes_.view()).ok() && (*file)->sync().ok() && disk_.sync_directory(kFolder).ok());
-  sources_.push_back({.facts = {.base = content_.base(),
-                                .end = end_,
-                                .size = content_.size(),
-                                .first_timestamp = content_.first_timestamp(),
-                                .largest_timestamp = content_.largest_timestamp(),
-                                .index_size = static_cast<int64_t>(content_.indexes()->offsets.encoded_size()),
-                                .time_index_size = static_cast<int64_t>(content_.indexes()->times.encoded_size())},
+  sources_.push_back({.info = {.base = content_.base(),
+                               .end = end_,
+                               .size = content_.size(),
+                               .first_timestamp = content_.first_timestamp(),
+                               .largest_timestamp = content_.largest_timestamp(),
+                               .index_size = static_cast<int64_t>(content_.indexes()->offsets.encoded_size()),
+                               .time_index_size = static_cast<int64_t>(content_.indexes()->times.encoded_size())},
                       .sums = content_.sums()});
   bytes_.clear();
   content_ = SegmentContent(end_);
 }
 
-std::vector<AbortedTransaction> HandMadeLog::aborted() const {
+std::vector<AbortedTransaction> FakeLog::aborted() const {
   std::vector<AbortedTransaction> all;
   for (const auto& [base, entries] : aborted_) all.insert(all.end(), entries.begin(), entries.end());
   return all;
 }
 
-CompactionInput HandMadeLog::input(Timestamp now, const LogSettings& settings) {
+CompactionInput FakeLog::input(Timestamp now, const LogSettings& settings) {
   CompactionInput input;
   input.disk = &disk_;
   input.marks = &marks;
   input.folder = std::string(kFolder);
   input.sources = sources_;
   input.first_dirty = compacted_end_;
-  input.compactable_end = sources_.empty() ? Offset(0) : sources_.back().facts.end;
+  input.compactable_end = sources_.empty() ? Offset(0) : sources_.back().info.end;
   input.aborted = aborted();
   for (const ProducerView& producer : producers_.producers()) {
     input.producers[producer.producer_id] = {producer.last_offset, producer.epoch};
@@ -139,7 +139,7 @@ CompactionInput HandMadeLog::input(Timestamp now, const LogSettings& settings) {
   return input;
 }
 
-bool HandMadeLog::compact(Timestamp now, const LogSettings& settings, size_t map_size_max) {
+bool FakeLog::compact(Timestamp now, const LogSettings& settings, size_t map_size_max) {
   CompactionInput made = input(now, settings);
   made.map_size_max = map_size_max;
   auto pass = std::make_unique<CompactionPass>(std::move(made));
@@ -156,23 +156,23 @@ bool HandMadeLog::compact(Timestamp now, const LogSettings& settings, size_t map
   return true;
 }
 
-IoResult<> HandMadeLog::replace(CompactedGroup group) {
+IoResult<> FakeLog::replace(CompactedGroup group) {
   OTTLA_TRY_DONE(disk_.rename(path_of(group.first, kCleanedLogSuffix), path_of(group.first, kLogSuffix)));
   const SegmentContent& content = group.segment.content;
   const auto first = std::find_if(sources_.begin(), sources_.end(),
-                                  [&](const CompactionSource& source) { return source.facts.base == group.first; });
+                                  [&](const CompactionSource& source) { return source.info.base == group.first; });
   const auto end = std::find_if(first, sources_.end(),
-                                [&](const CompactionSource& source) { return source.facts.base >= group.end; });
+                                [&](const CompactionSource& source) { return source.info.base >= group.end; });
   std::vector<Offset> gone;
   for (auto at = first; at != end; ++at) {
-    if (at != first) gone.push_back(at->facts.base);
-    aborted_.erase(at->facts.base);
+    if (at != first) gone.push_back(at->info.base);
+    aborted_.erase(at->info.base);
   }
   for (size_t i = 0; i < content.indexes()->aborted.count(); ++i) {
     aborted_[group.first].push_back(content.indexes()->aborted.at(i));
   }
-  first->facts.size = content.size();
-  first->facts.end = group.end;
+  first->info.size = content.size();
+  first->info.end = group.end;
   first->sums = content.sums();
   sources_.erase(std::next(first), end);
   OTTLA_TRY_DONE(disk_.sync_directory(kFolder));
@@ -184,7 +184,7 @@ IoResult<> HandMadeLog::replace(CompactedGroup group) {
   return {};
 }
 
-HandMadeLog::Content HandMadeLog::read(Disk& disk) {
+FakeLog::Content FakeLog::read(Disk& disk) {
   Content content;
   std::vector<Offset> bases;
   const auto entries = disk.list(kFolder);

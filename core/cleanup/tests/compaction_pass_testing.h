@@ -19,6 +19,8 @@
 
 namespace ottla::log_testing {
 
+constexpr Timestamp at_ms(int64_t ms) { return Timestamp::from_ms(ms); }
+
 struct CompactedRecord {
   Offset offset;
   std::optional<std::string> key;
@@ -39,11 +41,11 @@ struct WrittenBatch {
   bool transactional = false;
 };
 
-class HandMadeLog {
+class FakeLog {
  public:
   static constexpr std::string_view kFolder = "t-0";
 
-  explicit HandMadeLog(Disk& disk);
+  explicit FakeLog(Disk& disk);
 
   void write(const WrittenBatch& batch);
   void put(std::string_view key, std::string_view value) {

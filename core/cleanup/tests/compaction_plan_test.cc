@@ -2,23 +2,25 @@
 
 #include <gtest/gtest.h>
 
+#include "core/cleanup/tests/compaction_pass_testing.h"
+
 namespace ottla {
 namespace {
 
-constexpr Timestamp at(int64_t ms) { return Timestamp::from_ms(ms); }
+using log_testing::at_ms;
 
 std::vector<SegmentInfo> facts_of(const std::vector<int64_t>& bases, int64_t size = 100) {
-  std::vector<SegmentInfo> facts;
+  std::vector<SegmentInfo> info;
   for (size_t i = 0; i + 1 < bases.size(); ++i) {
-    facts.push_back({.base = Offset(bases[i]),
-                     .end = Offset(bases[i + 1]),
-                     .size = size,
-                     .first_timestamp = at(bases[i]),
-                     .largest_timestamp = at(bases[i + 1] - 1),
-                     .index_size = 8,
-                     .time_index_size = 12});
+    info.push_back({.base = Offset(bases[i]),
+                    .end = Offset(bases[i + 1]),
+                    .size = size,
+                    .first_timestamp = at_ms(bases[i]),
+                    .largest_timestamp = at_ms(bases[i + 1] - 1),
+                    .index_size = 8,
+                    .time_index_size = 12});
   }
-  return facts;
+  return info;
 }
 
 TEST(CompactionPlan, ends_at_the_active_segment_the_stable_end_or_the_lag) {
@@ -27,7 +29,7 @@ TEST(CompactionPlan, ends_at_the_active_segment_the_stable_end_or_the_lag) {
   const auto end_of = [&](int64_t stable, int64_t compacted, int64_t lag) {
     LogSettings changed = settings;
     changed.min_compaction_lag_ms = lag;
-    return compactable_range(segments, Offset(0), Offset(stable), Offset(compacted), changed, at(100))
+    return compactable_range(segments, Offset(0), Offset(stable), Offset(compacted), changed, at_ms(100))
         .compactable_end.value();
   };
   EXPECT_EQ(end_of(40, 0, 0), 30) << "never the active one";
@@ -42,22 +44,24 @@ TEST(CompactionPlan, ends_at_the_active_segment_the_stable_end_or_the_lag) {
 TEST(CompactionPlan, compares_dirty_bytes_with_compacted_ones) {
   const auto segments = facts_of({0, 10, 20, 30, 40});
   LogSettings settings;
-  CompactionRange range = compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at(100));
+  CompactionRange range = compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(100));
   EXPECT_EQ(range.first_dirty, Offset(10));
   EXPECT_EQ(range.compacted_size, 100);
   EXPECT_EQ(range.dirty_size, 200);
   EXPECT_TRUE(range.wants_compaction(0.5));
   EXPECT_FALSE(range.wants_compaction(0.7));
   settings.max_compaction_lag_ms = 90;
-  EXPECT_FALSE(compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at(100)).overdue);
-  EXPECT_TRUE(compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at(101)).wants_compaction(0.99));
-  EXPECT_FALSE(compactable_range(segments, Offset(0), Offset(40), Offset(30), settings, at(500)).wants_compaction(0.0));
+  EXPECT_FALSE(compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(100)).overdue);
+  EXPECT_TRUE(
+      compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(101)).wants_compaction(0.99));
+  EXPECT_FALSE(
+      compactable_range(segments, Offset(0), Offset(40), Offset(30), settings, at_ms(500)).wants_compaction(0.0));
 }
 
 TEST(CompactionPlan, starts_over_when_the_checkpoint_cannot_be_right) {
   const auto segments = facts_of({10, 20, 30});
-  EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(3), {}, at(0)).first_dirty, Offset(12));
-  EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(31), {}, at(0)).first_dirty, Offset(12));
+  EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(3), {}, at_ms(0)).first_dirty, Offset(12));
+  EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(31), {}, at_ms(0)).first_dirty, Offset(12));
 }
 
 TEST(CompactionPlan, merges_segments_that_fit_into_one) {

@@ -7,17 +7,16 @@
 namespace ottla {
 namespace {
 
-using log_testing::HandMadeLog;
+using log_testing::at_ms;
+using log_testing::FakeLog;
 using log_testing::offsets;
 using sim::SimDisk;
 
 using Offsets = std::vector<int64_t>;
 
-constexpr Timestamp at(int64_t ms) { return Timestamp::from_ms(ms); }
-
 TEST(Compaction, removes_aborted_data_and_keeps_the_marker_until_its_horizon) {
   SimDisk disk(1);
-  HandMadeLog log(disk);
+  FakeLog log(disk);
   const ProducerId p(7);
   log.put("a", "old");
   log.write({.records = {{"a", "never"}}, .producer = p, .transactional = true});
@@ -27,20 +26,20 @@ TEST(Compaction, removes_aborted_data_and_keeps_the_marker_until_its_horizon) {
   log.roll();
   LogSettings settings;
   settings.delete_retention_ms = 500;
-  ASSERT_EQ(HandMadeLog::read(disk).uncommitted.size(), 1U);
-  ASSERT_TRUE(log.compact(at(10'000), settings));
-  auto content = HandMadeLog::read(disk);
+  ASSERT_EQ(FakeLog::read(disk).uncommitted.size(), 1U);
+  ASSERT_TRUE(log.compact(at_ms(10'000), settings));
+  auto content = FakeLog::read(disk);
   EXPECT_EQ(offsets(content.records), (Offsets{0, 3})) << "an aborted write supersedes nothing";
   EXPECT_TRUE(content.uncommitted.empty());
   EXPECT_EQ(log.aborted().size(), 1U) << "this pass met data of it";
   EXPECT_EQ(content.batches.size(), 4U) << "both markers";
-  ASSERT_TRUE(log.compact(at(20'000), settings));
+  ASSERT_TRUE(log.compact(at_ms(20'000), settings));
   EXPECT_TRUE(log.aborted().empty());
-  EXPECT_EQ(HandMadeLog::read(disk).batches.size(), 4U) << "the abort marker has a horizon now";
-  ASSERT_TRUE(log.compact(at(20'499), settings));
-  EXPECT_EQ(HandMadeLog::read(disk).batches.size(), 4U);
-  ASSERT_TRUE(log.compact(at(20'500), settings));
-  content = HandMadeLog::read(disk);
+  EXPECT_EQ(FakeLog::read(disk).batches.size(), 4U) << "the abort marker has a horizon now";
+  ASSERT_TRUE(log.compact(at_ms(20'499), settings));
+  EXPECT_EQ(FakeLog::read(disk).batches.size(), 4U);
+  ASSERT_TRUE(log.compact(at_ms(20'500), settings));
+  content = FakeLog::read(disk);
   EXPECT_EQ(content.batches.size(), 3U);
   EXPECT_EQ(offsets(content.records), (Offsets{0, 3}));
   EXPECT_EQ(content.producers.first_unstable(content.end), std::nullopt) << "no transaction is left open";
@@ -48,7 +47,7 @@ TEST(Compaction, removes_aborted_data_and_keeps_the_marker_until_its_horizon) {
 
 TEST(Compaction, finds_the_marker_of_an_abort_in_a_later_segment) {
   SimDisk disk(1);
-  HandMadeLog log(disk);
+  FakeLog log(disk);
   const ProducerId p(7), q(8);
   log.write({.records = {{"a", "1"}}});
   log.write({.records = {{"a", "never"}}, .producer = p, .transactional = true});
@@ -61,23 +60,23 @@ TEST(Compaction, finds_the_marker_of_an_abort_in_a_later_segment) {
   log.roll();
   LogSettings settings;
   settings.segment_size_max = 150;
-  ASSERT_TRUE(log.compact(at(10'000), settings));
-  const auto content = HandMadeLog::read(disk);
+  ASSERT_TRUE(log.compact(at_ms(10'000), settings));
+  const auto content = FakeLog::read(disk);
   EXPECT_EQ(offsets(content.records), (Offsets{0, 2, 6}));
   EXPECT_TRUE(content.uncommitted.empty());
 }
 
 TEST(Compaction, keeps_the_last_batch_of_a_producer) {
   SimDisk disk(1);
-  HandMadeLog log(disk);
+  FakeLog log(disk);
   const ProducerId p(7);
   for (int i = 0; i < 4; ++i) log.write({.records = {{"a", std::to_string(i)}, {"b", "x"}}, .producer = p});
   log.put("a", "newer");
   log.put("b", "newer");
   log.roll();
-  const auto before = HandMadeLog::read(disk).producers.find(p);
-  ASSERT_TRUE(log.compact(at(10'000)));
-  const auto content = HandMadeLog::read(disk);
+  const auto before = FakeLog::read(disk).producers.find(p);
+  ASSERT_TRUE(log.compact(at_ms(10'000)));
+  const auto content = FakeLog::read(disk);
   EXPECT_EQ(offsets(content.records), (Offsets{8, 9}));
   EXPECT_EQ(content.producers.find(p), before);
   // After a restart that reads nothing but the log, a repetition of the last batch is still recognized.
@@ -99,15 +98,15 @@ TEST(Compaction, keeps_the_last_batch_of_a_producer) {
 
 TEST(Compaction, keeps_sequences_when_half_of_the_records_go) {
   SimDisk disk(1);
-  HandMadeLog log(disk);
+  FakeLog log(disk);
   const ProducerId p(7);
   log.write({.records = {{"a", "1"}, {"b", "1"}, {"c", "1"}}, .compression = CompressionType::lz4, .producer = p});
   log.put("a", "2");
   log.put("c", "2");
   log.roll();
-  const auto before = HandMadeLog::read(disk).producers.find(p);
-  ASSERT_TRUE(log.compact(at(10'000)));
-  const auto content = HandMadeLog::read(disk);
+  const auto before = FakeLog::read(disk).producers.find(p);
+  ASSERT_TRUE(log.compact(at_ms(10'000)));
+  const auto content = FakeLog::read(disk);
   EXPECT_EQ(content.producers.find(p), before);
   EXPECT_EQ(offsets(content.records), (Offsets{1, 3, 4}));
 }

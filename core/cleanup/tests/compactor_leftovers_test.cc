@@ -115,7 +115,7 @@ TEST(Retention, loses_nothing_when_the_power_goes_before_the_log_start_is_checkp
     one.world.settle();
     one.pass_a_minute();
   };
-  const auto detach = [](CompactedLog& one) {
+  const auto release_segments = [](CompactedLog& one) {
     ASSERT_TRUE(one.log().raise_log_start(Offset(31)).ok());
     EXPECT_GT(one.log().release_below_log_start(one.world.now), 3U);
     // This unlinks the files, and no checkpoint knows the new log start yet.
@@ -123,7 +123,7 @@ TEST(Retention, loses_nothing_when_the_power_goes_before_the_log_start_is_checkp
     one.world.run_jobs();
     one.pass_a_minute();
   };
-  const int cuts = cut_everywhere(settings, write, detach);
+  const int cuts = cut_everywhere(settings, write, release_segments);
   std::printf("%d cuts\n", cuts);
   EXPECT_GT(cuts, 100);
 }

@@ -87,11 +87,11 @@ class CompactorWorld {
     }
   }
   void compact() {
-    const Compactor::Subject subject{{"t", PartitionIndex(0)}, log().log_end()};
+    const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
     // A tick may have to bring a segment's indexes into memory first.
     const uint64_t passes = compactor->passes_count();
     for (int tick = 0; tick < 60 && compactor->passes_count() == passes && world.disk.has_power(); ++tick) {
-      compactor->tick({&subject, 1}, world.wall, world.now);
+      compactor->tick({&candidate, 1}, world.wall, world.now);
       settle();
     }
     world.now = world.now + Duration::from_s(61);
@@ -228,8 +228,8 @@ TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
   CompactorWorld one(1);
   one.put_many(300, 20);
   one.settle();
-  const Compactor::Subject subject{{"t", PartitionIndex(0)}, one.log().log_end()};
-  one.compactor->tick({&subject, 1}, one.world.wall, one.world.now);
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
+  one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
   ASSERT_TRUE(one.compactor->compacting());
   ASSERT_TRUE(one.log().truncate_to(Offset(40)).ok());
   one.settle();
@@ -304,13 +304,13 @@ TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   CompactorWorld one(1);
   one.put_many(400, 20);
   one.settle();
-  const Compactor::Subject subject{{"t", PartitionIndex(0)}, one.log().log_end()};
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
   const double rate = 2000;
   const Instant began = one.world.now;
   const auto is_done = [&] { return one.compactor->passes_count() > 0; };
   for (int turn = 0; turn < 10'000 && !is_done(); ++turn) {
     one.compactor->resume(rate, one.world.now);
-    one.compactor->tick({&subject, 1}, one.world.wall, one.world.now);
+    one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
     one.settle();
     if (one.compactor->next_deadline() != Instant::never()) one.world.now = one.compactor->next_deadline();
   }

@@ -6,7 +6,7 @@
 namespace ottla {
 namespace {
 
-constexpr int16_t kVersion = 0;
+constexpr int16_t kAbortedEntryVersion = 0;
 
 }  // namespace
 
@@ -34,7 +34,7 @@ void AbortedIndex::truncate(Offset end) {
 void AbortedIndex::encode(BytesBuffer& out) const {
   uint8_t* to = out.extend(encoded_size());
   for (const AbortedTransaction& aborted : entries_) {
-    store_be(to, kVersion);
+    store_be(to, kAbortedEntryVersion);
     store_be(to + 2, aborted.producer_id.value());
     store_be(to + 10, aborted.first_offset.value());
     store_be(to + 18, aborted.last_offset.value());
@@ -50,7 +50,7 @@ FormatResult<AbortedIndex> AbortedIndex::decode(Offset base, Offset log_end, Byt
   index.entries_.reserve(bytes.size() / kEntrySize);
   for (size_t at = 0; at < bytes.size(); at += kEntrySize) {
     const uint8_t* from = bytes.data() + at;
-    if (load_be<int16_t>(from) != kVersion) return Failure(FormatFlaw::bad_version);
+    if (load_be<int16_t>(from) != kAbortedEntryVersion) return Failure(FormatFlaw::bad_version);
     AbortedTransaction aborted;
     aborted.producer_id = ProducerId(load_be<int64_t>(from + 2));
     aborted.first_offset = Offset(load_be<int64_t>(from + 10));

@@ -63,7 +63,7 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
 void encode_cleaner_sum(BytesView cleaner_checkpoint, BytesBuffer& out) {
   FramedFileWriter file("otcl", 1, out);
   append_be(out, crc32c(cleaner_checkpoint));
-  file.seal();
+  file.finish();
 }
 
 FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes) {

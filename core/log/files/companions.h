@@ -11,9 +11,6 @@
 
 namespace ottla {
 
-// In a data directory. Apache Kafka's brokers write this file whenever they run, and Ottla's start removes it.
-inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
-
 // "folder/00000000000000000042.index"
 std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix);
 

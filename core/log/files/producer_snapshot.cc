@@ -8,10 +8,10 @@
 namespace ottla {
 namespace {
 
-constexpr int16_t kVersion = 1;
-constexpr size_t kCrc = 2;
-constexpr size_t kCrcEnd = 6;
-constexpr size_t kEntrySize = 46;
+constexpr int16_t kSnapshotVersion = 1;
+constexpr size_t kSnapshotCrcAt = 2;
+constexpr size_t kSnapshotCrcEnd = 6;
+constexpr size_t kSnapshotEntrySize = 46;
 constexpr size_t kWindowBatchSize = 24;
 constexpr size_t kWindowSizeMin = 8 + 1 + kWindowBatchSize;
 
@@ -19,7 +19,7 @@ constexpr size_t kWindowSizeMin = 8 + 1 + kWindowBatchSize;
 
 void ProducerState::encode_snapshot(BytesBuffer& out) const {
   const size_t start = out.size();
-  append_be(out, kVersion);
+  append_be(out, kSnapshotVersion);
   append_be(out, uint32_t{0});
   append_be(out, static_cast<uint32_t>(count()));
   for (const ProducerId id : producers_.sorted_keys()) {
@@ -35,7 +35,7 @@ void ProducerState::encode_snapshot(BytesBuffer& out) const {
     append_be(out, producer.coordinator_epoch);
     append_be(out, producer.transaction_first_offset.value());
   }
-  store_be(out.data() + start + kCrc, crc32c(out.view().from(start + kCrcEnd)));
+  store_be(out.data() + start + kSnapshotCrcAt, crc32c(out.view().from(start + kSnapshotCrcEnd)));
 }
 
 FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offset, BytesView bytes,
@@ -45,10 +45,10 @@ FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offse
   const auto version = reader.number<int16_t>();
   const auto crc = reader.number<uint32_t>();
   if (reader.failed()) return Failure(FormatFlaw::too_short);
-  if (version != kVersion) return Failure(FormatFlaw::bad_version);
-  if (crc != crc32c(bytes.from(kCrcEnd))) return Failure(FormatFlaw::bad_checksum);
-  const size_t count = reader.count(kEntrySize);
-  if (reader.failed() || reader.left() != count * kEntrySize) return Failure(FormatFlaw::size_mismatch);
+  if (version != kSnapshotVersion) return Failure(FormatFlaw::bad_version);
+  if (crc != crc32c(bytes.from(kSnapshotCrcEnd))) return Failure(FormatFlaw::bad_checksum);
+  const size_t count = reader.count(kSnapshotEntrySize);
+  if (reader.failed() || reader.left() != count * kSnapshotEntrySize) return Failure(FormatFlaw::size_mismatch);
 
   ProducerState state(producers_max);
   state.map_end_ = snapshot_offset;

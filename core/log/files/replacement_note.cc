@@ -7,8 +7,8 @@
 namespace ottla {
 namespace {
 
-constexpr int16_t kVersion = 1;
-constexpr size_t kEntrySize = 8 + 8 + 4;
+constexpr int16_t kNoteVersion = 1;
+constexpr size_t kNoteEntrySize = 8 + 8 + 4;
 
 }  // namespace
 
@@ -26,21 +26,21 @@ bool ReplacementNote::File::is(const SegmentContent& content) const {
 }
 
 void encode_replacement_note(const ReplacementNote& note, BytesBuffer& out) {
-  FramedFileWriter sealed(kReplacementNoteMagic, kVersion, out);
+  FramedFileWriter frame(kReplacementNoteMagic, kNoteVersion, out);
   append_be(out, static_cast<uint32_t>(note.files.size()));
   for (const ReplacementNote::File& file : note.files) {
     append_be(out, file.end.value());
     append_be(out, file.size);
     append_be(out, file.chunks_crc);
   }
-  sealed.seal();
+  frame.finish();
 }
 
 FormatResult<ReplacementNote> decode_replacement_note(BytesView bytes) {
   OTTLA_TRY(ByteReader body,
-            open_framed_file(kReplacementNoteMagic, kVersion, limits::kReplacementNoteSizeMax, bytes));
+            open_framed_file(kReplacementNoteMagic, kNoteVersion, limits::kReplacementNoteSizeMax, bytes));
   ReplacementNote note;
-  note.files.resize(body.count(kEntrySize));
+  note.files.resize(body.count(kNoteEntrySize));
   for (ReplacementNote::File& file : note.files) {
     file.end = Offset(body.number<int64_t>());
     file.size = body.number<int64_t>();

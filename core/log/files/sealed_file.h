@@ -5,7 +5,7 @@
 //   8   2   version
 //   10  ..  the body
 //
-//   FramedFileWriter file("otck", 1, out);   out.append(...), append_be(out, ...)   file.seal();
+//   FramedFileWriter file("otck", 1, out);   out.append(...), append_be(out, ...)   file.finish();
 //   OTTLA_TRY(ByteReader body, open_framed_file("otck", 1, size_max, bytes));
 #pragma once
 
@@ -64,7 +64,7 @@ class ByteReader {
 class FramedFileWriter {
  public:
   FramedFileWriter(std::string_view magic, int16_t version, BytesBuffer& out);
-  void seal();
+  void finish();
 
  private:
   BytesBuffer& out_;

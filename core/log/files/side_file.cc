@@ -5,8 +5,8 @@
 namespace ottla {
 namespace {
 
-constexpr std::string_view kLetters = "otsm";
-constexpr int16_t kVersion = 1;
+constexpr std::string_view kSideFileMagic = "otsm";
+constexpr int16_t kSideFileVersion = 1;
 constexpr size_t kChunkEntrySize = 8;
 constexpr size_t kSegmentEntrySizeMin = 6 * 8 + 3 * 8 + 4;
 
@@ -81,7 +81,7 @@ bool operator==(const SideFileContent& a, const SideFileContent& b) {
 }
 
 void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
-  FramedFileWriter file(kLetters, kVersion, out);
+  FramedFileWriter file(kSideFileMagic, kSideFileVersion, out);
   out.append(BytesView(content.topic_id.bytes));
   append_be(out, content.leader_epochs_crc);
   append_be(out, static_cast<uint32_t>(content.segments.size()));
@@ -95,11 +95,11 @@ void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
   append_be(out, content.windows_offset.value());
   append_be(out, static_cast<uint32_t>(content.windows.size()));
   out.append(content.windows);
-  file.seal();
+  file.finish();
 }
 
 FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_framed_file(kLetters, kVersion, limits::kSideFileSizeMax, bytes));
+  OTTLA_TRY(ByteReader body, open_framed_file(kSideFileMagic, kSideFileVersion, limits::kSideFileSizeMax, bytes));
   SideFileContent content;
   const BytesView id = body.bytes(content.topic_id.bytes.size());
   std::copy(id.begin(), id.end(), content.topic_id.bytes.begin());

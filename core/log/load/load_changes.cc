@@ -19,7 +19,7 @@ std::string_view reason_of(SegmentScan::Stop stop) {
     case SegmentScan::Stop::zeros: return "the file has zeros in place of a batch";
     case SegmentScan::Stop::incomplete_batch: return "the file ends inside a batch";
     case SegmentScan::Stop::damaged: return "a batch has a wrong checksum or header";
-    case SegmentScan::Stop::back: return "the offset or the leader epoch of a batch goes back";
+    case SegmentScan::Stop::out_of_order: return "the offset or the leader epoch of a batch goes back";
   }
   OTTLA_UNREACHABLE("a stop of no kind");
 }
@@ -32,14 +32,14 @@ std::vector<RecoveryTruncation> truncations_of(const FolderFiles& files, const L
   for (const SegmentFile& file : files.segments) {
     if (file.base == last.base() && last_was_read) tail.size += file.size - last.size();
     if (file.base >= log.segments.front().content.base() && file.base <= last.base()) continue;
-    RecoveryTruncation& cut = file.base > last.base() ? tail : front;
-    cut.size += file.size;
-    ++cut.segment_count;
+    RecoveryTruncation& truncation = file.base > last.base() ? tail : front;
+    truncation.size += file.size;
+    ++truncation.segment_count;
   }
   if (tail.segment_count == 0 && log.stop == SegmentScan::Stop::end) tail.reason = "an append has failed";
-  std::vector<RecoveryTruncation> cuts{front, tail};
-  std::erase_if(cuts, [](const RecoveryTruncation& cut) { return cut.size == 0; });
-  return cuts;
+  std::vector<RecoveryTruncation> truncations{front, tail};
+  std::erase_if(truncations, [](const RecoveryTruncation& truncation) { return truncation.size == 0; });
+  return truncations;
 }
 
 }  // namespace
@@ -62,7 +62,7 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   const PlannedSegment& last = plan.segments[log.segments.size() - 1];
   const SegmentContent& content = log.segments.back().content;
   log.log_end = content.end();
-  log.cuts = truncations_of(files, log, last.read);
+  log.truncations = truncations_of(files, log, last.read);
   log.outgrew_checkpoint = plan.outgrew_checkpoint;
   if (last.read && last.file_size > content.size()) {
     changes.push_back({.kind = Kind::truncate_file, .at = last.base, .size = content.size()});
@@ -78,13 +78,14 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   if (log_start > log.log_end) {
     // Everything below the log start was durably deleted, and the batches on the disk end before it.
     std::vector<Offset> rest;
-    RecoveryTruncation all{.reason = "the log ends below its log start offset", .at = log.segments.front().content.base()};
+    RecoveryTruncation all{.reason = "the log ends below its log start offset",
+                           .at = log.segments.front().content.base()};
     for (const LoadedSegment& segment : log.segments) {
       rest.push_back(segment.content.base());
       all.size += segment.content.size();
       ++all.segment_count;
     }
-    if (all.size > 0) log.cuts.push_back(all);
+    if (all.size > 0) log.truncations.push_back(all);
     for (FolderChange& change : start_empty(log_start, rest, files, read)) changes.push_back(std::move(change));
     return changes;
   }
@@ -117,7 +118,7 @@ FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const 
   read.unsynced.clear();
   LoadedLog anew;
   anew.topic_id = read.log.topic_id;
-  anew.cuts = std::move(read.log.cuts);
+  anew.truncations = std::move(read.log.truncations);
   anew.log_start = anew.log_end = start;
   anew.epochs_unsaved_from = start;
   anew.add_empty(start);

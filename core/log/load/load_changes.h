@@ -18,7 +18,7 @@ namespace ottla {
 
 struct FolderChange {
   enum class Kind : uint8_t {
-    truncate_file,             // shortens a segment's file to `size` bytes
+    truncate_file,        // shortens a segment's file to `size` bytes
     sync_file,            // makes a segment's bytes durable
     begin_file,           // creates an empty segment, in the place of a file that has its name
     unlink_segment,       // removes a segment and the files beside it, durably
@@ -49,12 +49,12 @@ struct ReadLog {
 FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& files, Offset log_start, Marks& marks,
                                      ReadLog& read);
 
-struct Cut {
+struct Truncation {
   int64_t served_end = 0;  // readers have slices of the last segment's file up to here
   bool rewrite = false;    // a sync failed, so that no file is believed beyond what was synced before
 };
-FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Cut& cut, Marks& marks,
-                                       ReadLog& read);
+FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
+                                       Marks& marks, ReadLog& read);
 
 // Drops everything: the log begins anew at `start`, empty. `bases` are the segments in the folder, in the order to go.
 FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read);

@@ -156,8 +156,9 @@ LoadJob::Next LoadJob::replay() {
   if (!input_.known.has_value()) {
     return begin_changes(changes_after_recovery(plan_, listing_.files, input_.log_start, folder_.marks, read_));
   }
-  const Cut cut{.served_end = input_.known->served_ends[plan_.segments.size() - 1], .rewrite = input_.rewrite};
-  return begin_changes(changes_after_truncation(plan_, listing_.files, cut, folder_.marks, read_));
+  const Truncation truncation{.served_end = input_.known->served_ends[plan_.segments.size() - 1],
+                              .rewrite = input_.rewrite};
+  return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, folder_.marks, read_));
 }
 
 LoadJob::Next LoadJob::begin_changes(FolderChanges changes) {

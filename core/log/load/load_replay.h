@@ -46,7 +46,7 @@ struct LoadedLog {
 
   // For the log lines of a recovery.
   SegmentScan::Stop stop = SegmentScan::Stop::end;  // of the last segment that was read
-  std::vector<RecoveryTruncation> cuts;
+  std::vector<RecoveryTruncation> truncations;
   bool outgrew_checkpoint = false;
 
   void add(LoadedSegment segment, bool is_kept) {
@@ -95,7 +95,7 @@ class LogReplay final : private SegmentScan::Visitor {
   std::vector<OpenSegment> open_;
 
   std::optional<SegmentScan> scan_;          // of the segment after the last one in log_
-  int64_t trusted_size_ = -1;               // where the believed end stands in it
+  int64_t trusted_size_ = -1;                // where the believed end stands in it
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;  // of the last batch that was read
   bool ended_ = false;
 };
@@ -110,7 +110,7 @@ struct SegmentRead {
 };
 enum class LogContinues : bool { no, yes };  // with the next segment
 
-LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
-                                Marks& marks);
+LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+                                           const SegmentRead& read, Marks& marks);
 
 }  // namespace ottla

@@ -123,7 +123,7 @@ class TailChecker {
   LoadResult<LogContinues> tail_torn() const {
     switch (read_.stop) {
       case SegmentScan::Stop::zeros: marks_.hit(Mark::zero_tail); break;
-      case SegmentScan::Stop::back: marks_.hit(Mark::epoch_going_back); break;
+      case SegmentScan::Stop::out_of_order: marks_.hit(Mark::epoch_going_back); break;
       default: marks_.hit(Mark::torn_tail); break;
     }
     if (!last_) marks_.hit(Mark::gap_above_recovery_point);
@@ -151,8 +151,8 @@ class TailChecker {
 
 }  // namespace
 
-LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read,
-                                Marks& marks) {
+LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+                                           const SegmentRead& read, Marks& marks) {
   const TailChecker checker(folder, plan, index, read, marks);
   return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(folder);
 }

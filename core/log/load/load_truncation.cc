@@ -31,8 +31,8 @@ LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const Lead
   return plan;
 }
 
-FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Cut& cut, Marks& marks,
-                                       ReadLog& read) {
+FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
+                                       Marks& marks, ReadLog& read) {
   LoadedLog& log = read.log;
   FolderChanges changes;
   std::vector<Offset> dropped = plan.dropped;
@@ -50,7 +50,7 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
   }
   changes.push_back({.kind = Kind::unlink_note, .at = base});
 
-  if (const int64_t size = log.segments.back().content.size(); !cut.rewrite && size >= cut.served_end) {
+  if (const int64_t size = log.segments.back().content.size(); !truncation.rewrite && size >= truncation.served_end) {
     marks.hit(Mark::truncated_in_place);
     changes.push_back({.kind = Kind::truncate_file, .at = base, .size = size});
     // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
@@ -76,7 +76,7 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
   for (const Offset one : dropped) changes.push_back({.kind = Kind::unlink_segment, .at = one});
   log.epochs_unsaved_from = std::min(log.epochs_unsaved_from.value_or(end), end);
   forget_above_end(files, end, read, changes);
-  if (cut.rewrite && !log.topic_id.is_zero()) {
+  if (truncation.rewrite && !log.topic_id.is_zero()) {
     // The failed sync may have lost this file's bytes too, and its next sync would succeed without them.
     BytesBuffer bytes;
     encode_partition_metadata(log.topic_id, bytes);

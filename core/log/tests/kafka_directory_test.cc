@@ -81,10 +81,10 @@ void write_and_compact(LogWorld& world, Log& log) {
   sim::SeededEntropy entropy(1);
   Compactor compactor(world.directory(), world.jobs, entropy, {});
   world.other_owner = [&](JobId id, Job& job) { return compactor.completed(id, job, world.now); };
-  const Compactor::Subject subject{log.partition(), log.log_end()};
+  const Compactor::Candidate candidate{log.partition(), log.log_end()};
   const int64_t size = log.size();
   for (int tick = 0; tick < 60 && compactor.passes_count() == 0; ++tick) {
-    compactor.tick({&subject, 1}, world.wall, world.now);
+    compactor.tick({&candidate, 1}, world.wall, world.now);
     world.settle();
   }
   world.other_owner = nullptr;

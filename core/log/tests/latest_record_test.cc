@@ -8,10 +8,10 @@
 namespace ottla::log_testing {
 namespace {
 
-using Found = OffsetForTime::Found;
+using FoundRecord = OffsetForTime::Found;
 
 // Runs the search to its end. There are no other jobs in this world.
-std::optional<Found> latest_below(LogWorld& world, Log& log, Offset end) {
+std::optional<FoundRecord> latest_below(LogWorld& world, Log& log, Offset end) {
   const auto id = log.start_latest_record(end);
   EXPECT_TRUE(id.ok());
   while (world.jobs.count() > 0) {
@@ -19,7 +19,7 @@ std::optional<Found> latest_below(LogWorld& world, Log& log, Offset end) {
     if (!done) continue;
     const auto& search = finished<OffsetForTime>(*done->second);
     EXPECT_FALSE(search.error().has_value() || search.damage().has_value());
-    const std::optional<Found> found = search.found();
+    const std::optional<FoundRecord> found = search.found();
     world.directory().completed(done->first, std::move(done->second));
     return found;
   }
@@ -74,10 +74,10 @@ TEST(LatestRecord, is_the_same_as_a_look_at_every_record_finds) {
     int64_t start = 0;
     for (int i = 0; i < 6; ++i) {
       const int64_t end = prng.chance(1, 3) ? size : static_cast<int64_t>(prng.between(start, size));
-      std::optional<Found> expected;
+      std::optional<FoundRecord> expected;
       for (int64_t at = start; at < end; ++at) {
         const auto time = Timestamp::from_ms(times[static_cast<size_t>(at)]);
-        if (!expected || time > expected->timestamp) expected = Found{Offset(at), time, LeaderEpoch(0)};
+        if (!expected || time > expected->timestamp) expected = FoundRecord{Offset(at), time, LeaderEpoch(0)};
       }
       const int64_t largest = *std::max_element(times.begin(), times.end());
       beyond_bounds += expected && expected->timestamp.ms() < largest ? 1 : 0;

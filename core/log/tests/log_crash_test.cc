@@ -14,12 +14,12 @@ struct Model {
   std::map<int64_t, std::string> values;  // the value at each offset of the log
   int64_t log_end = 0;
   int64_t durable_end = 0;
-  std::vector<std::string> unanswered;  // of an append at the log end during which the log went offline
+  std::vector<std::string> indeterminate;  // of an append at the log end during which the log went offline
 };
 
-class Life {
+class CrashRun {
  public:
-  explicit Life(uint64_t seed) : prng_(seed), world_(prng_.next(), draw_settings(prng_)) {
+  explicit CrashRun(uint64_t seed) : prng_(seed), world_(prng_.next(), draw_settings(prng_)) {
     world_.create();
     world_.settle();
   }
@@ -71,7 +71,7 @@ class Life {
     const auto appended = world_.try_append(log(), values);
     if (!appended.ok()) {
       // The append failed, but its records may be found after a crash.
-      if (log().state() != LogState::ready && model_.unanswered.empty()) model_.unanswered = values;
+      if (log().state() != LogState::ready && model_.indeterminate.empty()) model_.indeterminate = values;
       return;
     }
     ASSERT_EQ(appended->first_offset.value(), model_.log_end);
@@ -169,9 +169,9 @@ class Life {
     const int64_t end = found.log_end().value();
     ASSERT_GE(end, model_.durable_end) << "durable records are missing\n" << world_.disk.history();
     if (end > model_.log_end) {
-      for (const std::string& value : model_.unanswered) model_.values[model_.log_end++] = value;
+      for (const std::string& value : model_.indeterminate) model_.values[model_.log_end++] = value;
     }
-    model_.unanswered.clear();
+    model_.indeterminate.clear();
     ASSERT_LE(end, model_.log_end) << "there are records that nobody appended";
     ASSERT_TRUE(may_lose_tail || end == model_.log_end) << end;
     truncate_model(end);
@@ -207,12 +207,12 @@ class Life {
 TEST(LogCrash, durable_records_survive_and_no_others_appear) {
   uint64_t marks[kMarkCount] = {};
   const char* const given = std::getenv("OTTLA_LIVES");
-  const uint64_t lives = given == nullptr ? 1500 : std::strtoull(given, nullptr, 10);
-  for (uint64_t seed = 1; seed <= lives; ++seed) {
+  const uint64_t seed_count = given == nullptr ? 1500 : std::strtoull(given, nullptr, 10);
+  for (uint64_t seed = 1; seed <= seed_count; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    Life life(seed);
-    life.run(80);
-    for (size_t mark = 0; mark < kMarkCount; ++mark) marks[mark] += life.marks().count(static_cast<Mark>(mark));
+    CrashRun scenario(seed);
+    scenario.run(80);
+    for (size_t mark = 0; mark < kMarkCount; ++mark) marks[mark] += scenario.marks().count(static_cast<Mark>(mark));
     if (HasFailure()) break;
   }
   for (size_t mark = 0; mark < kMarkCount; ++mark) {

@@ -22,79 +22,79 @@ SyncItem up_to(Offset end) {
 }
 
 TEST(PendingLoad, waits_until_the_checkpoints_are_lowered) {
-  PendingLoad cut(Offset(50));
-  cut.plan({.truncate_to = Offset(30)}, Offset(20));
-  EXPECT_TRUE(cut.is_planned());
-  EXPECT_TRUE(cut.waits_for_checkpoints());
-  EXPECT_EQ(cut.bounded(Offset(40)), Offset(20)) << "the next checkpoint says less";
-  EXPECT_EQ(cut.bounded(Offset(10)), Offset(10));
-  cut.checkpointed(Offset(20));
-  EXPECT_FALSE(cut.waits_for_checkpoints());
+  PendingLoad load(Offset(50));
+  load.plan({.truncate_to = Offset(30)}, Offset(20));
+  EXPECT_TRUE(load.is_planned());
+  EXPECT_TRUE(load.waits_for_checkpoints());
+  EXPECT_EQ(load.bounded(Offset(40)), Offset(20)) << "the next checkpoint says less";
+  EXPECT_EQ(load.bounded(Offset(10)), Offset(10));
+  load.checkpointed(Offset(20));
+  EXPECT_FALSE(load.waits_for_checkpoints());
 }
 
 TEST(PendingLoad, keeps_its_plan_until_a_job_has_succeeded) {
-  PendingLoad cut(Offset(0));
-  cut.plan({.restart_at = Offset(9)}, Offset(0));
-  cut.begun(JobId(7));
-  EXPECT_FALSE(cut.is_planned());
-  EXPECT_FALSE(cut.ended(JobId(8)));
-  EXPECT_TRUE(cut.is_running());
-  EXPECT_TRUE(cut.ended(JobId(7)));
-  EXPECT_EQ(cut.plan().restart_at, Offset(9)) << "the job may have failed";
-  cut.done();
-  EXPECT_EQ(cut.plan().restart_at, std::nullopt);
-  EXPECT_EQ(cut.bounded(Offset(40)), Offset(40));
+  PendingLoad load(Offset(0));
+  load.plan({.restart_at = Offset(9)}, Offset(0));
+  load.begun(JobId(7));
+  EXPECT_FALSE(load.is_planned());
+  EXPECT_FALSE(load.ended(JobId(8)));
+  EXPECT_TRUE(load.is_running());
+  EXPECT_TRUE(load.ended(JobId(7)));
+  EXPECT_EQ(load.plan().restart_at, Offset(9)) << "the job may have failed";
+  load.done();
+  EXPECT_EQ(load.plan().restart_at, std::nullopt);
+  EXPECT_EQ(load.bounded(Offset(40)), Offset(40));
 }
 
 TEST(PendingLoad, holds_the_recovery_point_down_after_it_was_given_up) {
-  PendingLoad cut(Offset(0));
-  cut.plan({.truncate_to = Offset(30)}, Offset(20));
-  cut.begun(JobId(7));
-  cut.give_up();
-  EXPECT_TRUE(cut.is_running()) << "and the job may cut the files";
-  EXPECT_EQ(cut.bounded(Offset(40)), Offset(20));
+  PendingLoad load(Offset(0));
+  load.plan({.truncate_to = Offset(30)}, Offset(20));
+  load.begun(JobId(7));
+  load.give_up();
+  EXPECT_TRUE(load.is_running()) << "and the job may cut the files";
+  EXPECT_EQ(load.bounded(Offset(40)), Offset(20));
 }
 
 TEST(SegmentDeletionQueue, are_unlinked_in_the_order_in_which_they_left) {
-  SegmentDeletionQueue condemned;
-  EXPECT_EQ(condemned.due(), Instant::never());
-  condemned.add(Offset(10), at(5), nullptr);
-  condemned.add(Offset(0), at(4), nullptr);
-  condemned.add(Offset(20), at(9), nullptr);
-  EXPECT_EQ(condemned.begin_unlinking(at(4), false).bases, Offsets()) << "the first to leave is not due";
-  EXPECT_EQ(condemned.begin_unlinking(at(5), false).bases, (Offsets{Offset(10), Offset(0)}));
-  EXPECT_EQ(condemned.begin_unlinking(at(5), true).bases.size(), 3U);
-  condemned.unlinked({Offset(10), Offset(0)});
-  EXPECT_EQ(condemned.count(), 1U);
-  EXPECT_TRUE(condemned.any_between(Offset(10), Offset(30), {}));
-  EXPECT_FALSE(condemned.any_between(Offset(10), Offset(30), {Offset(20)}));
-  condemned.forget_from(Offset(20));
-  EXPECT_EQ(condemned.count(), 0U);
+  SegmentDeletionQueue deletions;
+  EXPECT_EQ(deletions.due(), Instant::never());
+  deletions.add(Offset(10), at(5), nullptr);
+  deletions.add(Offset(0), at(4), nullptr);
+  deletions.add(Offset(20), at(9), nullptr);
+  EXPECT_EQ(deletions.begin_unlinking(at(4), false).bases, Offsets()) << "the first to leave is not due";
+  EXPECT_EQ(deletions.begin_unlinking(at(5), false).bases, (Offsets{Offset(10), Offset(0)}));
+  EXPECT_EQ(deletions.begin_unlinking(at(5), true).bases.size(), 3U);
+  deletions.unlinked({Offset(10), Offset(0)});
+  EXPECT_EQ(deletions.count(), 1U);
+  EXPECT_TRUE(deletions.any_between(Offset(10), Offset(30), {}));
+  EXPECT_FALSE(deletions.any_between(Offset(10), Offset(30), {Offset(20)}));
+  deletions.forget_from(Offset(20));
+  EXPECT_EQ(deletions.count(), 0U);
 }
 
 TEST(SegmentDeletionQueue, give_an_unsynced_file_to_a_sync_even_while_a_seal_has_it) {
   sim::SimDisk disk(1);
-  SegmentDeletionQueue condemned;
-  condemned.add(Offset(0), at(0), disk.create("a").value());
-  auto seal = condemned.begin_unlinking(at(0), false);
+  SegmentDeletionQueue deletions;
+  deletions.add(Offset(0), at(0), disk.create("a").value());
+  auto seal = deletions.begin_unlinking(at(0), false);
   ASSERT_EQ(seal.to_close.size(), 1U);
   std::vector<FilePtr> files;
-  condemned.take_unsynced(files);
+  deletions.take_unsynced(files);
   EXPECT_EQ(files, seal.to_close);
-  condemned.take_unsynced(files);
+  deletions.take_unsynced(files);
   EXPECT_EQ(files.size(), 1U) << "one sync is enough";
 }
 
 TEST(SegmentDeletionQueue, keep_an_unsynced_file_when_the_seal_fails) {
   sim::SimDisk disk(1);
-  SegmentDeletionQueue condemned;
-  condemned.add(Offset(0), at(0), disk.create("a").value());
+  SegmentDeletionQueue deletions;
+  deletions.add(Offset(0), at(0), disk.create("a").value());
   {
-    auto seal = condemned.begin_unlinking(at(0), false);
-    condemned.unlinking_failed();
+    auto seal = deletions.begin_unlinking(at(0), false);
+    deletions.unlinking_failed();
   }
   std::vector<FilePtr> files;
-  condemned.take_unsynced(files);
+  deletions.take_unsynced(files);
   EXPECT_EQ(files.size(), 1U);
 }
 

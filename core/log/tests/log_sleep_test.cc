@@ -10,7 +10,7 @@ namespace {
 
 using Values = std::map<int64_t, std::string>;
 
-LogSettings small_segments() {
+LogSettings unload_settings() {
   LogSettings settings;
   settings.segment_size_max = 300;
   return settings;
@@ -19,9 +19,9 @@ LogSettings small_segments() {
 // Puts a log to sleep that has no reason to stay awake.
 void unload_log(LogWorld& world, Log& log) {
   world.settle();
-  if (!log.sleep(world.now)) {
+  if (!log.unload(world.now)) {
     world.run_jobs();
-    ASSERT_TRUE(log.sleep(world.now));
+    ASSERT_TRUE(log.unload(world.now));
   }
   ASSERT_EQ(log.state(), LogState::dormant);
 }
@@ -31,13 +31,13 @@ uint64_t operations(const LogWorld& world, IoOperation operation) {
 }
 
 TEST(LogUnload, a_sleeping_log_holds_no_files_and_knows_its_ends) {
-  LogWorld world(3, small_segments());
+  LogWorld world(3, unload_settings());
   Log& log = world.create();
   Values expected;
   for (int i = 0; i < 20; ++i)
     expected[world.append(log, {"v" + std::to_string(i)}).first_offset.value()] = "v" + std::to_string(i);
   const int64_t size = log.size();
-  EXPECT_FALSE(log.sleep(world.now)) << "nothing of it is synced";
+  EXPECT_FALSE(log.unload(world.now)) << "nothing of it is synced";
   unload_log(world, log);
   EXPECT_EQ(log.segment_count(), 0U);
   EXPECT_EQ(world.directory().files.open_count(), 0U);
@@ -63,17 +63,17 @@ TEST(LogUnload, waking_reads_no_batches) {
 }
 
 TEST(LogUnload, a_log_stays_awake_while_something_is_under_way) {
-  LogSettings settings = small_segments();
+  LogSettings settings = unload_settings();
   settings.retention_size = 500;
   LogWorld world(3, settings);
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) world.append(log, {std::string(50, 'x')});
   world.settle();
   ASSERT_TRUE(log.start_scrub(0).ok());
-  EXPECT_FALSE(log.sleep(world.now)) << "a read is under way";
+  EXPECT_FALSE(log.unload(world.now)) << "a read is under way";
   world.run_jobs();
   ASSERT_GT(apply_retention(log, log.log_end(), world.wall, world.now, world.marks).value(), 0U);
-  EXPECT_FALSE(log.sleep(world.now)) << "files wait to be unlinked";
+  EXPECT_FALSE(log.unload(world.now)) << "files wait to be unlinked";
   world.now = world.now + settings.file_delete_delay + Duration::from_s(1);
   world.directory().tick(world.now, world.wall);
   unload_log(world, log);
@@ -141,7 +141,7 @@ TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
 
 TEST(LogUnload, a_sleeping_log_survives_a_crash) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
-    LogWorld world(seed, small_segments());
+    LogWorld world(seed, unload_settings());
     Log& log = world.create();
     Values expected;
     for (int i = 0; i < 20; ++i) expected[i] = "v", world.append(log, {"v"});
@@ -152,7 +152,7 @@ TEST(LogUnload, a_sleeping_log_survives_a_crash) {
 }
 
 TEST(LogUnload, a_woken_log_has_the_same_generation) {
-  LogWorld world(3, small_segments());
+  LogWorld world(3, unload_settings());
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v"});
   const uint64_t generation = log.generation();
@@ -162,7 +162,7 @@ TEST(LogUnload, a_woken_log_has_the_same_generation) {
 }
 
 TEST(LogUnload, retention_decides_without_waking_a_log) {
-  LogSettings settings = small_segments();
+  LogSettings settings = unload_settings();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
   Log& log = world.create();
@@ -181,7 +181,7 @@ TEST(LogUnload, retention_decides_without_waking_a_log) {
 }
 
 TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_stop_only) {
-  LogSettings settings = small_segments();
+  LogSettings settings = unload_settings();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
   Log& log = world.create();

@@ -178,14 +178,14 @@ void LogWorld::truncate(Log& log, Offset end) {
 }
 
 LogResult<LogRead> LogWorld::read_once(Log& log, const ReadRequest& request) {
-  ReadRequest asked = request;
+  ReadRequest current = request;
   for (int attempt = 0; attempt < 8; ++attempt) {
-    OTTLA_TRY(LogRead read, log.read(asked));
+    OTTLA_TRY(LogRead read, log.read(current));
     if (!read.needs_cold_read) return read;
-    OTTLA_TRY(const JobId id, log.start_cold_read(asked));
+    OTTLA_TRY(const JobId id, log.start_cold_read(current));
     (void)id;
     run_jobs();
-    asked.may_block = true;
+    current.may_block = true;
   }
   ADD_FAILURE() << "a cold read does not help";
   return Failure(LogError::io);

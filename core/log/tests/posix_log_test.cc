@@ -89,9 +89,9 @@ TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   const auto cold = log.read(request);
   ASSERT_TRUE(cold.ok());
   EXPECT_TRUE(cold->needs_cold_read);
-  ReadRequest patient = request;
-  patient.may_block = true;
-  const auto waited = log.read(patient);
+  ReadRequest blocking = request;
+  blocking.may_block = true;
+  const auto waited = log.read(blocking);
   ASSERT_TRUE(waited.ok() && !waited->needs_cold_read);
   EXPECT_EQ(waited->records.size, warm->records.size);
 }

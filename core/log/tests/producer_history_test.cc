@@ -15,19 +15,19 @@ namespace {
 
 using producer_testing::Partition;
 
-constexpr int64_t kExpirationMs = 60'000;
+constexpr int64_t kGoldenExpirationMs = 60'000;
 
 BatchOrigin origin_of(const std::string& name) {
   if (name == "CLIENT") return BatchOrigin::client;
   return name == "COORDINATOR" ? BatchOrigin::coordinator : BatchOrigin::replication;
 }
 
-std::string snapshot_of(const ProducerState& state) {
+std::string encoded_snapshot(const ProducerState& state) {
   return log_testing::written_by([&](BytesBuffer& out) { state.encode_snapshot(out); });
 }
 
 // Does the operations of a history, and answers in Kafka's words.
-class Replay {
+class GoldenReplay {
  public:
   std::string data(std::istringstream& words) {
     std::string origin;
@@ -85,10 +85,10 @@ class Replay {
       high_watermark_ = Offset(number);
       p_.state.forget_decided(high_watermark_);
     } else if (operation == "expire") {
-      p_.state.expire(Timestamp::from_ms(number), Duration::from_ms(kExpirationMs));
+      p_.state.expire(Timestamp::from_ms(number), Duration::from_ms(kGoldenExpirationMs));
     } else {
       p_.state.set_map_end(Offset(number));
-      const std::string snapshot = snapshot_of(p_.state);
+      const std::string snapshot = encoded_snapshot(p_.state);
       if (operation == "reload") {
         p_.state = ProducerState::decode_snapshot(Offset(number), BytesView::of(snapshot)).value();
         high_watermark_ = Offset(number);
@@ -114,8 +114,8 @@ class Replay {
 };
 
 TEST(ProducerHistory, gets_the_same_answers_as_from_kafka) {
-  std::map<std::string, int> answers;
-  Replay replay;
+  std::map<std::string, int> results;
+  GoldenReplay replay;
   int line = 0;
   for (const auto& fields : log_testing::golden_lines("producers.tsv")) {
     ++line;
@@ -123,18 +123,18 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_kafka) {
     std::string operation;
     words >> operation;
     if (operation == "start") {
-      replay = Replay();
+      replay = GoldenReplay();
       continue;
     }
-    const std::string answer = replay.run(operation, words);
-    ASSERT_EQ(answer, fields[1]) << "line " << line << ": " << fields[0];
+    const std::string result = replay.run(operation, words);
+    ASSERT_EQ(result, fields[1]) << "line " << line << ": " << fields[0];
     ASSERT_EQ(replay.state(), fields[2]) << "line " << line << ": " << fields[0];
-    ++answers[operation == "data" || operation == "marker" ? answer.substr(0, answer.find(' ')) : operation];
+    ++results[operation == "data" || operation == "marker" ? result.substr(0, result.find(' ')) : operation];
   }
   for (const char* seen :
        {"NONE", "DUPLICATE", "OUT_OF_ORDER_SEQUENCE_NUMBER", "INVALID_PRODUCER_EPOCH", "INVALID_TXN_STATE",
         "TRANSACTION_COORDINATOR_FENCED", "COMMITTED", "ABORTED", "committed", "expire", "snapshot", "reload"}) {
-    EXPECT_GE(answers[seen], 10) << seen;
+    EXPECT_GE(results[seen], 10) << seen;
   }
 }
 
@@ -197,7 +197,7 @@ class Reference {
 // The state forgets, is written and read back with its windows, and is truncated. The reference does none of that, and
 // both must give the same answers.
 TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
-  int64_t duplicates = 0, refused = 0, restarts = 0;
+  int64_t duplicates = 0, rejected = 0, restarts = 0;
   EXPECT_TRUE(rc::check([&] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     Partition p;
@@ -215,9 +215,9 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
         const auto marker_epoch = static_cast<int16_t>(epoch[who] + prng.between(-1, 1));
         if (marker_epoch < 0) continue;
         const ProducerBatch marker = p.marker(id, marker_epoch, prng.chance(1, 2));
-        const std::string answer = p.send(marker, BatchOrigin::coordinator);
-        RC_ASSERT(answer == reference.send(marker));
-        if (answer[0] == 'm') continue;
+        const std::string result = p.send(marker, BatchOrigin::coordinator);
+        RC_ASSERT(result == reference.send(marker));
+        if (result[0] == 'm') continue;
         if (marker_epoch > epoch[who]) next[who] = 0;
         epoch[who] = marker_epoch;
         open[who] = false;
@@ -226,7 +226,7 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
         p.state.forget_decided(high_watermark);
       } else if (prng.chance(1, 12)) {
         const std::string windows = log_testing::written_by([&](BytesBuffer& out) { p.state.encode_windows(out); });
-        ProducerState again = ProducerState::decode_snapshot(p.end(), BytesView::of(snapshot_of(p.state))).value();
+        ProducerState again = ProducerState::decode_snapshot(p.end(), BytesView::of(encoded_snapshot(p.state))).value();
         RC_ASSERT(again.restore_windows(BytesView::of(windows)).value());
         RC_ASSERT(again.producers() == p.state.producers());
         p.state = std::move(again);
@@ -242,11 +242,11 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
         const auto count = static_cast<int32_t>(1 + prng.below(2));
         const bool transactional = open[who] ? !prng.chance(1, 10) : prng.chance(1, 4);
         const ProducerBatch batch = p.data(id, batch_epoch, sequence, count, transactional);
-        const std::string answer = p.send(batch, BatchOrigin::client);
-        RC_ASSERT(answer == reference.send(batch));
-        if (answer.starts_with("again")) ++duplicates;
-        if (answer[0] < '0' || answer[0] > '9') {
-          ++refused;
+        const std::string result = p.send(batch, BatchOrigin::client);
+        RC_ASSERT(result == reference.send(batch));
+        if (result.starts_with("again")) ++duplicates;
+        if (result[0] < '0' || result[0] > '9') {
+          ++rejected;
         } else {
           next[who] = static_cast<int32_t>((int64_t{sequence} + count) & INT32_MAX);
           epoch[who] = batch_epoch;
@@ -257,7 +257,7 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
     }
   }));
   EXPECT_GT(duplicates, 100);
-  EXPECT_GT(refused, 100);
+  EXPECT_GT(rejected, 100);
   EXPECT_GT(restarts, 100);
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 using Values = std::map<int64_t, std::string>;
 
-LogSettings small_segments(Prng& prng) {
+LogSettings random_settings(Prng& prng) {
   LogSettings settings;
   settings.segment_size_max = prng.between(400, 700);
   settings.index_interval = prng.between(1, 100);
@@ -23,7 +23,7 @@ LogSettings small_segments(Prng& prng) {
 // A log with some dozens of records, synced and checkpointed.
 class RareCase {
  public:
-  explicit RareCase(uint64_t seed) : prng_(seed), world(seed, small_segments(prng_)) {
+  explicit RareCase(uint64_t seed) : prng_(seed), world(seed, random_settings(prng_)) {
     Log& log = world.create();
     for (int64_t i = 0, count = prng_.between(40, 80); i < count; ++i) {
       expected[i] = "record " + std::to_string(i);
@@ -72,19 +72,19 @@ class RareCase {
 };
 
 // Plays a story in a hundred logs, and prints how often the branch was taken.
-template <class Story>
-void take(Mark mark, Story story) {
+template <class Scenario>
+void take(Mark mark, Scenario scenario) {
   ASSERT_TRUE(is_rare(mark));
   uint64_t taken = 0;
-  for (uint64_t seed = 1; seed <= kTakenLeast && !::testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= kHitsMin && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RareCase rare(seed);
-    story(rare);
+    scenario(rare);
     taken += rare.world.marks.count(mark);
   }
   std::printf("[ MARK     ] %s %lu\n", std::string(kMarkNames[static_cast<size_t>(mark)]).c_str(),
               static_cast<unsigned long>(taken));
-  EXPECT_GE(taken, kTakenLeast);
+  EXPECT_GE(taken, kHitsMin);
 }
 
 TEST(RareMarks, epoch_going_back) {

@@ -8,7 +8,7 @@
 
 namespace ottla::log_testing {
 
-inline constexpr uint64_t kTakenLeast = 100;
+inline constexpr uint64_t kHitsMin = 100;
 
 inline constexpr Mark kRareMarks[] = {
     Mark::epoch_going_back,        Mark::missing_segment_at_recovery_point,

@@ -8,14 +8,14 @@ namespace {
 
 using Values = std::map<int64_t, std::string>;
 
-LogSettings small_segments() {
+LogSettings edge_case_settings() {
   LogSettings settings;
   settings.segment_size_max = 400;
   settings.file_delete_delay = Duration();
   return settings;
 }
 
-Values fill(LogWorld& world, int count) {
+Values fill_and_checkpoint(LogWorld& world, int count) {
   Values expected;
   Log& log = world.create();
   for (int i = 0; i < count; ++i) {
@@ -34,11 +34,11 @@ Values fill(LogWorld& world, int count) {
 // A new checkpoint says that the log starts at 20. Its name is in the page cache alone when the process is killed. The
 // next start removes what lies below 20. A power cut then must not bring the old checkpoint back, which asks for those
 // segments.
-TEST(RecoveryDoubts, a_log_start_is_durable_before_the_segments_below_it_go) {
+TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_go) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
-    LogWorld world(seed, small_segments());
-    const Values expected = fill(world, 30);
+    LogWorld world(seed, edge_case_settings());
+    const Values expected = fill_and_checkpoint(world, 30);
     ASSERT_TRUE(world.ready().raise_log_start(Offset(20)).ok());
     world.disk.faults().add({.operation = IoOperation::sync_directory, .nth = 1, .path_contains = ""});
     world.directory().write_checkpoints();
@@ -61,9 +61,9 @@ TEST(RecoveryDoubts, a_log_start_is_durable_before_the_segments_below_it_go) {
 
 // A cut lowers the recovery point in our checkpoint, and fails to lower it in Kafka's file. The next process repeats
 // the cut. Then our checkpoint is lost, and Kafka's file must not claim more than is there.
-TEST(RecoveryDoubts, a_cut_lowers_the_recovery_point_in_all_files) {
-  LogWorld world(1, small_segments());
-  Values expected = fill(world, 30);
+TEST(RecoveryEdgeCases, a_cut_lowers_the_recovery_point_in_all_files) {
+  LogWorld world(1, edge_case_settings());
+  Values expected = fill_and_checkpoint(world, 30);
   world.disk.faults().add(
       {.operation = IoOperation::rename, .nth = 1, .path_contains = std::string(kRecoveryPointFile)});
   ASSERT_TRUE(world.ready().truncate_to(Offset(10)).ok());
@@ -82,9 +82,9 @@ TEST(RecoveryDoubts, a_cut_lowers_the_recovery_point_in_all_files) {
 }
 
 // Kafka's compaction can remove every batch of a segment. It was killed before the empty file took the segment's place.
-TEST(RecoveryDoubts, an_empty_swap_takes_the_place_of_one_segment) {
-  LogWorld world(1, small_segments());
-  Values expected = fill(world, 30);
+TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
+  LogWorld world(1, edge_case_settings());
+  Values expected = fill_and_checkpoint(world, 30);
   const std::string first = "t-0/" + world.ready().segment(0).file_name();
   const Offset second = world.ready().segment(1).base();
   const size_t segment_count = world.ready().segment_count();
@@ -105,7 +105,7 @@ TEST(RecoveryDoubts, an_empty_swap_takes_the_place_of_one_segment) {
 
 // A crash has left compaction's file and some of its originals, and the replacement note cannot be read. So it is
 // unknown which batches count, with the side file or without it.
-TEST(RecoveryDoubts, a_damaged_replacement_note_beside_originals_is_damage) {
+TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
   for (const bool has_side_file : {true, false}) {
     for (const int64_t size : {0, 3, 20, 46}) {
       SCOPED_TRACE(std::to_string(size) + (has_side_file ? " with" : " without"));
@@ -132,7 +132,7 @@ TEST(RecoveryDoubts, a_damaged_replacement_note_beside_originals_is_damage) {
 
 // A checkpoint knows at which byte of the active segment the recovery point stood. Since then the segment was closed
 // and compacted, which made it shorter, and a cut made it the active one again.
-TEST(RecoveryDoubts, a_compacted_segment_that_is_active_again_does_not_contradict_an_older_checkpoint) {
+TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contradict_an_older_checkpoint) {
   int cuts = 0;
   for (uint64_t changes = 0;; ++changes) {
     SCOPED_TRACE(changes);
@@ -178,9 +178,9 @@ TEST(RecoveryDoubts, a_compacted_segment_that_is_active_again_does_not_contradic
 
 // A cut leaves the bytes that a reader holds in the old file. They must stay even if the log sleeps and is cut there
 // again.
-TEST(RecoveryDoubts, a_slice_outlives_a_cut_a_sleep_and_another_cut) {
+TEST(RecoveryEdgeCases, a_slice_outlives_a_cut_a_sleep_and_another_cut) {
   LogWorld world(1);
-  fill(world, 30);
+  fill_and_checkpoint(world, 30);
   Log& log = world.ready();
   const auto read = world.read_once(log, {.offset = Offset(0), .end = Offset(30), .size_max = 1 << 20});
   ASSERT_TRUE(read.ok());
@@ -189,7 +189,7 @@ TEST(RecoveryDoubts, a_slice_outlives_a_cut_a_sleep_and_another_cut) {
   world.truncate(log, Offset(20));
   world.append(log, {"in a new file"});
   world.settle();
-  for (int attempt = 0; attempt < 3 && !log.sleep(world.now); ++attempt) world.run_jobs();
+  for (int attempt = 0; attempt < 3 && !log.unload(world.now); ++attempt) world.run_jobs();
   ASSERT_EQ(text(log.state()), "dormant");
   world.ready();
   world.truncate(log, Offset(20));

@@ -17,7 +17,7 @@ bool has_file(LogWorld& world, int64_t base) {
   return world.disk.status("t-0/" + offset_file_name(Offset(base), kLogSuffix)).ok();
 }
 
-void pass(LogWorld& world, Duration time) {
+void advance_time(LogWorld& world, Duration time) {
   world.now = world.now + time;
   world.directory().tick(world.now, world.wall);
   world.directory().sync_due();
@@ -25,36 +25,36 @@ void pass(LogWorld& world, Duration time) {
 }
 
 // Makes a log of `count` segments with one record each, and an empty one. Their names are durable, their bytes are not.
-Log& fill(LogWorld& world, int count) {
+Log& fill_segments(LogWorld& world, int count) {
   Log& log = world.create();
   for (int i = 0; i < count; ++i) {
     world.append(log, {std::to_string(i)});
     EXPECT_TRUE(log.roll().ok());
-    pass(world, Duration());
+    advance_time(world, Duration());
   }
   return log;
 }
 
 TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoint) {
   LogWorld world(1, lazy_settings());
-  Log& log = fill(world, 3);
+  Log& log = fill_segments(world, 3);
   ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
   ASSERT_EQ(log.release_below_log_start(world.now), 2U);
   EXPECT_EQ(world.directory().next_deadline(), world.now + Duration::from_ms(50));
-  pass(world, Duration::from_ms(49));
+  advance_time(world, Duration::from_ms(49));
   EXPECT_TRUE(has_file(world, 0) && has_file(world, 1));
-  pass(world, Duration::from_ms(1));
+  advance_time(world, Duration::from_ms(1));
   EXPECT_FALSE(has_file(world, 0) || has_file(world, 1));
   EXPECT_TRUE(has_file(world, 2));
   EXPECT_EQ(log.pending_deletion_count(), 0U);
   // There is no further look, because nothing is left to unlink.
-  pass(world, Duration::from_s(2));
+  advance_time(world, Duration::from_s(2));
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_s(5));
 }
 
 TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
   LogWorld world(1, lazy_settings());
-  Log& log = fill(world, 3);
+  Log& log = fill_segments(world, 3);
   EXPECT_EQ(log.synced_end(), Offset(0));
   const uint64_t synced = world.disk.counters().of(IoOperation::sync);
   ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
@@ -62,7 +62,7 @@ TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
   EXPECT_EQ(world.disk.counters().of(IoOperation::sync), synced);
   EXPECT_EQ(world.marks.count(Mark::released_unsynced), 2U);
   // Segments that stay are synced some time after they closed.
-  pass(world, Duration::from_s(11));
+  advance_time(world, Duration::from_s(11));
   EXPECT_EQ(log.synced_end(), Offset(3));
 }
 
@@ -88,7 +88,7 @@ TEST(Release, a_power_cut_at_any_change_leaves_a_sound_log) {
     LogWorld world(changes + 1, lazy_settings());
     Log& log = world.create();
     world.disk.cut_power_after(changes);
-    Offset told;
+    Offset acked;
     std::map<int64_t, std::string> values;
     for (int64_t i = 0; i < 30 && world.disk.has_power(); ++i) {
       const std::string value = std::to_string(i) + std::string(static_cast<size_t>(i % 7) * 400, 'x');
@@ -96,24 +96,24 @@ TEST(Release, a_power_cut_at_any_change_leaves_a_sound_log) {
         values[appended->first_offset.value()] = value;
       }
       if (i % 3 == 2) (void)log.roll().ok();
-      if (i % 4 != 3) pass(world, Duration::from_ms(20));
+      if (i % 4 != 3) advance_time(world, Duration::from_ms(20));
       if (i % 5 == 4) {
         (void)log.raise_log_start(log.log_end() - 4).ok();
         released += log.release_below_log_start(world.now);
       }
       if (i % 11 == 10) world.settle();
       if (i % 13 == 12) world.directory().write_checkpoints();
-      if (world.disk.has_power()) told = log.synced_end();
+      if (world.disk.has_power()) acked = log.synced_end();
     }
     if (world.disk.has_power()) ++done;
     world.crash();
     Log& again = world.load();
     ASSERT_EQ(text(again.state()), "ready") << again.failure_reason();
-    ASSERT_GE(again.log_end(), told);
+    ASSERT_GE(again.log_end(), acked);
     const auto read = world.read(again);
     ASSERT_FALSE(read.error.has_value());
-    for (int64_t at = again.log_start().value(); at < told.value(); ++at) {
-      ASSERT_TRUE(read.values.contains(at)) << at << " of " << told.value();
+    for (int64_t at = again.log_start().value(); at < acked.value(); ++at) {
+      ASSERT_TRUE(read.values.contains(at)) << at << " of " << acked.value();
       ASSERT_EQ(read.values.at(at), values.at(at));
     }
   }

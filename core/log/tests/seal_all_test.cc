@@ -16,7 +16,7 @@ LogDirectoryOptions together() {
   return options;
 }
 
-LogSettings small_segments() {
+LogSettings seal_settings() {
   LogSettings settings;
   settings.segment_size_max = 400;
   return settings;
@@ -25,7 +25,7 @@ LogSettings small_segments() {
 std::string topic_of(int log) { return "t" + std::to_string(log); }
 
 // Fills some logs with one segment and some with more, with producers, and syncs everything.
-std::map<int, Values> fill(LogWorld& world, int logs) {
+std::map<int, Values> fill_logs(LogWorld& world, int logs) {
   std::map<int, Values> expected;
   for (int i = 0; i < logs; ++i) {
     Log& log = world.create(topic_of(i));
@@ -51,8 +51,8 @@ uint64_t syncs(const LogWorld& world) {
 }
 
 TEST(SealAll, hundreds_of_logs_take_a_few_syncs) {
-  LogWorld world(1, small_segments());
-  const auto expected = fill(world, 300);
+  LogWorld world(1, seal_settings());
+  const auto expected = fill_logs(world, 300);
   const uint64_t before = syncs(world);
   world.directory().stop();
   world.run_jobs();
@@ -68,7 +68,7 @@ TEST(SealAll, hundreds_of_logs_take_a_few_syncs) {
 
 TEST(SealAll, producers_are_known_after_the_next_start) {
   LogWorld world(2, {}, together());
-  fill(world, kLogs);
+  fill_logs(world, kLogs);
   world.restart();
   for (int i = 0; i < kLogs; ++i) {
     const Producing again{.id = ProducerId(100 + i), .epoch = ProducerEpoch(0), .sequence = Sequence(i % 7)};
@@ -81,8 +81,8 @@ TEST(SealAll, a_power_cut_at_any_step_loses_nothing) {
   size_t clean = 0;
   for (size_t steps = 0; clean < 20 && steps < 400; ++steps) {
     SCOPED_TRACE(steps);
-    LogWorld world(steps + 1, small_segments(), together());
-    auto expected = fill(world, kLogs);
+    LogWorld world(steps + 1, seal_settings(), together());
+    auto expected = fill_logs(world, kLogs);
     if (steps % 2 == 1) {  // an earlier stop left older files of every kind
       world.restart();
       for (int i = 0; i < kLogs; ++i) {
@@ -110,8 +110,8 @@ TEST(SealAll, a_failure_of_any_operation_loses_nothing) {
     size_t failures = 0;
     for (uint64_t nth = 1; nth < 60; nth += operation == IoOperation::sync_all ? 1 : 4) {
       SCOPED_TRACE(std::string(text(operation)) + " " + std::to_string(nth));
-      LogWorld world(nth, small_segments(), together());
-      const auto expected = fill(world, kLogs);
+      LogWorld world(nth, seal_settings(), together());
+      const auto expected = fill_logs(world, kLogs);
       world.disk.faults().add({.operation = operation, .nth = nth});
       world.directory().stop();
       world.run_jobs();
@@ -136,8 +136,8 @@ TEST(SealAll, a_failure_of_any_operation_loses_nothing) {
 TEST(SealAll, logs_are_sealed_one_by_one_if_sync_all_does_not_work) {
   for (const IoError::Code code : {IoError::unsupported, IoError::io}) {
     for (uint64_t nth = 1; nth <= 3; ++nth) {
-      LogWorld world(3, small_segments(), together());
-      const auto expected = fill(world, kLogs);
+      LogWorld world(3, seal_settings(), together());
+      const auto expected = fill_logs(world, kLogs);
       world.disk.faults().add({.operation = IoOperation::sync_all, .nth = nth, .code = code, .for_ever = true});
       const uint64_t before = world.disk.counters().of(IoOperation::sync);
       world.directory().stop();

@@ -29,9 +29,10 @@ constexpr int kAppends = 200;
 
 // Appends to several partitions whose segments roll, sometimes while a sync round runs. It writes to /dev/null which of
 // its appends are acknowledged; the first is number 0.
-class Producer {
+class TracedProducer {
  public:
-  Producer() : disk_(PosixDisk::open(directory_.path()).value()), null_(::open("/dev/null", O_WRONLY | O_CLOEXEC)) {
+  TracedProducer()
+      : disk_(PosixDisk::open(directory_.path()).value()), null_(::open("/dev/null", O_WRONLY | O_CLOEXEC)) {
     LogSettings settings;
     settings.segment_size_max = 1000;
     settings.file_delete_delay = Duration();
@@ -42,12 +43,12 @@ class Producer {
       created_.push_back(*logs_->create({"t", PartitionIndex(i)}, LogWorld::topic_id("t"), options.settings));
     }
   }
-  ~Producer() {
+  ~TracedProducer() {
     jobs_.drop_all();
     logs_.reset();
   }
 
-  void live() {
+  void run() {
     Prng prng(1);
     while (appended_ < kAppends || !waiting_.empty()) {
       if (appended_ < kAppends && prng.chance(1, 2)) append(*created_[prng.below(created_.size())]);
@@ -98,16 +99,16 @@ class Producer {
   int appended_ = 0;
 };
 
-TEST(SyncOrder, acknowledges_what_was_synced) { Producer().live(); }
+TEST(SyncOrder, acknowledges_what_was_synced) { TracedProducer().run(); }
 
 // Runs that test under strace. Returns strace's message if that failed.
 std::string trace_into(const std::string& path) {
   const std::string own = std::filesystem::read_symlink("/proc/self/exe").string();
   const std::string filter = std::string("--gtest_filter=") + kTracedTest;
-  const std::string said = path + ".said";
+  const std::string output = path + ".said";
   const pid_t child = ::fork();
   if (child == 0) {
-    const int out = ::open(said.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    const int out = ::open(output.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
     ::dup2(out, STDOUT_FILENO);
     ::dup2(out, STDERR_FILENO);
     ::setenv("ASAN_OPTIONS", "detect_leaks=0", 1);  // the leak sanitizer traces too, and only one may
@@ -118,7 +119,7 @@ std::string trace_into(const std::string& path) {
   int status = 0;
   EXPECT_EQ(::waitpid(child, &status, 0), child);
   if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return "";
-  std::ifstream in(said);
+  std::ifstream in(output);
   return "strace ended with " + std::to_string(WEXITSTATUS(status)) + ": " +
          std::string(std::istreambuf_iterator<char>(in), {});
 }
@@ -131,7 +132,7 @@ class Trace {
     static const std::regex opened(R"re(openat\(.*O_CREAT.*= \d+<(.*)>)re");
     static const std::regex written(R"re(pwrite(?:v|64)\(\d+<(.*?\.log)>.* = (\d+))re");
     static const std::regex synced(R"re((?:fdatasync|fsync)\(\d+<(.*?)>\) += 0)re");
-    static const std::regex told(R"re(write\(\d+<.*>, "acknowledged (\d+)")re");
+    static const std::regex acked(R"re(write\(\d+<.*>, "acknowledged (\d+)")re");
     std::smatch found;
     if (std::regex_search(line, found, opened)) {
       created_[found[1]] = now_;
@@ -139,7 +140,7 @@ class Trace {
       writes_.push_back({found[1], now_});
     } else if (std::regex_search(line, found, synced)) {
       syncs_[found[1]] = now_;
-    } else if (std::regex_search(line, found, told)) {
+    } else if (std::regex_search(line, found, acked)) {
       acknowledged(std::stoul(found[1]));
     }
   }

@@ -23,7 +23,7 @@ LogSettings settings_of(int64_t segment_size_max) {
 enum class Rest : uint8_t { nothing, zeros, noise, nothing_of_later_files };
 constexpr Rest kRests[] = {Rest::nothing, Rest::zeros, Rest::noise, Rest::nothing_of_later_files};
 
-void cut(DiskImage& image, const std::string& path, size_t at, Rest rest) {
+void tear(DiskImage& image, const std::string& path, size_t at, Rest rest) {
   std::string& bytes = image.files[path];
   Prng prng(at);
   for (size_t position = at; position < bytes.size(); ++position) {
@@ -32,12 +32,12 @@ void cut(DiskImage& image, const std::string& path, size_t at, Rest rest) {
   if (rest == Rest::nothing || rest == Rest::nothing_of_later_files) bytes.resize(at);
   if (rest != Rest::nothing_of_later_files) return;
   std::erase_if(image.files, [&](const auto& file) {
-    return file.first.starts_with(WrittenLife::kFolder) && file.first.ends_with(kLogSuffix) && file.first > path;
+    return file.first.starts_with(RecordedLog::kFolder) && file.first.ends_with(kLogSuffix) && file.first > path;
   });
 }
 
 struct Counts {
-  int cut = 0;
+  int truncated = 0;
   int quarantined = 0;
   int whole = 0;
 };
@@ -45,9 +45,9 @@ struct Counts {
 class TornTail : public ::testing::Test {
  protected:
   // Cuts the last three batches at every byte, beginning in the segment at `last_path`, and starts on each result.
-  void cut_everywhere(WrittenLife& life, const DiskImage& image, const std::string& last_path) {
+  void tear_everywhere(RecordedLog& scenario, const DiskImage& image, const std::string& last_path) {
     Counts counts;
-    auto paths = image.paths(WrittenLife::kFolder, kLogSuffix);
+    auto paths = image.paths(RecordedLog::kFolder, kLogSuffix);
     while (paths.back() != last_path) paths.pop_back();
     size_t batches = 3;
     for (; batches > 0 && !paths.empty(); paths.pop_back()) {
@@ -58,10 +58,10 @@ class TornTail : public ::testing::Test {
         for (const Rest rest : kRests) {
           if (rest == Rest::nothing_of_later_files && paths.back() == last_path) continue;
           DiskImage damaged = image;
-          cut(damaged, paths.back(), at, rest);
+          tear(damaged, paths.back(), at, rest);
           SCOPED_TRACE(paths.back() + " cut at " + std::to_string(at) + ", rest " +
                        std::to_string(static_cast<int>(rest)));
-          check(life, damaged, counts);
+          check(scenario, damaged, counts);
           if (HasFailure()) return;
         }
       }
@@ -69,154 +69,157 @@ class TornTail : public ::testing::Test {
     ASSERT_EQ(batches, 0U);
     std::printf("%-55s %5d cuts: %5d cut back, %5d quarantined, %3d whole\n",
                 ::testing::UnitTest::GetInstance()->current_test_info()->name(),
-                counts.cut + counts.quarantined + counts.whole, counts.cut, counts.quarantined, counts.whole);
-    total += counts.cut + counts.quarantined;
-    roll_back_write = counts.cut;
+                counts.truncated + counts.quarantined + counts.whole, counts.truncated, counts.quarantined,
+                counts.whole);
+    total += counts.truncated + counts.quarantined;
+    truncated_count = counts.truncated;
     quarantined = counts.quarantined;
   }
-  static void check(WrittenLife& life, const DiskImage& damaged, Counts& counts) {
-    const auto intact = life.intact_end(damaged);
-    const Found found = life.start_on(damaged);
-    if (!intact.has_value() || *intact < life.acknowledged_end()) {
-      EXPECT_EQ(found.fate, Found::quarantined)
-          << "ends at " << found.log_end.value() << ", was promised up to " << life.acknowledged_end().value();
+  static void check(RecordedLog& scenario, const DiskImage& damaged, Counts& counts) {
+    const auto intact = scenario.intact_end(damaged);
+    const Found found = scenario.start_on(damaged);
+    if (!intact.has_value() || *intact < scenario.acknowledged_end()) {
+      EXPECT_EQ(found.result, Found::quarantined)
+          << "ends at " << found.log_end.value() << ", was promised up to " << scenario.acknowledged_end().value();
       EXPECT_NE(found.failure_reason.find(kLogSuffix), std::string::npos) << found.failure_reason;
       ++counts.quarantined;
       return;
     }
-    EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
+    EXPECT_EQ(found.result, Found::served) << found.failure_reason;
     EXPECT_EQ(found.log_end, *intact);
-    ++(*intact < life.log_end() ? counts.cut : counts.whole);
+    ++(*intact < scenario.log_end() ? counts.truncated : counts.whole);
   }
-  static std::string active_path(WrittenLife& life) {
-    return std::string(WrittenLife::kFolder) + life.log().active().file_name();
+  static std::string active_path(RecordedLog& scenario) {
+    return std::string(RecordedLog::kFolder) + scenario.log().active().file_name();
   }
   // Writes several segments, which are synced and checkpointed.
-  static void write_a_past(WrittenLife& life) {
-    for (int i = 0; i < 8; ++i) life.produce(1, {"record " + std::to_string(i)});
-    life.world.epoch = LeaderEpoch(2);
-    for (int i = 8; i < 12; ++i) life.produce(1, {"record " + std::to_string(i)});
-    life.checkpoint();
+  static void write_history(RecordedLog& scenario) {
+    for (int i = 0; i < 8; ++i) scenario.produce(1, {"record " + std::to_string(i)});
+    scenario.world.epoch = LeaderEpoch(2);
+    for (int i = 8; i < 12; ++i) scenario.produce(1, {"record " + std::to_string(i)});
+    scenario.checkpoint();
   }
 
   int total = 0;
-  int roll_back_write = 0;
+  int truncated_count = 0;
   int quarantined = 0;
 };
 
 TEST_F(TornTail, after_a_clean_stop) {
-  WrittenLife life(settings_of(600));
-  write_a_past(life);
-  for (int i = 0; i < 3; ++i) life.produce(2, {"a", "b"});
-  const std::string path = active_path(life);
-  life.stop();
-  cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(roll_back_write, 0);
+  RecordedLog scenario(settings_of(600));
+  write_history(scenario);
+  for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
+  const std::string path = active_path(scenario);
+  scenario.stop();
+  tear_everywhere(scenario, scenario.image(), path);
+  EXPECT_EQ(truncated_count, 0);
 }
 
 TEST_F(TornTail, after_a_crash_before_the_sync) {
-  WrittenLife life(settings_of(600));
-  write_a_past(life);
-  ASSERT_TRUE(life.log().roll().ok());
-  for (int i = 0; i < 3; ++i) life.produce(2, {"a", "b"});
-  cut_everywhere(life, life.image(), active_path(life));
+  RecordedLog scenario(settings_of(600));
+  write_history(scenario);
+  ASSERT_TRUE(scenario.log().roll().ok());
+  for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 
 TEST_F(TornTail, after_a_crash_with_the_recovery_point_among_the_last_batches) {
-  WrittenLife life(settings_of(600));
-  write_a_past(life);
-  life.produce(2, {"a", "b"});
-  life.checkpoint();
-  life.world.epoch = LeaderEpoch(3);
-  for (int i = 0; i < 2; ++i) life.produce(2, {"c", "d"});
-  cut_everywhere(life, life.image(), active_path(life));
+  RecordedLog scenario(settings_of(600));
+  write_history(scenario);
+  scenario.produce(2, {"a", "b"});
+  scenario.checkpoint();
+  scenario.world.epoch = LeaderEpoch(3);
+  for (int i = 0; i < 2; ++i) scenario.produce(2, {"c", "d"});
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_GT(quarantined, 0);
-  EXPECT_GT(roll_back_write, 0);
+  EXPECT_GT(truncated_count, 0);
 }
 
 TEST_F(TornTail, across_rolls_before_the_sync) {
-  WrittenLife life(settings_of(150));  // a segment holds one batch
-  write_a_past(life);
-  for (int i = 0; i < 3; ++i) life.produce(1, {"after " + std::to_string(i), "that"});
-  ASSERT_GT(life.log().segment_count(), 10U);
-  cut_everywhere(life, life.image(), active_path(life));
+  RecordedLog scenario(settings_of(150));  // a segment holds one batch
+  write_history(scenario);
+  for (int i = 0; i < 3; ++i) scenario.produce(1, {"after " + std::to_string(i), "that"});
+  ASSERT_GT(scenario.log().segment_count(), 10U);
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 
 TEST_F(TornTail, across_rolls_with_sealed_segments_before_the_checkpoint) {
-  WrittenLife life(settings_of(150));
-  write_a_past(life);
-  for (int i = 0; i < 3; ++i) life.produce(1, {"after " + std::to_string(i), "that"});
+  RecordedLog scenario(settings_of(150));
+  write_history(scenario);
+  for (int i = 0; i < 3; ++i) scenario.produce(1, {"after " + std::to_string(i), "that"});
   // Writes indexes, snapshots and the side file for segments above the recovery point.
-  life.log().seal(life.world.now, false);
-  life.world.run_jobs();
-  cut_everywhere(life, life.image(), active_path(life));
+  scenario.log().seal(scenario.world.now, false);
+  scenario.world.run_jobs();
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 
 TEST_F(TornTail, across_rolls_after_a_clean_stop) {
-  WrittenLife life(settings_of(150));
-  write_a_past(life);
-  const std::string path = active_path(life);
-  life.stop();
-  cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(roll_back_write, 0);
+  RecordedLog scenario(settings_of(150));
+  write_history(scenario);
+  const std::string path = active_path(scenario);
+  scenario.stop();
+  tear_everywhere(scenario, scenario.image(), path);
+  EXPECT_EQ(truncated_count, 0);
 }
 
 TEST_F(TornTail, of_transactions_before_the_sync) {
-  WrittenLife life(settings_of(600));
-  write_a_past(life);
-  life.produce(5, {"open before", "and after"}, true);
-  life.produce(4, {"aborted"}, true);
-  life.end_transaction(4, false);
-  life.checkpoint();
-  life.produce(4, {"to be aborted"}, true);
-  life.produce(4, {"this, too"}, true);
-  life.end_transaction(5, true);
-  life.end_transaction(4, false);
-  cut_everywhere(life, life.image(), active_path(life));
+  RecordedLog scenario(settings_of(600));
+  write_history(scenario);
+  scenario.produce(5, {"open before", "and after"}, true);
+  scenario.produce(4, {"aborted"}, true);
+  scenario.end_transaction(4, false);
+  scenario.checkpoint();
+  scenario.produce(4, {"to be aborted"}, true);
+  scenario.produce(4, {"this, too"}, true);
+  scenario.end_transaction(5, true);
+  scenario.end_transaction(4, false);
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 
 TEST_F(TornTail, of_transactions_across_rolls_before_the_sync) {
-  WrittenLife life(settings_of(150));
-  write_a_past(life);
-  life.produce(4, {"aborted across segments"}, true);
-  life.end_transaction(4, false);
-  life.checkpoint();
-  life.produce(4, {"again aborted across segments"}, true);
-  life.end_transaction(4, false);
-  life.produce(4, {"and open"}, true);
-  cut_everywhere(life, life.image(), active_path(life));
+  RecordedLog scenario(settings_of(150));
+  write_history(scenario);
+  scenario.produce(4, {"aborted across segments"}, true);
+  scenario.end_transaction(4, false);
+  scenario.checkpoint();
+  scenario.produce(4, {"again aborted across segments"}, true);
+  scenario.end_transaction(4, false);
+  scenario.produce(4, {"and open"}, true);
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 
 class TornTailOfCompacted : public TornTail {
  protected:
   TornTailOfCompacted()
-      : life(compacted()), entropy_(1), compactor_(life.world.directory(), life.world.jobs, entropy_, {}) {
-    life.world.other_owner = [this](JobId id, Job& job) { return compactor_.completed(id, job, life.world.now); };
+      : scenario(compacted()), entropy_(1), compactor_(scenario.world.directory(), scenario.world.jobs, entropy_, {}) {
+    scenario.world.other_owner = [this](JobId id, Job& job) {
+      return compactor_.completed(id, job, scenario.world.now);
+    };
     for (int i = 0; i < 40; ++i) {
       const std::string key = "k" + std::to_string(i % 13);
       if (i % 9 == 8) {
-        life.produce(1, {key + "=-"});
+        scenario.produce(1, {key + "=-"});
       } else {
-        life.produce(i % 3, {key + "=" + std::to_string(i), "x" + key + "=" + std::to_string(i)});
+        scenario.produce(i % 3, {key + "=" + std::to_string(i), "x" + key + "=" + std::to_string(i)});
       }
     }
-    life.produce(4, {"k1=never"}, true);
-    life.end_transaction(4, false);
-    EXPECT_TRUE(life.log().roll().ok());
-    life.append({"k1=last"});
-    life.checkpoint();
-    const Compactor::Subject subject{{"t", PartitionIndex(0)}, life.log().log_end()};
-    const int64_t size = life.log().size();
-    compactor_.tick({&subject, 1}, life.world.wall, life.world.now);
-    life.world.settle();
+    scenario.produce(4, {"k1=never"}, true);
+    scenario.end_transaction(4, false);
+    EXPECT_TRUE(scenario.log().roll().ok());
+    scenario.append({"k1=last"});
+    scenario.checkpoint();
+    const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, scenario.log().log_end()};
+    const int64_t size = scenario.log().size();
+    compactor_.tick({&candidate, 1}, scenario.world.wall, scenario.world.now);
+    scenario.world.settle();
     EXPECT_EQ(compactor_.passes_count(), 1U);
-    EXPECT_LT(life.log().size(), size);
-    life.forget_the_past();
+    EXPECT_LT(scenario.log().size(), size);
+    scenario.reset_baseline();
   }
   static LogSettings compacted() {
     LogSettings settings = settings_of(800);
@@ -226,30 +229,30 @@ class TornTailOfCompacted : public TornTail {
     return settings;
   }
   std::string compacted_path() {
-    const Segment& last_closed = life.log().segment(life.log().segment_count() - 2);
-    return std::string(WrittenLife::kFolder) + last_closed.file_name();
+    const Segment& last_closed = scenario.log().segment(scenario.log().segment_count() - 2);
+    return std::string(RecordedLog::kFolder) + last_closed.file_name();
   }
 
-  WrittenLife life;
+  RecordedLog scenario;
   sim::SeededEntropy entropy_;
   Compactor compactor_;
 };
 
 TEST_F(TornTailOfCompacted, after_a_clean_stop) {
   const std::string path = compacted_path();
-  life.stop();
-  cut_everywhere(life, life.image(), path);
-  EXPECT_EQ(roll_back_write, 0);
+  scenario.stop();
+  tear_everywhere(scenario, scenario.image(), path);
+  EXPECT_EQ(truncated_count, 0);
 }
 
 TEST_F(TornTailOfCompacted, after_a_crash) {
-  cut_everywhere(life, life.image(), compacted_path());
-  EXPECT_EQ(roll_back_write, 0);
+  tear_everywhere(scenario, scenario.image(), compacted_path());
+  EXPECT_EQ(truncated_count, 0);
 }
 
 TEST_F(TornTailOfCompacted, above_compacted_segments_after_a_crash) {
-  for (int i = 0; i < 3; ++i) life.produce(2, {"k2=" + std::to_string(i)});
-  cut_everywhere(life, life.image(), active_path(life));
+  for (int i = 0; i < 3; ++i) scenario.produce(2, {"k2=" + std::to_string(i)});
+  tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
 

@@ -14,20 +14,20 @@ namespace {
 
 // The possible fate of a partition when a file of this kind is damaged.
 enum class Loss : uint8_t {
-  none,    // nothing is lost, because other files say the same
-  told,    // quarantined, if what is missing or changed counts
-  either,  // served; or quarantined, if the file names another topic
+  none,      // nothing is lost, because other files say the same
+  detected,  // quarantined, if what is missing or changed counts
+  either,    // served; or quarantined, if the file names another topic
 };
 
-struct Kind {
+struct FileKind {
   std::string_view name;
   std::string_view prefix;  // of the path
   std::string_view suffix;
   Loss loss = Loss::none;
 };
 
-constexpr Kind kKinds[] = {
-    {"log", "t-0/", kLogSuffix, Loss::told},
+constexpr FileKind kKinds[] = {
+    {"log", "t-0/", kLogSuffix, Loss::detected},
     {"index", "t-0/", kIndexSuffix},
     {"timeindex", "t-0/", kTimeIndexSuffix},
     {"txnindex", "t-0/", kAbortedIndexSuffix},
@@ -43,31 +43,31 @@ constexpr Kind kKinds[] = {
 
 class FaultFiles : public ::testing::Test {
  protected:
-  FaultFiles() : life(settings()) {
-    for (int i = 0; i < 10; ++i) life.produce(1, {"early " + std::to_string(i)});
-    life.checkpoint();
+  FaultFiles() : scenario(settings()) {
+    for (int i = 0; i < 10; ++i) scenario.produce(1, {"early " + std::to_string(i)});
+    scenario.checkpoint();
     // Retention takes the first segment, and the log starts inside the next one.
-    EXPECT_TRUE(life.log().raise_log_start(Offset(7)).ok());
-    EXPECT_GT(life.log().release_below_log_start(life.world.now), 0U);
-    life.forget_the_past();
+    EXPECT_TRUE(scenario.log().raise_log_start(Offset(7)).ok());
+    EXPECT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);
+    scenario.reset_baseline();
 
-    life.produce(2, {"committed", "also"}, true);
-    life.produce(3, {"aborted far away"}, true);
-    life.end_transaction(2, true);
-    life.world.epoch = LeaderEpoch(3);
-    for (int i = 0; i < 5; ++i) life.produce(1, {"record " + std::to_string(i), "of two"});
-    life.end_transaction(3, false);
+    scenario.produce(2, {"committed", "also"}, true);
+    scenario.produce(3, {"aborted far away"}, true);
+    scenario.end_transaction(2, true);
+    scenario.world.epoch = LeaderEpoch(3);
+    for (int i = 0; i < 5; ++i) scenario.produce(1, {"record " + std::to_string(i), "of two"});
+    scenario.end_transaction(3, false);
     // A reader holds these bytes, so the truncation leaves a file that is longer than its segment.
-    const Offset kept = life.log_end();
-    life.append({"never acknowledged"});
-    life.truncate(kept);
-    life.world.epoch = LeaderEpoch(7);
-    life.produce(2, {"aborted"}, true);
-    life.end_transaction(2, false);
-    for (int i = 0; i < 3; ++i) life.produce(1, {"late " + std::to_string(i)});
-    life.produce(3, {"of an open transaction"}, true);
-    life.append({"last"});
-    EXPECT_GT(life.log().segment_count(), 4U);
+    const Offset kept = scenario.log_end();
+    scenario.append({"never acknowledged"});
+    scenario.truncate(kept);
+    scenario.world.epoch = LeaderEpoch(7);
+    scenario.produce(2, {"aborted"}, true);
+    scenario.end_transaction(2, false);
+    for (int i = 0; i < 3; ++i) scenario.produce(1, {"late " + std::to_string(i)});
+    scenario.produce(3, {"of an open transaction"}, true);
+    scenario.append({"last"});
+    EXPECT_GT(scenario.log().segment_count(), 4U);
   }
   static LogSettings settings() {
     LogSettings settings;
@@ -79,7 +79,7 @@ class FaultFiles : public ::testing::Test {
 
   // Damages every file of every kind in every way.
   void damage_everything(const DiskImage& image) {
-    for (const Kind& kind : kKinds) {
+    for (const FileKind& kind : kKinds) {
       const auto paths = image.paths(kind.prefix, kind.suffix);
       if (paths.empty()) {
         EXPECT_EQ(kind.suffix, kCleanShutdownFile) << kind.name;
@@ -109,7 +109,7 @@ class FaultFiles : public ::testing::Test {
  private:
   using Damage = std::function<void(DiskImage&, const std::string&)>;
 
-  void flip_bits(const DiskImage& image, const Kind& kind, const std::string& path) {
+  void flip_bits(const DiskImage& image, const FileKind& kind, const std::string& path) {
     const size_t size = image.files.at(path).size();
     for (size_t at = 0; at < size; ++at) {
       // In a small text file most flipped bits make another valid number, so all are tried.
@@ -122,7 +122,7 @@ class FaultFiles : public ::testing::Test {
       }
     }
   }
-  void zero_pages(const DiskImage& image, const Kind& kind, const std::string& path) {
+  void zero_pages(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (const size_t page : {size_t{512}, size_t{4096}}) {
       for (size_t at = 0; at < image.files.at(path).size(); at += page) {
         try_out(image, kind, path, "zeroed from " + std::to_string(at),
@@ -134,13 +134,13 @@ class FaultFiles : public ::testing::Test {
       }
     }
   }
-  void truncate_files(const DiskImage& image, const Kind& kind, const std::string& path) {
+  void truncate_files(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (size_t size = 0; size < image.files.at(path).size(); ++size) {
       try_out(image, kind, path, "cut to " + std::to_string(size),
               [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });
     }
   }
-  void try_out(const DiskImage& image, const Kind& kind, const std::string& path, const std::string& what,
+  void try_out(const DiskImage& image, const FileKind& kind, const std::string& path, const std::string& what,
                const Damage& damage) {
     if (HasFailure()) return;
     SCOPED_TRACE(path + " " + what);
@@ -148,26 +148,28 @@ class FaultFiles : public ::testing::Test {
     damage(damaged, path);
     check(damaged, kind, path);
   }
-  void check(const DiskImage& damaged, const Kind& kind, const std::string& path) {
-    const Found found = life.start_on(damaged);
-    if (kind.loss == Loss::none || (kind.loss == Loss::told && life.intact_end(damaged) == life.log_end())) {
-      EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
-    } else if (kind.loss == Loss::told) {
-      EXPECT_EQ(found.fate, Found::quarantined);
+  void check(const DiskImage& damaged, const FileKind& kind, const std::string& path) {
+    const Found found = scenario.start_on(damaged);
+    if (kind.loss == Loss::none ||
+        (kind.loss == Loss::detected && scenario.intact_end(damaged) == scenario.log_end())) {
+      EXPECT_EQ(found.result, Found::served) << found.failure_reason;
+    } else if (kind.loss == Loss::detected) {
+      EXPECT_EQ(found.result, Found::quarantined);
     }
-    if (found.fate == Found::served) {
-      EXPECT_EQ(found.log_end, life.log_end());
+    if (found.result == Found::served) {
+      EXPECT_EQ(found.log_end, scenario.log_end());
       ++counts_.served;
     } else {
       // If a segment is gone, the trouble may name the one before it.
       const bool gone = !damaged.files.contains(path);
-      EXPECT_NE(found.failure_reason.find(gone ? std::string(kLogSuffix) : path), std::string::npos) << found.failure_reason;
+      EXPECT_NE(found.failure_reason.find(gone ? std::string(kLogSuffix) : path), std::string::npos)
+          << found.failure_reason;
       ++counts_.quarantined;
     }
   }
 
  protected:
-  WrittenLife life;
+  RecordedLog scenario;
 
  private:
   struct Counts {
@@ -179,15 +181,15 @@ class FaultFiles : public ::testing::Test {
 };
 
 TEST_F(FaultFiles, after_a_clean_stop) {
-  life.stop();
-  const DiskImage image = life.image();
+  scenario.stop();
+  const DiskImage image = scenario.image();
   ASSERT_TRUE(image.files.contains(std::string(kCleanShutdownFile)));
   damage_everything(image);
 }
 
 TEST_F(FaultFiles, after_a_crash) {
-  life.checkpoint();
-  damage_everything(life.image());
+  scenario.checkpoint();
+  damage_everything(scenario.image());
 }
 
 // A restore from a backup mixes files of different ages. The log only grows here, so nothing contradicts it.
@@ -196,35 +198,35 @@ class OldFiles : public FaultFiles {
   OldFiles() {
     for (int round = 0; round < 6; ++round) {
       remember_files();
-      life.world.epoch = life.world.epoch + round % 2;
-      for (int i = 0; i <= round; ++i) life.produce(1, {"round " + std::to_string(round)});
-      life.produce(2, {"in a transaction"}, true);
-      life.end_transaction(2, round % 2 == 0);
+      scenario.world.epoch = scenario.world.epoch + round % 2;
+      for (int i = 0; i <= round; ++i) scenario.produce(1, {"round " + std::to_string(round)});
+      scenario.produce(2, {"in a transaction"}, true);
+      scenario.end_transaction(2, round % 2 == 0);
     }
     // The newest of the old files know the active segment, but not all of it.
-    const size_t segment_count = life.log().segment_count();
-    while (life.log().segment_count() == segment_count) life.append({"until it rolls"});
+    const size_t segment_count = scenario.log().segment_count();
+    while (scenario.log().segment_count() == segment_count) scenario.append({"until it rolls"});
     for (int round = 0; round < 2; ++round) {
       remember_files();
-      life.produce(1, {"in the same segment"});
+      scenario.produce(1, {"in the same segment"});
     }
-    EXPECT_EQ(life.log().segment_count(), segment_count + 1);
+    EXPECT_EQ(scenario.log().segment_count(), segment_count + 1);
   }
   // As they are while the directory runs, and after a clean stop.
   void remember_files() {
-    life.checkpoint();
-    past_.push_back(life.image());
-    life.stop();
-    past_.push_back(life.image());
-    EXPECT_TRUE(life.world.start().ok());
-    life.world.ready();
+    scenario.checkpoint();
+    past_.push_back(scenario.image());
+    scenario.stop();
+    past_.push_back(scenario.image());
+    EXPECT_TRUE(scenario.world.start().ok());
+    scenario.world.ready();
   }
 
   // Each kind of file alone, and all of them together.
   void put_back_everything(const DiskImage& image) {
     for (size_t age = 0; age < past_.size(); ++age) {
       DiskImage all = image;
-      for (const Kind& kind : kKinds) {
+      for (const FileKind& kind : kKinds) {
         if (kind.suffix == kLogSuffix) continue;
         DiskImage one = image;
         for (const std::string& path : past_[age].paths(kind.prefix, kind.suffix)) {
@@ -237,65 +239,65 @@ class OldFiles : public FaultFiles {
   }
   void expect_whole(const DiskImage& image, const std::string& what) {
     SCOPED_TRACE(what);
-    const Found found = life.start_on(image);
-    EXPECT_EQ(found.fate, Found::served) << found.failure_reason;
-    EXPECT_EQ(found.log_end, life.log_end());
+    const Found found = scenario.start_on(image);
+    EXPECT_EQ(found.result, Found::served) << found.failure_reason;
+    EXPECT_EQ(found.log_end, scenario.log_end());
   }
 
   std::vector<DiskImage> past_;
 };
 
 TEST_F(OldFiles, lose_nothing_after_a_clean_stop) {
-  life.stop();
-  put_back_everything(life.image());
+  scenario.stop();
+  put_back_everything(scenario.image());
 }
 
 TEST_F(OldFiles, lose_nothing_after_a_crash) {
-  life.checkpoint();
-  put_back_everything(life.image());
+  scenario.checkpoint();
+  put_back_everything(scenario.image());
 }
 
 TEST_F(OldFiles, and_what_recovery_cuts_are_logged) {
-  life.stop();
-  DiskImage image = life.image();
-  EXPECT_EQ(life.start_on(image).lines.find("recover"), std::string::npos);
+  scenario.stop();
+  DiskImage image = scenario.image();
+  EXPECT_EQ(scenario.start_on(image).lines.find("recover"), std::string::npos);
   const std::string checkpoint(kDirectoryCheckpointFile);
   image.files[checkpoint] = past_.back().files.at(checkpoint);
   image.files[image.paths("t-0/", kLogSuffix).back()] += "torn";
-  const Found found = life.start_on(image);
-  EXPECT_EQ(found.log_end, life.log_end());
+  const Found found = scenario.start_on(image);
+  EXPECT_EQ(found.log_end, scenario.log_end());
   EXPECT_NE(found.lines.find("goes on beyond the checkpoint"), std::string::npos) << found.lines;
   const std::string cut =
-      "recovery cut a log partition=t-0 offset=" + std::to_string(life.log_end().value()) + " bytes=4";
+      "recovery cut a log partition=t-0 offset=" + std::to_string(scenario.log_end().value()) + " bytes=4";
   EXPECT_NE(found.lines.find(cut), std::string::npos) << found.lines;
   EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
 }
 
 // A segment that the old files list has been deleted since. It may as well be lost, so a person decides.
 TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_file_is_deleted) {
-  ASSERT_TRUE(life.log().raise_log_start(Offset(20)).ok());
-  ASSERT_GT(life.log().release_below_log_start(life.world.now), 0U);
-  life.forget_the_past();
-  life.stop();
-  DiskImage image = life.image();
+  ASSERT_TRUE(scenario.log().raise_log_start(Offset(20)).ok());
+  ASSERT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);
+  scenario.reset_baseline();
+  scenario.stop();
+  DiskImage image = scenario.image();
   const std::string side_file = "t-0/" + std::string(kSideFile);
   for (const std::string& path : {side_file, std::string(kDirectoryCheckpointFile)}) {
     image.files[path] = past_.back().files.at(path);
   }
-  const Found found = life.start_on(image);
-  EXPECT_EQ(found.fate, Found::quarantined);
+  const Found found = scenario.start_on(image);
+  EXPECT_EQ(found.result, Found::quarantined);
   EXPECT_NE(found.failure_reason.find(".log is missing"), std::string::npos) << found.failure_reason;
   image.files.erase(side_file);
   LogWorld again(7, settings());
   image.put_on(again.disk);
   ASSERT_TRUE(again.start().ok());
-  EXPECT_EQ(again.ready().log_end(), life.log_end());
+  EXPECT_EQ(again.ready().log_end(), scenario.log_end());
 }
 
 // Kafka's compaction removes the last batch of a segment, too. That looks like a tail that a crash has lost.
 TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
-  life.stop();
-  DiskImage image = life.image();
+  scenario.stop();
+  DiskImage image = scenario.image();
   for (const std::string_view name : {kDirectoryCheckpointFile, kSideFile}) {
     for (const std::string& path : past_[1].paths("", name)) image.files[path] = past_[1].files.at(path);
   }
@@ -308,9 +310,9 @@ TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
   LogWorld again(7, settings());
   image.put_on(again.disk);
   ASSERT_TRUE(again.start().ok());
-  EXPECT_EQ(again.ready().log_end(), life.log_end());
+  EXPECT_EQ(again.ready().log_end(), scenario.log_end());
   again.crash();
-  EXPECT_EQ(again.ready().log_end(), life.log_end());
+  EXPECT_EQ(again.ready().log_end(), scenario.log_end());
 }
 
 }  // namespace

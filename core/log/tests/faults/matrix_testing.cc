@@ -97,8 +97,8 @@ std::vector<size_t> batch_bounds(std::string_view segment) {
   return bounds;
 }
 
-std::optional<LogFacts> LogFacts::of(LogWorld& world, Log& log, const std::vector<Timestamp>& times) {
-  LogFacts facts;
+std::optional<LogView> LogView::of(LogWorld& world, Log& log, const std::vector<Timestamp>& times) {
+  LogView facts;
   auto all = world.read(log);
   auto aborted = aborted_of(world, log);
   if (all.error.has_value() || !aborted.has_value() || log.state() != LogState::ready) return std::nullopt;
@@ -119,7 +119,7 @@ std::optional<LogFacts> LogFacts::of(LogWorld& world, Log& log, const std::vecto
   return facts;
 }
 
-std::string describe(const LogFacts& facts) {
+std::string describe(const LogView& facts) {
   std::string text = "[" + std::to_string(facts.log_start.value()) + ", " + std::to_string(facts.log_end.value()) +
                      ") stable to " + std::to_string(facts.stable_end.value()) + ", aborted";
   for (const AbortedTransaction& one : facts.aborted) {
@@ -138,16 +138,16 @@ std::string describe(const LogFacts& facts) {
 
 // --- The life
 
-WrittenLife::WrittenLife(const LogSettings& settings, uint64_t seed) : world(seed, settings), settings_(settings) {
+RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed) : world(seed, settings), settings_(settings) {
   Log& sound = world.create("sound");
   for (int i = 0; i < 3; ++i) world.append(sound, {"sound " + std::to_string(i)});
   world.create();
-  sound_ = *LogFacts::of(world, sound, {});
+  healthy_ = *LogView::of(world, sound, {});
   checkpoint();
   note(0);
 }
 
-void WrittenLife::append(const std::vector<std::string>& values, const Producing& producing) {
+void RecordedLog::append(const std::vector<std::string>& values, const Producing& producing) {
   world.wall = world.wall + Duration::from_ms(10);
   times_.push_back(world.wall);
   const Offset base = log().active().base();
@@ -156,7 +156,7 @@ void WrittenLife::append(const std::vector<std::string>& values, const Producing
   note(log().active().base() == base ? start : 0);
 }
 
-void WrittenLife::produce(int64_t id, const std::vector<std::string>& values, bool transactional) {
+void RecordedLog::produce(int64_t id, const std::vector<std::string>& values, bool transactional) {
   int32_t& sequence = sequences_[id];
   append(values, {.id = ProducerId(id),
                   .epoch = ProducerEpoch(0),
@@ -165,7 +165,7 @@ void WrittenLife::produce(int64_t id, const std::vector<std::string>& values, bo
   sequence += static_cast<int32_t>(values.size());
 }
 
-void WrittenLife::end_transaction(int64_t id, bool commit) {
+void RecordedLog::end_transaction(int64_t id, bool commit) {
   world.wall = world.wall + Duration::from_ms(10);
   const Offset base = log().active().base();
   const auto start = static_cast<size_t>(log().active().size());
@@ -173,7 +173,7 @@ void WrittenLife::end_transaction(int64_t id, bool commit) {
   note(log().active().base() == base ? start : 0);
 }
 
-void WrittenLife::truncate(Offset end) {
+void RecordedLog::truncate(Offset end) {
   world.truncate(log(), end);
   std::erase_if(moments_, [&](const Moment& moment) { return moment.facts.log_end > log().log_end(); });
   for (auto& [id, sequence] : sequences_) {
@@ -182,7 +182,7 @@ void WrittenLife::truncate(Offset end) {
   }
 }
 
-void WrittenLife::checkpoint() {
+void RecordedLog::checkpoint() {
   world.now = world.now + Duration::from_s(61);
   world.directory().tick(world.now, world.wall);
   world.settle();
@@ -191,7 +191,7 @@ void WrittenLife::checkpoint() {
   acknowledged_end_ = log().log_end();
 }
 
-void WrittenLife::stop() {
+void RecordedLog::stop() {
   world.settle();
   acknowledged_end_ = log().log_end();
   world.directory().stop();
@@ -199,7 +199,7 @@ void WrittenLife::stop() {
   ASSERT_TRUE(world.directory().stopped());
 }
 
-void WrittenLife::forget_the_past() {
+void RecordedLog::reset_baseline() {
   checkpoint();
   moments_.clear();
   note(static_cast<size_t>(log().active().size()));
@@ -209,12 +209,12 @@ void WrittenLife::forget_the_past() {
   }
 }
 
-std::vector<Timestamp> WrittenLife::some_times() const {
+std::vector<Timestamp> RecordedLog::some_times() const {
   if (times_.empty()) return {};
   return {times_.front(), times_[times_.size() / 2], times_.back()};
 }
 
-void WrittenLife::note(size_t start) {
+void RecordedLog::note(size_t start) {
   Moment moment{.path = std::string(kFolder) + log().active().file_name(),
                 .start = start,
                 .bytes = {},
@@ -223,13 +223,13 @@ void WrittenLife::note(size_t start) {
   const auto file = read_whole_file(world.disk, moment.path, size_t{1} << 24);
   ASSERT_TRUE(file.ok());
   moment.bytes = std::string(file->view().text().substr(start));
-  auto facts = LogFacts::of(world, log(), moment.times);
+  auto facts = LogView::of(world, log(), moment.times);
   ASSERT_TRUE(facts.has_value()) << log().failure_reason();
   moment.facts = std::move(*facts);
   moments_.push_back(std::move(moment));
 }
 
-std::optional<Offset> WrittenLife::intact_end(const DiskImage& image) const {
+std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
   const auto has = [&](const std::string& path, std::string_view bytes, size_t start) {
     const auto file = image.files.find(path);
     if (file == image.files.end() || file->second.size() < start) return bytes.empty() && start == 0;
@@ -248,16 +248,16 @@ std::optional<Offset> WrittenLife::intact_end(const DiskImage& image) const {
 
 // --- What is found
 
-void WrittenLife::expect_sound(LogWorld& again) const {
+void RecordedLog::expect_healthy(LogWorld& again) const {
   Log& sound = again.load("sound");
   ASSERT_EQ(text(sound.state()), "ready") << sound.failure_reason();
-  const auto facts = LogFacts::of(again, sound, {});
+  const auto facts = LogView::of(again, sound, {});
   ASSERT_TRUE(facts.has_value()) << sound.failure_reason();
-  EXPECT_EQ(facts->values, sound_.values);
-  EXPECT_EQ(facts->log_end, sound_.log_end);
+  EXPECT_EQ(facts->values, healthy_.values);
+  EXPECT_EQ(facts->log_end, healthy_.log_end);
 }
 
-Found WrittenLife::start_on(const DiskImage& image) {
+Found RecordedLog::start_on(const DiskImage& image) {
   LogWorld again(7, settings_);
   image.put_on(again.disk);
   again.wall = world.wall;
@@ -265,21 +265,21 @@ Found WrittenLife::start_on(const DiskImage& image) {
   const auto started = again.start();
   EXPECT_TRUE(started.ok());
   if (!started.ok()) return {Found::quarantined, Offset(-1), "the directory does not start"};
-  expect_sound(again);
+  expect_healthy(again);
 
   Log& log = again.load();
-  std::optional<LogFacts> facts;
+  std::optional<LogView> facts;
   if (log.state() == LogState::ready) {
     const auto moment = std::find_if(moments_.begin(), moments_.end(),
                                      [&](const Moment& one) { return one.facts.log_end == log.log_end(); });
     EXPECT_NE(moment, moments_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
     if (moment == moments_.end()) return {Found::served, log.log_end(), ""};
-    facts = LogFacts::of(again, log, moment->times);
+    facts = LogView::of(again, log, moment->times);
     if (facts.has_value()) {
       EXPECT_EQ(*facts, moment->facts) << "\nfound   " << describe(*facts) << "\nwritten " << describe(moment->facts);
       std::string lines = again.lines.text();
-      expect_it_goes_on(again, facts->values);
-      expect_sound(again);
+      expect_appends_continue(again, facts->values);
+      expect_healthy(again);
       return {Found::served, facts->log_end, "", std::move(lines)};
     }
   }
@@ -289,7 +289,7 @@ Found WrittenLife::start_on(const DiskImage& image) {
   return {Found::quarantined, Offset(-1), log.failure_reason()};
 }
 
-void WrittenLife::expect_it_goes_on(LogWorld& again, std::map<int64_t, std::string> expected) {
+void RecordedLog::expect_appends_continue(LogWorld& again, std::map<int64_t, std::string> expected) {
   const auto load = [&]() -> Log& { return again.load(); };
   Log* log = &load();
   for (const ProducerView& producer : log->producers().producers()) {

@@ -1,7 +1,7 @@
-// The kit of the fault matrix. WrittenLife writes down what is true of a log after every batch, DiskImage holds the
+// The kit of the fault matrix. RecordedLog writes down what is true of a log after every batch, DiskImage holds the
 // files of a data directory as values, and start_on() checks what a start makes of damaged files.
 //
-//   WrittenLife life(settings);
+//   RecordedLog life(settings);
 //   life.append({"a", "b"});                      // and notes what is true of the log now
 //   DiskImage image = life.image();
 //   image.files[path].resize(17);                 // damage
@@ -32,7 +32,7 @@ struct DiskImage {
 std::vector<size_t> batch_bounds(std::string_view segment);
 
 // Everything that a log says about itself and its records.
-struct LogFacts {
+struct LogView {
   Offset log_start;
   Offset log_end;
   Offset stable_end;
@@ -43,26 +43,26 @@ struct LogFacts {
   std::vector<std::optional<Offset>> by_time;  // for a few timestamps: the first record at or after each
 
   // Asks a ready log, with cold reads where it needs them. Nothing when the log turned out damaged.
-  static std::optional<LogFacts> of(LogWorld& world, Log& log, const std::vector<Timestamp>& times);
+  static std::optional<LogView> of(LogWorld& world, Log& log, const std::vector<Timestamp>& times);
 
-  friend bool operator==(const LogFacts&, const LogFacts&) = default;
+  friend bool operator==(const LogView&, const LogView&) = default;
 };
-std::string describe(const LogFacts& facts);
+std::string describe(const LogView& facts);
 
 // The result of a start on damaged files.
 struct Found {
-  enum Fate : uint8_t { served, quarantined } fate;
-  Offset log_end;       // if served
+  enum Result : uint8_t { served, quarantined } result;
+  Offset log_end;              // if served
   std::string failure_reason;  // if quarantined
-  std::string lines{};  // that the start has logged, if served
+  std::string lines{};         // that the start has logged, if served
 };
 
 // The life of the partition t-0. A second one, "sound-0", is never damaged.
-class WrittenLife {
+class RecordedLog {
  public:
   static constexpr std::string_view kFolder = "t-0/";
 
-  explicit WrittenLife(const LogSettings& settings, uint64_t seed = 7);
+  explicit RecordedLog(const LogSettings& settings, uint64_t seed = 7);
 
   LogWorld world;
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
@@ -78,7 +78,7 @@ class WrittenLife {
   // Does checkpoint(), then stops cleanly.
   void stop();
   // Does checkpoint(). From here on only what is in the log now counts: for use after compaction or retention.
-  void forget_the_past();
+  void reset_baseline();
 
   // --- What is to be found
   [[nodiscard]] DiskImage image() { return DiskImage::of(world.disk); }
@@ -102,16 +102,16 @@ class WrittenLife {
     size_t start = 0;
     std::string bytes;
     std::vector<Timestamp> times;
-    LogFacts facts;
+    LogView facts;
   };
   void note(size_t start);
   [[nodiscard]] std::vector<Timestamp> some_times() const;
-  void expect_sound(LogWorld& again) const;
-  static void expect_it_goes_on(LogWorld& again, std::map<int64_t, std::string> expected);
+  void expect_healthy(LogWorld& again) const;
+  static void expect_appends_continue(LogWorld& again, std::map<int64_t, std::string> expected);
 
   LogSettings settings_;
   std::map<int64_t, int32_t> sequences_;
-  LogFacts sound_;
+  LogView healthy_;
   std::vector<Timestamp> times_;  // of the data batches
   std::vector<Moment> moments_;
   DiskImage past_;

@@ -27,15 +27,15 @@ int fail_every(sim::FaultRule fault, IoOperation always = IoOperation::none, uin
                  (fault.for_ever ? " and all later ones" : ""));
     // The number is also the seed of what the crashes leave. A low threshold makes sure that sync_all() is called at
     // all.
-    ScriptedLife life(fault.nth, fault.operation == IoOperation::sync_all ? 1 : kSyncAllAbove);
-    if (always != IoOperation::none) life.plan({.operation = always, .for_ever = true, .path_contains = "0/"});
-    life.plan(fault);
-    life.live();
+    ScriptedRun scenario(fault.nth, fault.operation == IoOperation::sync_all ? 1 : kSyncAllAbove);
+    if (always != IoOperation::none) scenario.plan({.operation = always, .for_ever = true, .path_contains = "0/"});
+    scenario.plan(fault);
+    scenario.run();
     if (::testing::Test::HasFailure()) return count;
-    const bool struck = life.struck();
-    if (fault.for_ever) life.expect_the_sound_partition_never_noticed();
-    life.expect_what_was_told();
-    if (::testing::Test::HasFailure() || !struck) return count;
+    const bool fault_fired = scenario.fault_fired();
+    if (fault.for_ever) scenario.expect_healthy_partition_unaffected();
+    scenario.expect_acknowledged_records();
+    if (::testing::Test::HasFailure() || !fault_fired) return count;
     ++count;
   }
   return count;

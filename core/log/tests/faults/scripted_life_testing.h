@@ -2,10 +2,10 @@
 // everything that a directory can do, and repeats once what failed, as a broker would. It notes what was acknowledged,
 // which must be there afterwards.
 //
-//   ScriptedLife life(seed);
+//   ScriptedRun life(seed);
 //   life.plan({.operation = IoOperation::write, .nth = 7});
-//   life.live();
-//   life.expect_what_was_told();
+//   life.run();
+//   life.expect_acknowledged_records();
 #pragma once
 
 #include <cstdint>
@@ -20,36 +20,36 @@
 namespace ottla::log_testing {
 
 // The state of a partition that the log has acknowledged.
-struct Told {
+struct Acknowledged {
   std::map<int64_t, std::string> values;
   int64_t log_start = 0;
   int64_t log_end = 0;
   int64_t durable_end = 0;
   // Records of an append that failed because the log got into trouble. They may have been written all the same.
-  std::vector<std::string> unanswered;
+  std::vector<std::string> indeterminate;
   bool removed = false;
 };
 
-class ScriptedLife {
+class ScriptedRun {
  public:
   // `sync_all_above` is the option of the directory.
-  explicit ScriptedLife(uint64_t seed, size_t sync_all_above = LogDirectoryOptions().sync_all_above)
+  explicit ScriptedRun(uint64_t seed, size_t sync_all_above = LogDirectoryOptions().sync_all_above)
       : world_(seed, settings(), options(sync_all_above)), entropy_(seed) {
     world_.other_owner = [this](JobId id, Job& job) { return compactor_->completed(id, job, world_.now); };
     begin();
   }
 
   void plan(sim::FaultRule fault);
-  [[nodiscard]] bool struck() { return world_.disk.faults().hit_count() > 0; }
+  [[nodiscard]] bool fault_fired() { return world_.disk.faults().hit_count() > 0; }
 
   // Plays the script.
-  void live();
+  void run();
 
   // Cuts the power, ends all faults, starts again, and compares with what was acknowledged.
-  void expect_what_was_told();
+  void expect_acknowledged_records();
   // Checks the other partition while every operation on t-0 fails.
-  void expect_the_sound_partition_never_noticed();
-  [[nodiscard]] std::string story() const { return world_.lines.text() + "\n" + world_.disk.history(); }
+  void expect_healthy_partition_unaffected();
+  [[nodiscard]] std::string diagnostics() const { return world_.lines.text() + "\n" + world_.disk.history(); }
 
  private:
   static LogSettings settings();
@@ -72,7 +72,7 @@ class ScriptedLife {
   void settle();
   void pass_a_minute();
   void truncate(const std::string& topic, int64_t end);
-  static void cut(Told& told, int64_t end);
+  static void truncate_model(Acknowledged& acked, int64_t end);
   void remove(const std::string& topic);
   void raise_log_start(const std::string& topic, int64_t start);
   void compact(const std::string& topic);
@@ -87,16 +87,16 @@ class ScriptedLife {
 
   // --- What is found after a start
 
-  void take_up(const Log& log, Told& told);
-  void expect_values(const std::string& topic, Log& log, const Told& told, bool must_be_readable);
+  void reconcile_model(const Log& log, Acknowledged& acked);
+  void expect_values(const std::string& topic, Log& log, const Acknowledged& acked, bool must_be_readable);
 
   LogWorld world_;
   sim::SeededEntropy entropy_;
   std::unique_ptr<Compactor> compactor_;
-  std::map<std::string, Told> told_;
-  bool syncs_lie_ = false;
+  std::map<std::string, Acknowledged> acknowledged_;
+  bool syncs_fail_ = false;
   bool for_ever_ = false;
-  bool looks_on_ = true;
+  bool verifies_reads_ = true;
 };
 
 }  // namespace ottla::log_testing

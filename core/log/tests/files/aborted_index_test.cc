@@ -14,7 +14,7 @@ using log_testing::encoded;
 using log_testing::flaw_of;
 using log_testing::golden_file;
 
-constexpr Offset kBase{1000};
+constexpr Offset kAbortedBase{1000};
 
 std::vector<AbortedTransaction> entries_of(const AbortedIndex& index) {
   std::vector<AbortedTransaction> entries;
@@ -82,7 +82,7 @@ TEST(AbortedIndex, refuses_impossible_entries) {
       one.append(entry);
       bytes += encoded(one);
     }
-    return flaw_of(AbortedIndex::decode(kBase, Offset(2000), BytesView::of(bytes)));
+    return flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes)));
   };
   const AbortedTransaction good = aborted(1, 990, 1010, 995);
   EXPECT_EQ(decode({good}), "accepted");
@@ -102,11 +102,13 @@ TEST(AbortedIndex, refuses_impossible_entries) {
   std::string bytes = encoded(index);
   std::swap(bytes[10], bytes[18]);
   bytes[10] = '\x7f';
-  EXPECT_FALSE(AbortedIndex::decode(kBase, Offset(2000), BytesView::of(bytes)).ok()) << "it ends before it begins";
+  EXPECT_FALSE(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes)).ok())
+      << "it ends before it begins";
   bytes = encoded(index);
   bytes[1] = 1;
-  EXPECT_EQ(flaw_of(AbortedIndex::decode(kBase, Offset(2000), BytesView::of(bytes))), text(FormatFlaw::bad_version));
-  EXPECT_EQ(flaw_of(AbortedIndex::decode(kBase, Offset(2000),
+  EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
+            text(FormatFlaw::bad_version));
+  EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
                                          BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
             text(FormatFlaw::too_large));
 }
@@ -116,7 +118,7 @@ TEST(AbortedIndex, is_refused_or_read_as_it_stands_when_cut_or_flipped_anywhere)
   index.append(aborted(1, 990, 1010, 995));
   index.append(aborted(2, 995, 1020, 1021));
   const std::string bytes = encoded(index);
-  const auto read = [](BytesView view) { return AbortedIndex::decode(kBase, Offset(2000), view); };
+  const auto read = [](BytesView view) { return AbortedIndex::decode(kAbortedBase, Offset(2000), view); };
   log_testing::expect_truncations_within_entries_rejected(bytes, AbortedIndex::kEntrySize, read);
   const auto write = [](const AbortedIndex& value) { return encoded(value); };
   EXPECT_GT(log_testing::flips_rejected_or_round_trip(bytes, read, write), bytes.size() * 8 / 4);

@@ -23,7 +23,7 @@ std::string offsets_text(const Lines& lines) {
   return written_by([&](BytesBuffer& out) { encode_offset_checkpoint(lines, out); });
 }
 auto read_offsets(std::string_view text) { return decode_offset_checkpoint(BytesView::of(text)); }
-OffsetCheckpointLine line(const std::string& topic, int32_t partition, int64_t offset) {
+OffsetCheckpointLine checkpoint_line(const std::string& topic, int32_t partition, int64_t offset) {
   return {{topic, PartitionIndex(partition)}, Offset(offset)};
 }
 
@@ -34,7 +34,7 @@ TEST(OffsetCheckpoint, reads_and_writes_kafkas_text) {
     ASSERT_TRUE(lines.ok()) << flaw_of(lines);
     Lines expected;
     for (const auto& entry : golden.expected["entries"]) {
-      expected.push_back(line(entry["topic"], entry["partition"], entry["offset"]));
+      expected.push_back(checkpoint_line(entry["topic"], entry["partition"], entry["offset"]));
     }
     EXPECT_EQ(*lines, expected);
     EXPECT_EQ(offsets_text(expected), golden.bytes);
@@ -42,7 +42,7 @@ TEST(OffsetCheckpoint, reads_and_writes_kafkas_text) {
 }
 
 TEST(OffsetCheckpoint, may_have_any_order) {
-  const Lines lines{line("t", 1, 5), line("a", 0, 0), line("t", 0, 7)};
+  const Lines lines{checkpoint_line("t", 1, 5), checkpoint_line("a", 0, 0), checkpoint_line("t", 0, 7)};
   EXPECT_EQ(*read_offsets(offsets_text(lines)), lines);
 }
 
@@ -66,8 +66,8 @@ TEST(OffsetCheckpoint, is_refused_when_the_text_is_impossible) {
 }
 
 TEST(OffsetCheckpoint, is_refused_when_cut_and_refused_or_read_as_it_stands_when_flipped) {
-  const std::string text =
-      offsets_text({line("orders", 0, 12), line("orders", 1, 0), line("__x", 49, 123'456'789'012)});
+  const std::string text = offsets_text(
+      {checkpoint_line("orders", 0, 12), checkpoint_line("orders", 1, 0), checkpoint_line("__x", 49, 123'456'789'012)});
   expect_truncations_rejected(text, decode_offset_checkpoint);
   log_testing::flips_rejected_or_round_trip(text, decode_offset_checkpoint, offsets_text);
 }

@@ -17,7 +17,7 @@ using log_testing::flaw_of;
 constexpr size_t kHead = 21;  // the bytes that a batch's checksum omits
 
 // A segment's bytes, batch by batch, with the chunks as an append combines them and as recovery reads them.
-struct Segment {
+struct SummedSegment {
   std::string bytes;
   std::vector<int64_t> ends;  // where each batch ends
   ChunkSums appended;
@@ -34,7 +34,7 @@ struct Segment {
   }
 };
 
-void expect_sums_of(const ChunkSums& sums, const Segment& segment) {
+void expect_sums_of(const ChunkSums& sums, const SummedSegment& segment) {
   int64_t at = 0;
   while (at < sums.covered_end()) {
     const auto chunk = sums.chunk_at(at);
@@ -53,7 +53,7 @@ void expect_sums_of(const ChunkSums& sums, const Segment& segment) {
 
 TEST(ChunkSums, cover_all_bytes_though_only_the_heads_were_read) {
   Prng prng(1);
-  Segment segment;
+  SummedSegment segment;
   EXPECT_FALSE(segment.appended.chunk_at(0).has_value());
   for (int i = 0; i < 300; ++i) segment.add(prng, 61 + prng.below(10'000));
   segment.add(prng, 3 * kChunkSize);
@@ -66,7 +66,7 @@ TEST(ChunkSums, cover_all_bytes_though_only_the_heads_were_read) {
 
 TEST(ChunkSums, close_a_chunk_when_it_is_large_enough) {
   Prng prng(2);
-  Segment segment;
+  SummedSegment segment;
   segment.add(prng, kChunkSize - 1);
   EXPECT_EQ(segment.appended.all().size(), 1u);
   segment.add(prng, 61);
@@ -78,7 +78,7 @@ TEST(ChunkSums, close_a_chunk_when_it_is_large_enough) {
 TEST(ChunkSums, go_on_after_they_were_written_down) {
   for (const size_t last : {size_t{61}, static_cast<size_t>(kChunkSize)}) {
     Prng prng(3);
-    Segment segment;
+    SummedSegment segment;
     segment.add(prng, kChunkSize);
     segment.add(prng, last);
     EXPECT_EQ(ChunkSums::of(segment.appended.all()), segment.appended);
@@ -93,7 +93,7 @@ TEST(ChunkSums, go_on_after_they_were_written_down) {
 TEST(ChunkSums, keep_whole_chunks_when_cut_anywhere) {
   EXPECT_TRUE(rc::check([] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
-    Segment segment;
+    SummedSegment segment;
     for (int i = 0; i < 12; ++i) segment.add(prng, 61 + prng.below(200'000));
     ChunkSums sums = segment.appended;
     const auto position = prng.chance(1, 2) ? prng.pick(std::span(segment.ends))

@@ -213,8 +213,8 @@ TEST(TimeIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {
     const auto again = TimeIndex::decode(kBase, offset + 1, BytesView::of(padded));
     RC_ASSERT(again.ok());
     // A single entry for time 0 at the base is all zeros, and reads as an empty index.
-    const bool nothing_said = model.size() == 1 && model[0] == time(0, kBase.value());
-    RC_ASSERT(nothing_said || entries_of(*again) == model);
+    const bool is_all_zeros = model.size() == 1 && model[0] == time(0, kBase.value());
+    RC_ASSERT(is_all_zeros || entries_of(*again) == model);
 
     const Timestamp sought = Timestamp::from_ms(*rc::gen::inRange(-1, 510));
     TimeEntry expected{Timestamp::none(), kBase};

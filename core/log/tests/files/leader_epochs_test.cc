@@ -14,16 +14,16 @@ using log_testing::encoded;
 using log_testing::flaw_of;
 using log_testing::golden_file;
 
-EpochStart line(int32_t epoch, int64_t start) { return {LeaderEpoch(epoch), Offset(start)}; }
-EpochEnd end(int32_t epoch, int64_t offset) { return {LeaderEpoch(epoch), Offset(offset)}; }
+EpochStart epoch_start(int32_t epoch, int64_t start) { return {LeaderEpoch(epoch), Offset(start)}; }
+EpochEnd epoch_end(int32_t epoch, int64_t offset) { return {LeaderEpoch(epoch), Offset(offset)}; }
 LeaderEpochs epochs(const std::vector<EpochStart>& lines) {
   LeaderEpochs result;
   for (const EpochStart& at : lines) result.assign(at.epoch, at.start_offset);
   EXPECT_EQ(result.lines(), lines);
   return result;
 }
-FormatResult<LeaderEpochs> decode_bytes(BytesView bytes) { return LeaderEpochs::decode(bytes); }
-FormatResult<LeaderEpochs> decode(std::string_view text) { return decode_bytes(BytesView::of(text)); }
+FormatResult<LeaderEpochs> decode_bytes(BytesView bytes) { return LeaderEpochs::decode_epochs(bytes); }
+FormatResult<LeaderEpochs> decode_epochs(std::string_view text) { return decode_bytes(BytesView::of(text)); }
 
 TEST(LeaderEpochs, remember_where_each_epoch_began) {
   LeaderEpochs log;
@@ -32,7 +32,7 @@ TEST(LeaderEpochs, remember_where_each_epoch_began) {
   EXPECT_TRUE(log.assign(LeaderEpoch(2), Offset(10)));
   EXPECT_FALSE(log.assign(LeaderEpoch(2), Offset(15))) << "it goes on";
   EXPECT_TRUE(log.assign(LeaderEpoch(5), Offset(20)));
-  EXPECT_EQ(log.lines(), (std::vector{line(2, 10), line(5, 20)}));
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(2, 10), epoch_start(5, 20)}));
   EXPECT_EQ(log.latest(), LeaderEpoch(5));
   EXPECT_EQ(log.at(Offset(9)), kNoLeaderEpoch);
   EXPECT_EQ(log.at(Offset(10)), LeaderEpoch(2));
@@ -41,39 +41,40 @@ TEST(LeaderEpochs, remember_where_each_epoch_began) {
 }
 
 TEST(LeaderEpochs, keep_the_newer_of_two_lines_that_contradict) {
-  LeaderEpochs log = epochs({line(1, 0), line(3, 10), line(4, 20)});
+  LeaderEpochs log = epochs({epoch_start(1, 0), epoch_start(3, 10), epoch_start(4, 20)});
   EXPECT_TRUE(log.assign(LeaderEpoch(3), Offset(12)));
-  EXPECT_EQ(log.lines(), (std::vector{line(1, 0), line(3, 12)})) << "an older epoch appends: 4 never led here";
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(1, 0), epoch_start(3, 12)}))
+      << "an older epoch appends: 4 never led here";
   EXPECT_TRUE(log.assign(LeaderEpoch(7), Offset(12)));
-  EXPECT_EQ(log.lines(), (std::vector{line(1, 0), line(7, 12)})) << "epoch 3 had written nothing";
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(1, 0), epoch_start(7, 12)})) << "epoch 3 had written nothing";
   EXPECT_TRUE(log.assign(LeaderEpoch(9), Offset(0)));
-  EXPECT_EQ(log.lines(), (std::vector{line(9, 0)}));
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(9, 0)}));
 }
 
 TEST(LeaderEpochs, know_where_an_epoch_ended) {
-  const LeaderEpochs log = epochs({line(2, 10), line(5, 20), line(6, 30)});
+  const LeaderEpochs log = epochs({epoch_start(2, 10), epoch_start(5, 20), epoch_start(6, 30)});
   const Offset log_end(42);
-  EXPECT_EQ(log.end_of(LeaderEpoch(6), log_end), end(6, 42));
-  EXPECT_EQ(log.end_of(LeaderEpoch(5), log_end), end(5, 30));
-  EXPECT_EQ(log.end_of(LeaderEpoch(4), log_end), end(2, 20)) << "nothing was written in epochs 3 and 4";
-  EXPECT_EQ(log.end_of(LeaderEpoch(1), log_end), end(1, 10)) << "the records of epoch 1 are gone";
+  EXPECT_EQ(log.end_of(LeaderEpoch(6), log_end), epoch_end(6, 42));
+  EXPECT_EQ(log.end_of(LeaderEpoch(5), log_end), epoch_end(5, 30));
+  EXPECT_EQ(log.end_of(LeaderEpoch(4), log_end), epoch_end(2, 20)) << "nothing was written in epochs 3 and 4";
+  EXPECT_EQ(log.end_of(LeaderEpoch(1), log_end), epoch_end(1, 10)) << "the records of epoch 1 are gone";
   EXPECT_EQ(log.end_of(LeaderEpoch(7), log_end), EpochEnd()) << "not known yet";
   EXPECT_EQ(log.end_of(kNoLeaderEpoch, log_end), EpochEnd());
   EXPECT_EQ(LeaderEpochs().end_of(LeaderEpoch(0), log_end), EpochEnd());
 }
 
 TEST(LeaderEpochs, are_truncated_with_the_log) {
-  LeaderEpochs log = epochs({line(2, 10), line(5, 20), line(6, 30)});
+  LeaderEpochs log = epochs({epoch_start(2, 10), epoch_start(5, 20), epoch_start(6, 30)});
   EXPECT_FALSE(log.truncate_end(Offset(31)));
   EXPECT_TRUE(log.truncate_end(Offset(30)));
-  EXPECT_EQ(log.lines(), (std::vector{line(2, 10), line(5, 20)}));
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(2, 10), epoch_start(5, 20)}));
   EXPECT_FALSE(log.truncate_start(Offset(10)));
   EXPECT_TRUE(log.truncate_start(Offset(15)));
-  EXPECT_EQ(log.lines(), (std::vector{line(2, 15), line(5, 20)}));
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(2, 15), epoch_start(5, 20)}));
   EXPECT_TRUE(log.truncate_start(Offset(20)));
-  EXPECT_EQ(log.lines(), (std::vector{line(5, 20)}));
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(5, 20)}));
   EXPECT_TRUE(log.truncate_start(Offset(1000)));
-  EXPECT_EQ(log.lines(), (std::vector{line(5, 1000)})) << "the latest epoch outlives its records";
+  EXPECT_EQ(log.lines(), (std::vector{epoch_start(5, 1000)})) << "the latest epoch outlives its records";
   EXPECT_TRUE(log.truncate_end(Offset(0)));
   EXPECT_TRUE(log.empty());
 }
@@ -84,7 +85,7 @@ TEST(LeaderEpochs, drop_the_oldest_line_when_there_are_too_many) {
   for (int32_t i = 0; i < count; ++i) log.assign(LeaderEpoch(INT32_MAX - count + i), Offset(INT64_MAX - count + i));
   const std::string longest = encoded(log);
   EXPECT_LE(longest.size(), limits::kLeaderEpochFileSizeMax);
-  EXPECT_EQ(*decode(longest), log);
+  EXPECT_EQ(*decode_epochs(longest), log);
   log.assign(LeaderEpoch(INT32_MAX), Offset(INT64_MAX));
   EXPECT_EQ(log.lines().size(), limits::kLeaderEpochsMax);
   EXPECT_EQ(log.lines().front().epoch, LeaderEpoch(INT32_MAX - count + 1));
@@ -92,7 +93,7 @@ TEST(LeaderEpochs, drop_the_oldest_line_when_there_are_too_many) {
 
 TEST(LeaderEpochs, give_the_same_answers_as_kafkas_cache) {
   LeaderEpochs log;
-  size_t asked = 0;
+  size_t lookup_count = 0;
   for (const auto& fields : log_testing::golden_lines("epochs.tsv")) {
     std::istringstream words(fields[0]);
     std::string operation;
@@ -107,11 +108,11 @@ TEST(LeaderEpochs, give_the_same_answers_as_kafkas_cache) {
     if (operation == "truncate_end") log.truncate_end(Offset(a));
     if (operation == "truncate_start") log.truncate_start(Offset(a));
     if (operation == "ask") {
-      ++asked;
-      const EpochEnd answer = log.end_of(LeaderEpoch(static_cast<int32_t>(a)), Offset(b));
-      std::ostringstream told;
-      told << answer.epoch.value() << ' ' << answer.end_offset.value() << ' ' << log.at(Offset(c)).value();
-      ASSERT_EQ(told.str(), fields[1]) << fields[0];
+      ++lookup_count;
+      const EpochEnd result = log.end_of(LeaderEpoch(static_cast<int32_t>(a)), Offset(b));
+      std::ostringstream actual;
+      actual << result.epoch.value() << ' ' << result.end_offset.value() << ' ' << log.at(Offset(c)).value();
+      ASSERT_EQ(actual.str(), fields[1]) << fields[0];
     }
     std::string lines;
     for (const EpochStart& at : log.lines()) {
@@ -120,46 +121,47 @@ TEST(LeaderEpochs, give_the_same_answers_as_kafkas_cache) {
     }
     ASSERT_EQ(lines, fields[2]) << fields[0];
   }
-  EXPECT_GT(asked, 100u);
+  EXPECT_GT(lookup_count, 100u);
 }
 
 TEST(LeaderEpochs, read_and_write_kafkas_text) {
   for (const char* name : {"leader-epochs", "leader-epochs-empty"}) {
     const auto golden = golden_file(name);
-    const auto log = decode(golden.bytes);
+    const auto log = decode_epochs(golden.bytes);
     ASSERT_TRUE(log.ok()) << flaw_of(log);
     std::vector<EpochStart> expected;
-    for (const auto& entry : golden.expected["entries"]) expected.push_back(line(entry["epoch"], entry["startOffset"]));
+    for (const auto& entry : golden.expected["entries"])
+      expected.push_back(epoch_start(entry["epoch"], entry["startOffset"]));
     EXPECT_EQ(log->lines(), expected);
     EXPECT_EQ(encoded(*log), golden.bytes);
   }
-  EXPECT_EQ(flaw_of(decode(golden_file("leader-epochs-none").bytes)), text(FormatFlaw::too_short))
+  EXPECT_EQ(flaw_of(decode_epochs(golden_file("leader-epochs-none").bytes)), text(FormatFlaw::too_short))
       << "Kafka creates the file before it has anything to write; the log is empty too, so nothing is lost";
 }
 
 TEST(LeaderEpochs, are_refused_if_the_text_cannot_be_right) {
-  EXPECT_EQ(flaw_of(decode("0\n1\n3 17\n")), "accepted");
-  EXPECT_EQ(flaw_of(decode("1\n1\n3 17\n")), text(FormatFlaw::bad_version));
-  EXPECT_EQ(flaw_of(decode("x\n1\n3 17\n")), text(FormatFlaw::bad_text));
-  EXPECT_EQ(flaw_of(decode("0\n-1\n")), text(FormatFlaw::bad_number));
-  EXPECT_EQ(flaw_of(decode("0\n2\n3 17\n")), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(flaw_of(decode("0\n99999999\n3 17\n")), text(FormatFlaw::too_large));
-  EXPECT_EQ(flaw_of(decode("0\n1\n3\n")), text(FormatFlaw::bad_text));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n1\n3 17\n")), "accepted");
+  EXPECT_EQ(flaw_of(decode_epochs("1\n1\n3 17\n")), text(FormatFlaw::bad_version));
+  EXPECT_EQ(flaw_of(decode_epochs("x\n1\n3 17\n")), text(FormatFlaw::bad_text));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n-1\n")), text(FormatFlaw::bad_number));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n")), text(FormatFlaw::size_mismatch));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n99999999\n3 17\n")), text(FormatFlaw::too_large));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n1\n3\n")), text(FormatFlaw::bad_text));
   for (const char* bad : {"3  17", "3 17 ", " 3 17", "3 017", "+3 17", "-1 17", "3 -1", "2147483648 17",
                           "3 9223372036854775808", "3 17\r", "3 17 18", "3.0 17"}) {
-    EXPECT_EQ(flaw_of(decode("0\n1\n" + std::string(bad) + "\n")), text(FormatFlaw::bad_number)) << bad;
+    EXPECT_EQ(flaw_of(decode_epochs("0\n1\n" + std::string(bad) + "\n")), text(FormatFlaw::bad_number)) << bad;
   }
-  EXPECT_EQ(flaw_of(decode("0\n2\n3 17\n3 18\n")), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(flaw_of(decode("0\n2\n3 17\n4 17\n")), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(flaw_of(decode(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatFlaw::too_large));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n3 18\n")), text(FormatFlaw::not_ascending));
+  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n4 17\n")), text(FormatFlaw::not_ascending));
+  EXPECT_EQ(flaw_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatFlaw::too_large));
 }
 
 TEST(LeaderEpochs, are_refused_if_the_text_is_cut_or_a_flipped_bit_makes_it_invalid) {
-  const std::string text = encoded(epochs({line(0, 0), line(3, 17), line(12, 9'000'000'000)}));
+  const std::string text = encoded(epochs({epoch_start(0, 0), epoch_start(3, 17), epoch_start(12, 9'000'000'000)}));
   log_testing::expect_truncations_rejected(text, decode_bytes);
-  const size_t refused =
-      log_testing::flips_rejected_or_round_trip(text, decode_bytes, [](const LeaderEpochs& log) { return encoded(log); });
-  EXPECT_GT(refused, text.size() * 8 / 2) << "only a digit that became another one passes";
+  const size_t rejected = log_testing::flips_rejected_or_round_trip(
+      text, decode_bytes, [](const LeaderEpochs& log) { return encoded(log); });
+  EXPECT_GT(rejected, text.size() * 8 / 2) << "only a digit that became another one passes";
 }
 
 }  // namespace

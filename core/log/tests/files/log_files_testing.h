@@ -106,18 +106,18 @@ void expect_flips_rejected(const std::string& bytes, Decode decode) {
 // bytes. Returns how many flips are refused.
 template <class Decode, class Write>
 size_t flips_rejected_or_round_trip(const std::string& bytes, Decode decode, Write write) {
-  size_t refused = 0;
+  size_t rejected = 0;
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
     const auto result = decode(BytesView::of(damaged));
     if (!result.ok()) {
-      ++refused;
+      ++rejected;
     } else {
       EXPECT_EQ(write(result.value()), damaged) << "bit " << bit % 8 << " of byte " << bit / 8;
     }
   }
-  return refused;
+  return rejected;
 }
 
 }  // namespace ottla::log_testing

@@ -130,8 +130,8 @@ TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_in
     return state;
   };
   log_testing::expect_truncations_rejected(bytes, decode);
-  const size_t refused = log_testing::flips_rejected_or_round_trip(bytes, decode, windows_of);
-  EXPECT_GT(refused, bytes.size() * 8 / 3);
+  const size_t rejected = log_testing::flips_rejected_or_round_trip(bytes, decode, windows_of);
+  EXPECT_GT(rejected, bytes.size() * 8 / 3);
 }
 
 TEST(ProducerSnapshot, with_impossible_content_is_refused_despite_a_right_checksum) {

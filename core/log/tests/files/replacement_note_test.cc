@@ -83,8 +83,8 @@ class MergedLog {
     }
     world.settle();
     const size_t before = log().segment_count();
-    const Compactor::Subject subject{{"t", PartitionIndex(0)}, log().log_end()};
-    compactor_->tick({&subject, 1}, world.wall, world.now);
+    const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
+    compactor_->tick({&candidate, 1}, world.wall, world.now);
     world.settle();
     EXPECT_LT(log().segment_count(), before);
     EXPECT_GT(log().pending_deletion_count(), 0U);

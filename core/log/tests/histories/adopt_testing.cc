@@ -51,16 +51,16 @@ bool HistoryRun::adopt(Log& log) {
 }
 
 bool HistoryRun::ends_may_be(Offset start, Offset end, Offset needed) {
-  if (start > end) return break_promise("the log start is above the log end"), false;
+  if (start > end) return violate("the log start is above the log end"), false;
   if (model_.restarting.has_value()) return true;
   if (end < needed) {
-    break_promise((kept_end_.has_value() ? "written below " : "acknowledged below ") + number(needed) +
-                  ", there is only what is below " + number(end));
+    violate((kept_end_.has_value() ? "written below " : "acknowledged below ") + number(needed) +
+            ", there is only what is below " + number(end));
     return false;
   }
   // (If nothing of a partition was ever synced, any of its names may have survived.)
   if (start > std::max(model_.log_start, model_.highest_log_start) && folder_durable_) {
-    break_promise("the log starts at " + number(start) + ", above where it was raised to");
+    violate("the log starts at " + number(start) + ", above where it was raised to");
     return false;
   }
   return true;
@@ -72,17 +72,17 @@ std::optional<std::vector<std::string>> HistoryRun::read_all(Log& log) {
   for (Offset at = log.log_start(); at < end;) {
     const auto read = read_warm(log, {.offset = at, .end = end, .size_max = 1 << 20});
     if (over() || !disk_.has_power()) return std::nullopt;
-    if (!read.has_value()) return break_promise("the log cannot be read at " + number(at)), std::nullopt;
+    if (!read.has_value()) return violate("the log cannot be read at " + number(at)), std::nullopt;
     if (read->records.size == 0) break;
     std::string bytes(static_cast<size_t>(read->records.size), '\0');
     if (!read_exactly(*read->records.file, read->records.position,
                       {reinterpret_cast<uint8_t*>(bytes.data()), bytes.size()})
              .ok()) {
-      return break_promise("a batch that was read is not in the file"), std::nullopt;
+      return violate("a batch that was read is not in the file"), std::nullopt;
     }
     for (BytesView rest = BytesView::of(bytes); !rest.empty();) {
       const auto batch = BatchView::first_of(rest);
-      if (!batch.ok()) return break_promise("read no row of batches at " + number(at)), std::nullopt;
+      if (!batch.ok()) return violate("read no row of batches at " + number(at)), std::nullopt;
       all.emplace_back(batch->bytes().text());
       at = batch->next_offset();
       rest = rest.from(batch->size());
@@ -104,7 +104,7 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
         there.push_back(*between);
         there.back().gone = true;
       } else if (!may_miss_unneeded || between->last < needed) {
-        break_promise("a batch is missing at " + number(between->base));
+        violate("a batch is missing at " + number(between->base));
         return false;
       }
     }
@@ -120,7 +120,7 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
     if (!wrong.empty()) {
       const auto failed = std::find_if(model_.undecided.begin(), model_.undecided.end(),
                                        [&](const ModelBatch& one) { return one.base == base && one.bytes == bytes; });
-      if (failed == model_.undecided.end()) return break_promise(wrong), std::nullopt;
+      if (failed == model_.undecided.end()) return violate(wrong), std::nullopt;
       written = &*failed;
     } else if (verbatim) {
       left.clear();
@@ -134,8 +134,8 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
   }
   if (!skip(end, false)) return std::nullopt;
   const Offset reached = there.empty() ? start : there.back().last + 1;
-  if (reached < end) return break_promise("there is nothing to read at " + number(reached)), std::nullopt;
-  if (std::string wrong = may_be_gone.risen(); !wrong.empty()) return break_promise(wrong), std::nullopt;
+  if (reached < end) return violate("there is nothing to read at " + number(reached)), std::nullopt;
+  if (std::string wrong = may_be_gone.resurrected(); !wrong.empty()) return violate(wrong), std::nullopt;
   return there;
 }
 

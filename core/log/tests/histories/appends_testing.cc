@@ -88,39 +88,39 @@ void HistoryRun::append_leader(Log& log, ModelBatch batch, const Expected& expec
                                               .origin = marker ? BatchOrigin::coordinator : BatchOrigin::client,
                                               .max_timestamp = largest,
                                               .now = largest});
-  using Answer = Expected::Answer;
+  using Result = Expected::Result;
   if (appended.ok() && appended->duplicate) {
-    if (expected.answer != Answer::duplicate || appended->first_offset != expected.first_offset ||
+    if (expected.result != Result::duplicate || appended->first_offset != expected.first_offset ||
         appended->last_offset != expected.last_offset) {
-      break_promise("took a new batch for a duplicate of " + number(appended->first_offset));
+      violate("took a new batch for a duplicate of " + number(appended->first_offset));
     }
     return;
   }
   if (appended.ok()) {
-    if (expected.answer != Answer::appended) return break_promise("accepted a batch that should have been refused");
+    if (expected.result != Result::appended) return violate("accepted a batch that should have been refused");
     if (appended->first_offset != model_.log_end)
-      return break_promise("appended a batch at " + number(appended->first_offset));
+      return violate("appended a batch at " + number(appended->first_offset));
     return model_.append(std::move(batch));
   }
   const LogError error = appended.error();
   if (error == LogError::io || error == LogError::no_space || error == LogError::offline) {
     if (disk_.has_power() && disk_.faults().hit_count() == hits && !disk_full_) {
-      break_promise("an append fails without a fault");
+      violate("an append fails without a fault");
     }
     model_.undecided.push_back(std::move(batch));
     return;
   }
   const bool fits = !expected.code.has_value() || error == *expected.code;
-  if (expected.answer == Answer::appended || (expected.answer == Answer::duplicate && !expected.refusal_allowed) ||
+  if (expected.result == Result::appended || (expected.result == Result::duplicate && !expected.rejection_allowed) ||
       !fits) {
-    break_promise("refused a batch: " + std::string(text(error.code())));
+    violate("refused a batch: " + std::string(text(error.code())));
   }
 }
 
 void HistoryRun::append(Log& log, const Operation& operation) { append_leader(log, draw_batch(operation.a), {}); }
 
 void HistoryRun::append_idempotent(Log& log, const Operation& operation) {
-  using Answer = Expected::Answer;
+  using Result = Expected::Result;
   const ProducerId id(kFirstIdempotent + operation.b % kProducersEach);
   ModelProducer& producer = model_.producers[id];
   ModelBatch batch = draw_batch(operation.a);
@@ -137,8 +137,8 @@ void HistoryRun::append_idempotent(Log& log, const Operation& operation) {
     batch.last = batch.base + (sent.last_offset - sent.first_offset);
     sequence(batch, id, producer.epoch, sent.first);
     return append_leader(log, std::move(batch),
-                         {.answer = Answer::duplicate,
-                          .refusal_allowed = age >= producer.sure_count,
+                         {.result = Result::duplicate,
+                          .rejection_allowed = age >= producer.sure_count,
                           .first_offset = sent.first_offset,
                           .last_offset = sent.last_offset});
   }
@@ -146,12 +146,12 @@ void HistoryRun::append_idempotent(Log& log, const Operation& operation) {
     sequence(batch, id, producer.epoch,
              sequence_after(producer.next_sequence(), 1 + static_cast<int32_t>(operation.a % 5)));
     return append_leader(log, std::move(batch),
-                         {.answer = Answer::not_appended, .code = LogError::out_of_order_sequence});
+                         {.result = Result::not_appended, .code = LogError::out_of_order_sequence});
   }
   if (how == 7 && producer.epoch.value() > 0) {
     sequence(batch, id, ProducerEpoch(static_cast<int16_t>(producer.epoch.value() - 1)), Sequence(0));
     return append_leader(log, std::move(batch),
-                         {.answer = Answer::not_appended, .code = LogError::invalid_producer_epoch});
+                         {.result = Result::not_appended, .code = LogError::invalid_producer_epoch});
   }
   sequence(batch, id, producer.epoch, producer.next_sequence());
   append_leader(log, std::move(batch), {});
@@ -225,7 +225,7 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
     return;
   }
   if (disk_.has_power() && disk_.faults().hit_count() == hits && !disk_full_) {
-    return break_promise("replication fails without a fault: " + std::string(text(appended.error().code())));
+    return violate("replication fails without a fault: " + std::string(text(appended.error().code())));
   }
   for (ModelBatch& batch : batches) {
     if (batch.last < log.log_end()) {
@@ -236,10 +236,10 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
   }
 }
 
-void HistoryRun::append_refused(Log& log, const Operation& operation) {
+void HistoryRun::append_invalid(Log& log, const Operation& operation) {
   ModelBatch batch = draw_batch(operation.a);
   const auto expect = [&](const auto& result, LogError::Code code) {
-    if (result.ok() || result.error() != code) break_promise("did not refuse a batch: " + std::string(text(code)));
+    if (result.ok() || result.error() != code) violate("did not refuse a batch: " + std::string(text(code)));
   };
   if (operation.a % 3 == 0 && model_.log_end > Offset(0)) {
     const Bytes sent = build(batch, model_.log_end - 1);

@@ -143,7 +143,7 @@ void MayBeGone::there(const ModelBatch& written, const std::vector<size_t>& left
 }
 
 // Each record was checked before: the newest one of its key is there, or it was a tombstone.
-std::string MayBeGone::risen() const {
+std::string MayBeGone::resurrected() const {
   for (size_t key = 0; key < newest_.size(); ++key) {
     if (newest_there_[key] == kNowhere || newest_there_[key] == newest_[key]) continue;
     return "of key " + std::to_string(key) + " the record at " + std::to_string(newest_[key].value()) +

@@ -27,10 +27,10 @@ class MayBeGone {
   // when all is well. `left`: the numbers of the records that are still there.
   std::string compare(const ModelBatch& written, const BatchView& stored, std::vector<size_t>& left) const;
 
-  // To be called for each batch of the log, with what is left of it. After that, risen() says in words whether a
+  // To be called for each batch of the log, with what is left of it. After that, resurrected() says in words whether a
   // deleted or older value came back.
   void there(const ModelBatch& written, const std::vector<size_t>& left);
-  [[nodiscard]] std::string risen() const;
+  [[nodiscard]] std::string resurrected() const;
 
  private:
   [[nodiscard]] bool in_reach(const ModelBatch& batch) const { return compacts_ && batch.last < below_; }

@@ -10,60 +10,62 @@ namespace ottla::log_testing {
 
 namespace {
 
-constexpr std::string_view kActNames[] = {
-#define OTTLA_ACT(name, weight) #name,
+constexpr std::string_view kOperationNames[] = {
+#define OTTLA_OPERATION(name, weight) #name,
 #include "core/log/tests/histories/acts_testing.inc"
-#undef OTTLA_ACT
+#undef OTTLA_OPERATION
 };
-constexpr uint32_t kActWeights[] = {
-#define OTTLA_ACT(name, weight) weight,
+constexpr uint32_t kOperationWeights[] = {
+#define OTTLA_OPERATION(name, weight) weight,
 #include "core/log/tests/histories/acts_testing.inc"
-#undef OTTLA_ACT
+#undef OTTLA_OPERATION
 };
 // Two failures count as the same if this many of their first letters are equal.
-constexpr size_t kAlike = 14;
-constexpr size_t kActCount = std::size(kActNames);
+constexpr size_t kSamePrefixSize = 14;
+constexpr size_t kOperationKindCount = std::size(kOperationNames);
 
 }  // namespace
 
-std::string_view text(Act act) { return kActNames[static_cast<size_t>(act)]; }
+std::string_view text(OperationKind kind) { return kOperationNames[static_cast<size_t>(kind)]; }
 
 // Each history prefers some operations and leaves out others. On average weights, a bug that needs many truncations and
 // no retention, or the reverse, would hardly ever show.
 History History::random(uint64_t seed, size_t operation_count) {
   History history{.seed = seed, .operations = {}};
   Prng prng(seed ^ 0x5eed'0f'1061);
-  std::array<uint32_t, kActCount> weights;
+  std::array<uint32_t, kOperationKindCount> weights;
   uint32_t sum = 0;
-  for (size_t act = 0; act < kActCount; ++act) {
-    constexpr uint32_t kTaste[] = {0, 1, 2, 2, 2, 6};
-    weights[act] = kActWeights[act] * kTaste[prng.below(std::size(kTaste))];
-    const bool always = act <= static_cast<size_t>(Act::append_replicated) || act == static_cast<size_t>(Act::compact);
-    if (always) weights[act] += kActWeights[act];
-    sum += weights[act];
+  for (size_t kind = 0; kind < kOperationKindCount; ++kind) {
+    constexpr uint32_t kBias[] = {0, 1, 2, 2, 2, 6};
+    weights[kind] = kOperationWeights[kind] * kBias[prng.below(std::size(kBias))];
+    const bool always = kind <= static_cast<size_t>(OperationKind::append_replicated) ||
+                        kind == static_cast<size_t>(OperationKind::compact);
+    if (always) weights[kind] += kOperationWeights[kind];
+    sum += weights[kind];
   }
   history.operations.reserve(operation_count + 1);
   while (history.operations.size() < operation_count) {
     uint64_t drawn = prng.below(sum);
-    size_t act = 0;
-    while (drawn >= weights[act]) drawn -= weights[act++];
+    size_t kind = 0;
+    while (drawn >= weights[kind]) drawn -= weights[kind++];
     const uint64_t numbers = prng.next();
     history.operations.push_back(
-        {static_cast<Act>(act), static_cast<uint32_t>(numbers), static_cast<uint32_t>(numbers >> 32)});
+        {static_cast<OperationKind>(kind), static_cast<uint32_t>(numbers), static_cast<uint32_t>(numbers >> 32)});
   }
   // Bytes are damaged only at the end, because a partition that is quarantined for it can do nothing more.
   if (prng.chance(1, 3))
-    history.operations.push_back({Act::rot, static_cast<uint32_t>(prng.next()), static_cast<uint32_t>(prng.next())});
+    history.operations.push_back(
+        {OperationKind::bit_rot, static_cast<uint32_t>(prng.next()), static_cast<uint32_t>(prng.next())});
   return history;
 }
 
 std::string History::text() const {
   std::string code = "  const History history{.seed = " + std::to_string(seed) + ", .operations = {\n";
   for (const Operation& operation : operations) {
-    code += "    {Act::" + std::string(log_testing::text(operation.act)) + ", " + std::to_string(operation.a) + "u, " +
-            std::to_string(operation.b) + "u},\n";
+    code += "    {OperationKind::" + std::string(log_testing::text(operation.kind)) + ", " +
+            std::to_string(operation.a) + "u, " + std::to_string(operation.b) + "u},\n";
   }
-  return code + "  }};\n  Marks marks;\n  EXPECT_EQ(run(history, marks).broken, \"\");\n";
+  return code + "  }};\n  Marks marks;\n  EXPECT_EQ(run(history, marks).violation, \"\");\n";
 }
 
 void Outcome::add(const Outcome& other) {
@@ -101,8 +103,8 @@ History shrink(const History& history, size_t runs_max) {
       const size_t count = std::min(part, candidate.operations.size() - from);
       candidate.operations.erase(start, start + static_cast<std::ptrdiff_t>(count));
       ++runs;
-      const std::string broken = run(candidate, marks).broken;
-      if (broken.empty() || broken.substr(0, kAlike) != first.broken.substr(0, kAlike)) {
+      const std::string violation = run(candidate, marks).violation;
+      if (violation.empty() || violation.substr(0, kSamePrefixSize) != first.violation.substr(0, kSamePrefixSize)) {
         from += part;
       } else {
         shortest = std::move(candidate);

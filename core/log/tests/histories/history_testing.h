@@ -19,14 +19,14 @@
 namespace ottla::log_testing {
 
 // Each is a row of acts_testing.inc.
-enum class Act : uint8_t {
-#define OTTLA_ACT(name, weight) name,
+enum class OperationKind : uint8_t {
+#define OTTLA_OPERATION(name, weight) name,
 #include "core/log/tests/histories/acts_testing.inc"
-#undef OTTLA_ACT
+#undef OTTLA_OPERATION
 };
 
 struct Operation {
-  Act act;
+  OperationKind kind;
   // Random numbers for its choices: which producer, how many records, how many changes until the power is cut.
   uint32_t a;
   uint32_t b;
@@ -44,8 +44,8 @@ struct History {
 };
 
 struct Outcome {
-  std::string broken;  // the first broken promise, in words; empty when all were kept
-  std::string story;   // after a broken promise: the log's lines, and the last disk operations
+  std::string violation;    // the first broken promise, in words; empty when all were kept
+  std::string diagnostics;  // after a broken promise: the log's lines, and the last disk operations
   uint64_t operations_done = 0;
   uint64_t crashes = 0;
   uint64_t crashes_in_recovery = 0;
@@ -72,6 +72,6 @@ Outcome run(const History& history, Marks& marks);
 // `runs_max` runs.
 History shrink(const History& history, size_t runs_max = 2'000);
 
-std::string_view text(Act act);
+std::string_view text(OperationKind kind);
 
 }  // namespace ottla::log_testing

@@ -20,7 +20,7 @@ void HistoryRun::make_log() {
       },
       1000);
   if (!created.ok()) {
-    if (!disturbed()) break_promise("a partition cannot be created");
+    if (!disturbed()) violate("a partition cannot be created");
     return;
   }
   number_ = (*created)->number();
@@ -42,13 +42,13 @@ void HistoryRun::drop_all() {
 }
 
 void HistoryRun::begin() {
-  if (!start()) return break_promise("an empty directory does not start");
+  if (!start()) return violate("an empty directory does not start");
   make_log();
 }
 
-void HistoryRun::die(Death death, std::optional<Damage> damage) {
+void HistoryRun::end_process(Shutdown shutdown, std::optional<Damage> damage) {
   bool exact = false;
-  if (death == Death::stop) {
+  if (shutdown == Shutdown::stop) {
     disk_.faults().clear();
     disk_.set_capacity(int64_t{1} << 40);
     disk_full_ = false;
@@ -56,17 +56,17 @@ void HistoryRun::die(Death death, std::optional<Damage> damage) {
     if (over()) return;
     if (!disk_.has_power()) {
       ++outcome_.crashes;
-      death = Death::power;
+      shutdown = Shutdown::power;
     }
   }
-  if (death == Death::power && cleaner_->compacting()) ++outcome_.crashes_in_compaction;
+  if (shutdown == Shutdown::power && cleaner_->compacting()) ++outcome_.crashes_in_compaction;
   read_held(true);
   held_.clear();
   searches_.clear();
   drop_all();
   // After a failed sync the page cache shows bytes that the disk does not have, and a process that starts then cannot
   // know it. So the whole machine restarts here.
-  const bool power_lost = death == Death::power || (sync_failed_ && !exact);
+  const bool power_lost = shutdown == Shutdown::power || (sync_failed_ && !exact);
   if (power_lost) {
     disk_.crash();
   } else if (!model_.restarting.has_value() && !damage.has_value()) {
@@ -77,7 +77,7 @@ void HistoryRun::die(Death death, std::optional<Damage> damage) {
   disk_full_ = was_full_ = false;
   // An error that no process has heard of yet is still reported to the next one.
   if (power_lost) sync_failed_ = false;
-  hits_at_birth_ = disk_.faults().hit_count();
+  hits_at_start_ = disk_.faults().hit_count();
   // Recovery takes damaged batches above the recovery point for torn ones.
   if (damage.has_value() && (exact || !damage->log)) damage_files(*damage);
   recover(exact && !damage.has_value());
@@ -110,25 +110,25 @@ void HistoryRun::recover(bool exact) {
     disk_.crash();
     kept_end_.reset();
     exact = false;
-    if (attempt > 20) break_promise("recovery does not come to an end");
+    if (attempt > 20) violate("recovery does not come to an end");
   }
   observe();
 }
 
 bool HistoryRun::start_and_load(bool exact) {
   if (!start()) {
-    if (disk_.has_power()) break_promise("the directory does not start");
+    if (disk_.has_power()) violate("the directory does not start");
     return false;
   }
   Log* found = log();
   if (found == nullptr) {
-    if (folder_durable_) break_promise("the partition is gone");
+    if (folder_durable_) violate("the partition is gone");
     make_log();
     return disk_.has_power();
   }
   Log& log = *found;
   if (exact && (!directory_->started_clean() || !log.ends_known() || log.log_end() != model_.log_end)) {
-    break_promise("the log end is not known after a clean stop");
+    violate("the log end is not known after a clean stop");
     return true;
   }
   log.load();
@@ -140,11 +140,11 @@ bool HistoryRun::start_and_load(bool exact) {
     return true;
   }
   if (log.state() != LogState::ready) {
-    break_promise("the log is " + std::string(text(log.state())) + " after a start: " + log.failure_reason());
+    violate("the log is " + std::string(text(log.state())) + " after a start: " + log.failure_reason());
     return true;
   }
-  if (exact && log.log_end() != model_.log_end) break_promise("a clean stop lost batches");
-  if (exact && log.log_start() != model_.log_start) break_promise("a clean stop lost the start");
+  if (exact && log.log_end() != model_.log_end) violate("a clean stop lost batches");
+  if (exact && log.log_start() != model_.log_start) violate("a clean stop lost the start");
   const std::vector<std::pair<ProducerId, size_t>> sure = [&] {
     std::vector<std::pair<ProducerId, size_t>> counts;
     for (const auto& [id, producer] : model_.producers) counts.emplace_back(id, producer.sure_count);
@@ -163,18 +163,18 @@ bool HistoryRun::start_and_load(bool exact) {
 }
 
 void HistoryRun::maybe_unload(uint32_t draw) {
-  const bool patient = draw % 64 == 1;
-  if ((draw % 8 != 0 && !patient) || over()) return;
-  if (patient) directory_->sync();
-  // sleep() may begin a seal, and may have to wait for something else first. Both take time.
-  for (int attempt = 0; attempt < (patient ? 3 : 1); ++attempt) {
+  const bool blocking = draw % 64 == 1;
+  if ((draw % 8 != 0 && !blocking) || over()) return;
+  if (blocking) directory_->sync();
+  // unload() may begin a seal, and may have to wait for something else first. Both take time.
+  for (int attempt = 0; attempt < (blocking ? 3 : 1); ++attempt) {
     Log* log = ready_log();
     if (log == nullptr || model_.truncating.has_value() || model_.restarting.has_value()) return;
-    if (log->sleep(clock_.now())) {
+    if (log->unload(clock_.now())) {
       ++outcome_.unloads;
       return;
     }
-    if (patient) run_while([&] { return log->waits_for_jobs(); }, 100);
+    if (blocking) run_while([&] { return log->waits_for_jobs(); }, 100);
   }
 }
 
@@ -187,7 +187,7 @@ void HistoryRun::reload() {
   if (log->state() == LogState::ready) {
     (void)compare_all(*log);
   } else if (!disturbed()) {
-    break_promise("the log is " + std::string(text(log->state())) + " after its sleep: " + log->failure_reason());
+    violate("the log is " + std::string(text(log->state())) + " after its sleep: " + log->failure_reason());
   }
 }
 

@@ -13,7 +13,7 @@ void LogModel::append(ModelBatch batch) {
   batches.push_back(std::move(batch));
 }
 
-void LogModel::cut(Offset end) {
+void LogModel::truncate_model(Offset end) {
   log_end = boundary(end);
   while (!batches.empty() && batches.back().last >= end) batches.pop_back();
   std::erase_if(undecided, [&](const ModelBatch& batch) { return batch.last >= end; });
@@ -125,10 +125,10 @@ std::vector<ModelTransaction> LogModel::transactions() const {
 std::string compare_epochs(const Log& log, const LogModel& model) {
   for (const ModelBatch& batch : model.batches) {
     if (batch.gone || batch.base < std::max(model.log_start, model.highest_log_start)) continue;
-    const LeaderEpoch told = log.epochs().at(batch.base);
-    if (told == batch.epoch) continue;
+    const LeaderEpoch reported = log.epochs().at(batch.base);
+    if (reported == batch.epoch) continue;
     return "offset " + number(batch.base) + " is of epoch " + std::to_string(batch.epoch.value()) + ", the log says " +
-           std::to_string(told.value());
+           std::to_string(reported.value());
   }
   if (!log.epochs().empty() && log.epochs().lines().back().start_offset > log.log_end()) {
     return "an epoch begins above the log end";
@@ -163,8 +163,8 @@ std::string compare_stable_end(const Log& log, const LogModel& model) {
     if (!transaction.marker.has_value()) expected = std::min(expected, transaction.first);
   }
   expected = std::max(expected, model.log_start);
-  const Offset told = log.stable_end(log.log_end());
-  return told == expected ? "" : "the stable end is " + number(expected) + ", the log says " + number(told);
+  const Offset reported = log.stable_end(log.log_end());
+  return reported == expected ? "" : "the stable end is " + number(expected) + ", the log says " + number(reported);
 }
 
 std::string compare_aborted(const std::vector<AbortedTransaction>& aborted, const LogModel& model, Offset start,
@@ -177,11 +177,11 @@ std::string compare_aborted(const std::vector<AbortedTransaction>& aborted, cons
           batch.base < model.log_start) {
         continue;
       }
-      const bool told = std::any_of(aborted.begin(), aborted.end(), [&](const AbortedTransaction& one) {
+      const bool reported = std::any_of(aborted.begin(), aborted.end(), [&](const AbortedTransaction& one) {
         return one.producer_id == transaction.producer && one.first_offset <= batch.base &&
                one.last_offset >= batch.base;
       });
-      if (told != transaction.aborted && has_data(batch.base)) {
+      if (reported != transaction.aborted && has_data(batch.base)) {
         return "the transaction with data at " + number(batch.base) + " is " +
                (transaction.aborted ? "aborted" : "committed") + " at " + number(*transaction.marker) +
                ", the log says otherwise";

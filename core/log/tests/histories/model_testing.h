@@ -88,7 +88,7 @@ class LogModel {
 
   void append(ModelBatch batch);
   // Drops batches that reach `end`, and what the producers' state knows of them.
-  void cut(Offset end);
+  void truncate_model(Offset end);
   // Starts empty at `start`.
   void restart(Offset start);
   // The lowest end that a cut may lead to. A cut inside a gap between batches may end below the gap, and a cut that

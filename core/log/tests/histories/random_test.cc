@@ -14,7 +14,7 @@ namespace ottla::log_testing {
 namespace {
 
 constexpr uint64_t kHistories = OTTLA_SANITIZED ? 500 : 10'000;
-constexpr size_t kOperations = 200;
+constexpr size_t kOperationsPerHistory = 200;
 
 // For long runs (make histories): other seeds, and more of them.
 uint64_t number_from(const char* variable, uint64_t otherwise) {
@@ -24,14 +24,14 @@ uint64_t number_from(const char* variable, uint64_t otherwise) {
 
 uint64_t running_seed = 0;
 
-void tell_seed(const CrashReport& report) {
+void print_seed(const CrashReport& report) {
   std::fprintf(stderr, "assertion failed: %s (%.*s) at %s:%d, in the history of seed %lu\n", report.expression,
                static_cast<int>(report.context.size()), report.context.data(), report.file, report.line,
                static_cast<unsigned long>(running_seed));
 }
 
 TEST(LogHistory, random_histories_keep_every_promise) {
-  const CrashHook hook_before = set_crash_hook(tell_seed);
+  const CrashHook hook_before = set_crash_hook(print_seed);
   const uint64_t histories = number_from("OTTLA_HISTORIES", kHistories);
   const uint64_t first = number_from("OTTLA_SEED", 1);
   Marks marks;
@@ -39,15 +39,15 @@ TEST(LogHistory, random_histories_keep_every_promise) {
   uint64_t with_crash = 0;
   uint64_t with_compaction = 0;
   for (running_seed = first; running_seed < first + histories; ++running_seed) {
-    const History history = History::random(running_seed, kOperations);
+    const History history = History::random(running_seed, kOperationsPerHistory);
     const Outcome outcome = run(history, marks);
-    if (!outcome.broken.empty()) {
+    if (!outcome.violation.empty()) {
       const History shortest = shrink(history);
       Marks ignored;
       const Outcome again = run(shortest, ignored);
-      FAIL() << "seed " << running_seed << ": " << outcome.broken << "\nin short:\n"
-             << shortest.text() << again.broken << "\n"
-             << again.story;
+      FAIL() << "seed " << running_seed << ": " << outcome.violation << "\nin short:\n"
+             << shortest.text() << again.violation << "\n"
+             << again.diagnostics;
     }
     sum.add(outcome);
     if (outcome.crashes > 1) ++with_crash;  // every history ends with one
@@ -73,19 +73,19 @@ TEST(LogHistory, random_histories_keep_every_promise) {
   EXPECT_GT(sum.crashes_in_compaction, histories / 20);
   for (size_t mark = 0; mark < kMarkCount && !OTTLA_SANITIZED; ++mark) {
     if (is_rare(static_cast<Mark>(mark))) continue;
-    EXPECT_GE(marks.count(static_cast<Mark>(mark)), kTakenLeast) << kMarkNames[mark];
+    EXPECT_GE(marks.count(static_cast<Mark>(mark)), kHitsMin) << kMarkNames[mark];
   }
 }
 
 TEST(LogHistory, repeats_under_its_seed) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    const History history = History::random(seed, kOperations);
+    const History history = History::random(seed, kOperationsPerHistory);
     Marks first_marks;
     Marks second_marks;
     const Outcome first = run(history, first_marks);
     const Outcome second = run(history, second_marks);
     EXPECT_EQ(first.trace_hash, second.trace_hash) << "seed " << seed;
-    EXPECT_NE(first.trace_hash, run(History::random(seed + 1'000, kOperations), second_marks).trace_hash);
+    EXPECT_NE(first.trace_hash, run(History::random(seed + 1'000, kOperationsPerHistory), second_marks).trace_hash);
   }
 }
 

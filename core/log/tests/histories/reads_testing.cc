@@ -20,33 +20,33 @@ std::string bytes_of(const FileSlice& slice) {
 // Reads, with cold reads if they are needed. None when that is impossible: the power was cut, or the log is not ready
 // any more.
 std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& request) {
-  ReadRequest asked = request;
+  ReadRequest current = request;
   for (int attempt = 0; attempt < 6; ++attempt) {
-    const auto read = log.read(asked);
+    const auto read = log.read(current);
     if (!read.ok()) {
       if (read.error() == LogError::quarantined && quarantine_allowed_) {
         outcome_.quarantined = 1;
       } else if (!disturbed()) {
-        break_promise("a read fails: " + std::string(text(read.error().code())) + " " + log.failure_reason());
+        violate("a read fails: " + std::string(text(read.error().code())) + " " + log.failure_reason());
       }
       return std::nullopt;
     }
     if (!read->needs_cold_read) return *read;
-    const auto started = log.start_cold_read(asked);
+    const auto started = log.start_cold_read(current);
     if (!started.ok()) {
-      if (!disturbed()) break_promise("a cold read does not start");
+      if (!disturbed()) violate("a cold read does not start");
       return std::nullopt;
     }
     wait_for(*started);
     if (over() || !disk_.has_power()) return std::nullopt;
     if (log.state() == LogState::quarantined && quarantine_allowed_) outcome_.quarantined = 1;
     if (log.state() != LogState::ready) {
-      if (outcome_.quarantined == 0 && recovering_) break_promise("a cold read ends in trouble: " + log.failure_reason());
+      if (outcome_.quarantined == 0 && recovering_) violate("a cold read ends in trouble: " + log.failure_reason());
       return std::nullopt;
     }
-    asked.may_block = true;
+    current.may_block = true;
   }
-  if (!disturbed()) break_promise("a cold read at " + number(request.offset) + " does not help");
+  if (!disturbed()) violate("a cold read at " + number(request.offset) + " does not help");
   return std::nullopt;
 }
 
@@ -85,14 +85,14 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     // longer, when it writes a delete horizon into it.)
     const bool fits = !may_be_gone.has_value() && static_cast<int64_t>(batch->bytes.size()) <= request.size_max;
     if (request.at_least_one || fits) {
-      break_promise("nothing was read" + at);
+      violate("nothing was read" + at);
     }
     return !over();
   }
-  if (batch == nullptr) return break_promise("read a batch" + at + ", where nothing is"), false;
+  if (batch == nullptr) return violate("read a batch" + at + ", where nothing is"), false;
   skip_gone(read.first_base);
   if (batch == batches_end || read.first_base != batch->base) {
-    return break_promise("read the wrong batch" + at), false;
+    return violate("read the wrong batch" + at), false;
   }
   const std::string bytes = bytes_of(read.records);
   int count = 0;
@@ -100,7 +100,7 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     const auto stored = BatchView::first_of(rest);
     if (stored.ok()) skip_gone(stored->base_offset());
     if (batch == batches_end || batch->last >= request.end) {
-      return break_promise("read more than was asked for" + at), false;
+      return violate("read more than was asked for" + at), false;
     }
     size_t size = batch->bytes.size();
     if (rest.text().substr(0, size) != batch->bytes) {
@@ -111,13 +111,12 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
       const std::string wrong = !may_be_gone.has_value() || !stored.ok()
                                     ? "wrong bytes are read at " + number(batch->base)
                                     : may_be_gone->compare(*batch, *stored, left);
-      if (!wrong.empty()) return break_promise(wrong), false;
+      if (!wrong.empty()) return violate(wrong), false;
       size = stored->size();
     }
     rest = rest.from(size);
   }
-  if (count > 1 && static_cast<int64_t>(bytes.size()) > request.size_max)
-    return break_promise("read too much" + at), false;
+  if (count > 1 && static_cast<int64_t>(bytes.size()) > request.size_max) return violate("read too much" + at), false;
   if (hold) {
     held_.push_back({read.records, bytes});
     if (held_.size() > 4) held_.pop_front();
@@ -131,7 +130,7 @@ void HistoryRun::read_held(bool all) {
   if (!disk_.has_power() || sync_failed_) return held_.clear();
   while (!held_.empty()) {
     if (bytes_of(held_.front().slice) != held_.front().bytes && disk_.has_power()) {
-      return break_promise("the bytes of a slice have changed");
+      return violate("the bytes of a slice have changed");
     }
     held_.pop_front();
     if (!all) return;
@@ -149,7 +148,7 @@ std::optional<std::vector<AbortedTransaction>> HistoryRun::aborted_warm(Log& log
     wait_for(*started);
     if (over() || !disk_.has_power()) return std::nullopt;
   }
-  if (!disturbed()) break_promise("cold reads for aborted transactions do not help");
+  if (!disturbed()) violate("cold reads for aborted transactions do not help");
   return std::nullopt;
 }
 
@@ -176,7 +175,7 @@ void HistoryRun::read_aborted(Log& log, const Operation& operation) {
   if (!aborted.has_value() || changes != changes_ || over()) return;
   std::string difference = compare_aborted(
       *aborted, model_, start, end, [&](Offset base) { return !settings_.compacts || with_data.contains(base); });
-  if (!difference.empty()) break_promise(std::move(difference));
+  if (!difference.empty()) violate(std::move(difference));
 }
 
 void HistoryRun::find_time(Log& log, const Operation& operation) {
@@ -192,7 +191,7 @@ void HistoryRun::check_found(const Search& search, Job& job) {
   Log* log = ready_log();
   if (log == nullptr || search.changes != changes_ + outcome_.appends || done.error().has_value()) return;
   if (done.damage().has_value()) {
-    if (!quarantine_allowed_ && !sync_failed_) break_promise("a search by time finds damage: " + *done.damage());
+    if (!quarantine_allowed_ && !sync_failed_) violate("a search by time finds damage: " + *done.damage());
     return;
   }
   const MayBeGone may_be_gone(model_, settings_, now());
@@ -206,11 +205,11 @@ void HistoryRun::check_found(const Search& search, Job& job) {
       const bool gone = batch.last < model_.compacted_below && settings_.compacts &&
                         (marker ? may_be_gone(batch) : may_be_gone(batch, static_cast<size_t>(at - batch.base)));
       if (!gone) {
-        return break_promise("the first record at or after a time is " + number(at) + ", found " + found);
+        return violate("the first record at or after a time is " + number(at) + ", found " + found);
       }
     }
   }
-  if (done.found().has_value()) break_promise("found a record by time at " + found + ", where none is");
+  if (done.found().has_value()) violate("found a record by time at " + found + ", where none is");
 }
 
 }  // namespace ottla::log_testing

@@ -70,32 +70,32 @@ Outcome HistoryRun::run() {
   for (const Operation& operation : history_.operations) {
     if (over()) break;
     ++outcome_.operations_done;
-    act(operation);
+    apply(operation);
     if (over()) break;
     if (disk_.has_power()) advance(operation.b);
     if (!disk_.has_power()) {
       ++outcome_.crashes;
-      die(Death::power, std::nullopt);
+      end_process(Shutdown::power, std::nullopt);
     }
   }
   if (!over()) read_held(true);
   if (!over()) {
     ++outcome_.crashes;
-    die(Death::power, std::nullopt);
+    end_process(Shutdown::power, std::nullopt);
   }
   outcome_.compactions = marks_.count(Mark::segments_compacted) - compactions_before;
   outcome_.faults = disk_.faults().hit_count();
   outcome_.trace_hash = disk_.trace_hash();
-  if (!outcome_.broken.empty()) outcome_.story = lines_.text() + disk_.history();
+  if (!outcome_.violation.empty()) outcome_.diagnostics = lines_.text() + disk_.history();
   return std::move(outcome_);
 }
 
-void HistoryRun::break_promise(std::string what) {
-  if (outcome_.broken.empty()) outcome_.broken = std::move(what);
+void HistoryRun::violate(std::string what) {
+  if (outcome_.violation.empty()) outcome_.violation = std::move(what);
 }
 
 bool HistoryRun::disturbed() {
-  return !disk_.has_power() || disk_.faults().hit_count() != hits_at_birth_ || sync_failed_ || was_full_;
+  return !disk_.has_power() || disk_.faults().hit_count() != hits_at_start_ || sync_failed_ || was_full_;
 }
 
 Log* HistoryRun::log() { return directory_ == nullptr ? nullptr : directory_->find(partition_); }
@@ -129,7 +129,7 @@ bool HistoryRun::step_until(const std::function<bool()>& done, int events_max) {
     if (done()) return true;
     if (!disk_.has_power() || over() || !step()) return done();
   }
-  break_promise("jobs do not come to an end");
+  violate("jobs do not come to an end");
   return false;
 }
 
@@ -168,30 +168,29 @@ void HistoryRun::observe() {
       if (quarantine_allowed_) {
         outcome_.quarantined = 1;
       } else {
-        break_promise("quarantined without damage: " + log.failure_reason());
+        violate("quarantined without damage: " + log.failure_reason());
       }
       return;
     case LogState::offline:
-      if (!disturbed()) break_promise("offline without a fault: " + log.failure_reason());
+      if (!disturbed()) violate("offline without a fault: " + log.failure_reason());
       return;
     case LogState::loading: return;
     case LogState::dormant:
-      if (!log.ends_known() || log.durable_end() != log.log_end())
-        break_promise("the ends of a sleeping log are not known");
+      if (!log.ends_known() || log.durable_end() != log.log_end()) violate("the ends of a sleeping log are not known");
       break;
   }
   const bool unloaded = log.state() == LogState::dormant;
   if (!unloaded && (model_.truncating.has_value() || model_.restarting.has_value())) changed(log);
   if (log.log_end() != model_.log_end) {
-    return break_promise("the log ends at " + std::to_string(log.log_end().value()) + " instead of " +
-                         std::to_string(model_.log_end.value()));
+    return violate("the log ends at " + std::to_string(log.log_end().value()) + " instead of " +
+                   std::to_string(model_.log_end.value()));
   }
-  if (log.log_start() != model_.log_start) return break_promise("the log start moved");
-  if (log.log_start() > log.log_end()) return break_promise("the log start is above the log end");
-  if (log.durable_end() > log.log_end()) return break_promise("the durable end is above the log end");
-  const Offset told = settings_.persisted ? log.durable_end() : log.synced_end();
-  if (told < model_.acknowledged) return break_promise("the durable end went back");
-  model_.acknowledged = told;
+  if (log.log_start() != model_.log_start) return violate("the log start moved");
+  if (log.log_start() > log.log_end()) return violate("the log start is above the log end");
+  if (log.durable_end() > log.log_end()) return violate("the durable end is above the log end");
+  const Offset reported = settings_.persisted ? log.durable_end() : log.synced_end();
+  if (reported < model_.acknowledged) return violate("the durable end went back");
+  model_.acknowledged = reported;
   if (log.synced_end() > Offset(0)) folder_durable_ = true;
 }
 
@@ -203,7 +202,7 @@ void HistoryRun::changed(Log& log) {
     model_.restarting.reset();
   } else {
     const std::map<ProducerId, ModelProducer> before = model_.producers;
-    model_.cut(*model_.truncating);
+    model_.truncate_model(*model_.truncating);
     model_.truncating.reset();
     // If the cut is inside a gap between two batches, the log ends below the gap.
     const Offset least = model_.batches.empty() ? log.segment(0).base() : model_.batches.back().last + 1;
@@ -217,9 +216,9 @@ void HistoryRun::changed(Log& log) {
 }
 
 bool HistoryRun::compare_all(Log& log) {
-  if (std::string difference = compare_epochs(log, model_); !difference.empty()) break_promise(difference);
-  if (std::string difference = compare_producers(log, model_); !difference.empty()) break_promise(difference);
-  if (std::string difference = compare_stable_end(log, model_); !difference.empty()) break_promise(difference);
+  if (std::string difference = compare_epochs(log, model_); !difference.empty()) violate(difference);
+  if (std::string difference = compare_producers(log, model_); !difference.empty()) violate(difference);
+  if (std::string difference = compare_stable_end(log, model_); !difference.empty()) violate(difference);
   return !over();
 }
 

@@ -34,7 +34,7 @@ class HistoryRun {
   Outcome run();
 
  private:
-  enum class Death : uint8_t { power, kill, stop };
+  enum class Shutdown : uint8_t { power, kill, stop };
   struct Damage {
     bool log = false;  // to batches; otherwise to the files beside them
     uint32_t a = 0;
@@ -51,8 +51,8 @@ class HistoryRun {
     uint64_t changes;
   };
   struct Expected {
-    enum class Answer : uint8_t { appended, duplicate, not_appended } answer = Answer::appended;
-    bool refusal_allowed = false;  // of a duplicate whose offsets may be forgotten
+    enum class Result : uint8_t { appended, duplicate, not_appended } result = Result::appended;
+    bool rejection_allowed = false;  // of a duplicate whose offsets may be forgotten
     Offset first_offset{};
     Offset last_offset{};
     std::optional<LogError::Code> code = std::nullopt;
@@ -60,7 +60,7 @@ class HistoryRun {
 
   // --- run_testing.cc, lives_testing.cc
   void begin();
-  void die(Death death, std::optional<Damage> damage);
+  void end_process(Shutdown shutdown, std::optional<Damage> damage);
   // Starts and loads until that succeeds: the power may be cut in the middle of it.
   void recover(bool exact);
   bool start_and_load(bool exact);
@@ -80,8 +80,8 @@ class HistoryRun {
   bool compare_all(Log& log);
   void find_every_batch();
   void advance(uint32_t draw);
-  void break_promise(std::string what);
-  [[nodiscard]] bool over() const { return !outcome_.broken.empty() || outcome_.quarantined > 0; }
+  void violate(std::string what);
+  [[nodiscard]] bool over() const { return !outcome_.violation.empty() || outcome_.quarantined > 0; }
   [[nodiscard]] bool disturbed();
   [[nodiscard]] Log* log();
   [[nodiscard]] Timestamp now() const { return epoch_time_ + (clock_.now() - Instant()); }
@@ -104,19 +104,19 @@ class HistoryRun {
                                                Offset needed);
 
   // --- acts_testing.cc, appends_testing.cc, reads_testing.cc
-  void act(const Operation& operation);
+  void apply(const Operation& operation);
   void append(Log& log, const Operation& operation);
   void append_idempotent(Log& log, const Operation& operation);
   void append_transactional(Log& log, const Operation& operation);
   void end_transaction(Log& log, ProducerId id, bool commit, ModelBatch batch);
   void end_transactions(uint32_t draw);
   void append_replicated(Log& log, const Operation& operation);
-  void append_refused(Log& log, const Operation& operation);
+  void append_invalid(Log& log, const Operation& operation);
   void append_leader(Log& log, ModelBatch batch, const Expected& expected);
   ModelBatch draw_batch(uint32_t draw);
   void sequence(ModelBatch& batch, ProducerId id, ProducerEpoch epoch, Sequence first);
   Bytes build(ModelBatch& batch, Offset base);
-  bool check_taken_up(Log& log, const LogError& error, std::vector<ModelBatch> rest);
+  bool check_failed_append(Log& log, const LogError& error, std::vector<ModelBatch> rest);
   void read(Log& log, const Operation& operation);
   std::optional<LogRead> read_warm(Log& log, const ReadRequest& request);
   bool check_read(const LogRead& read, const ReadRequest& request, bool hold);
@@ -157,7 +157,7 @@ class HistoryRun {
   bool was_full_ = false;  // in this life
   bool quarantine_allowed_ = false;
   std::optional<Offset> kept_end_;  // after a kill, when the machine went on: everything written below this is there
-  uint64_t hits_at_birth_ = 0;
+  uint64_t hits_at_start_ = 0;
   uint64_t changes_ = 0;  // of the log's content, apart from appends
   uint64_t serial_ = 0;
   uint32_t sync_one_in_ = 1;

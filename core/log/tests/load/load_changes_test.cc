@@ -44,8 +44,8 @@ ReadLog read_log(std::string_view segments) {
 
 TEST(LoadChanges, of_a_truncation) {
   struct Row {
-    std::string_view story;
-    int64_t cut;
+    std::string_view description;
+    int64_t truncation;
     std::string_view left;  // what the reading found up to the cut
     int64_t served;         // bytes of the last segment that readers may have slices of
     bool rewrite;
@@ -83,9 +83,9 @@ TEST(LoadChanges, of_a_truncation) {
   const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
   const FolderFiles files = folder_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
   for (const Row& row : rows) {
-    SCOPED_TRACE(row.story);
+    SCOPED_TRACE(row.description);
     Marks marks;
-    const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(row.cut), files.snapshots);
+    const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(row.truncation), files.snapshots);
     ReadLog read = read_log(row.left);
     EXPECT_EQ(
         listed(changes_after_truncation(plan, files, {.served_end = row.served, .rewrite = row.rewrite}, marks, read)),
@@ -113,7 +113,7 @@ TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
 
 TEST(LoadChanges, of_a_recovery) {
   struct Row {
-    std::string_view story;
+    std::string_view description;
     std::string_view folder;
     std::string_view found;  // what the reading found
     int64_t log_start;
@@ -147,7 +147,8 @@ TEST(LoadChanges, of_a_recovery) {
     const auto plan = plan_recovery("t-0", files, auxiliary, known, marks);
     ASSERT_TRUE(plan.ok());
     ReadLog read = read_log(row.found);
-    EXPECT_EQ(listed(changes_after_recovery(*plan, files, known.log_start, marks, read)), row.changes) << row.story;
+    EXPECT_EQ(listed(changes_after_recovery(*plan, files, known.log_start, marks, read)), row.changes)
+        << row.description;
   }
 }
 

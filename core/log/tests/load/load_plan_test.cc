@@ -32,8 +32,8 @@ KnownEnds after_unload(std::string_view active_segment) {
   return known;
 }
 
-struct Row {
-  std::string_view story;
+struct PlanRow {
+  std::string_view description;
   std::string_view folder;
   std::string_view side_file;  // the segments that it lists; "-": there is no side file
   KnownEnds known;
@@ -44,7 +44,7 @@ struct Row {
   bool indexes_are_valid = true;  // of the active segment
 };
 
-std::string planned(const Row& row, Marks& marks) {
+std::string planned(const PlanRow& row, Marks& marks) {
   FolderFiles files = folder_of(row.folder, row.snapshots);
   files.compacted = row.compacted;
   SideFileContent side_file;
@@ -62,7 +62,7 @@ std::string planned(const Row& row, Marks& marks) {
 }
 
 TEST(LoadPlan, of_a_start_after_a_clean_stop) {
-  const Row rows[] = {
+  const PlanRow rows[] = {
       {"Everything is written down, so nothing is read.",  //
        "0..20 20..40 40..55",
        "0..20 20..40 40..55",
@@ -106,14 +106,14 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
        "take 0, take 20, take 40; producers from 55",
        {Offset(55)}},
   };
-  for (const Row& row : rows) {
+  for (const PlanRow& row : rows) {
     Marks marks;
-    EXPECT_EQ(planned(row, marks), row.plan) << row.story;
+    EXPECT_EQ(planned(row, marks), row.plan) << row.description;
   }
 }
 
 TEST(LoadPlan, of_a_start_after_a_crash) {
-  const Row rows[] = {
+  const PlanRow rows[] = {
       {"Closed segments are written down. The active one is read to find its end.",  //
        "0..20 20..40 40..55", "0..20 20..40", after_crash(50), "take 0, take 20, read 40; producers from 40"},
       {"The side file is older than a segment: that one is read too, and so is all that follows.",  //
@@ -135,14 +135,14 @@ TEST(LoadPlan, of_a_start_after_a_crash) {
       {"Offsets 35 to 39 were compacted away, which is no damage: the segment is as it is written down.",
        "0..20 20..35 40..55", "0..20 20..35", after_crash(45), "take 0, take 20, read 40; producers from 40"},
   };
-  for (const Row& row : rows) {
+  for (const PlanRow& row : rows) {
     Marks marks;
-    EXPECT_EQ(planned(row, marks), row.plan) << row.story;
+    EXPECT_EQ(planned(row, marks), row.plan) << row.description;
   }
 }
 
 TEST(LoadPlan, where_segments_are_missing_or_too_many) {
-  const Row rows[] = {
+  const PlanRow rows[] = {
       {"The crash came before the first segment of a new partition was durable.",  //
        "",
        "-",
@@ -173,9 +173,9 @@ TEST(LoadPlan, where_segments_are_missing_or_too_many) {
        "0..15 20..40 40..55", "0..20 20..40", after_crash(50),
        "damage: t-0/00000000000000000000.log is shorter than it was"},
   };
-  for (const Row& row : rows) {
+  for (const PlanRow& row : rows) {
     Marks marks;
-    EXPECT_EQ(planned(row, marks), row.plan) << row.story;
+    EXPECT_EQ(planned(row, marks), row.plan) << row.description;
   }
 }
 
@@ -193,22 +193,23 @@ TEST(LoadPlan, believes_epoch_lines_below_the_recovery_point_only) {
 }
 
 TEST(LoadPlan, of_a_truncation) {
-  struct Cut {
-    std::string_view story;
+  struct Truncation {
+    std::string_view description;
     int64_t at;
     std::string_view plan;
   };
-  const Cut cuts[] = {
+  const Truncation truncations[] = {
       {"The last segment is read up to the cut.", 45, "take 0, take 20, read 40; producers from 40"},
       {"Later segments go whole.", 30, "drop 40; take 0, read 20; producers from 20"},
       {"The cut lies between two segments: the earlier one goes on.", 20, "drop 20, drop 40; read 0; producers from 0"},
       {"Nothing is left. The first segment stays, empty.", 0, "drop 20, drop 40; read 0; producers from 0"},
   };
   const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
-  for (const Cut& cut : cuts) {
-    LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(cut.at), {Offset(55), Offset(40), Offset(20)});
+  for (const Truncation& truncation : truncations) {
+    LoadPlan plan =
+        plan_truncation(current, LeaderEpochs(), Offset(truncation.at), {Offset(55), Offset(40), Offset(20)});
     plan.read_from(plan.snapshots.empty() ? plan.segments.front().base : plan.snapshots.front());
-    EXPECT_EQ(text(plan), cut.plan) << cut.story;
+    EXPECT_EQ(text(plan), truncation.plan) << truncation.description;
   }
 }
 
