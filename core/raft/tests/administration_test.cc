@@ -15,11 +15,11 @@ class Administration : public testing::Test {
  protected:
   static Quorum& leader(QuorumCluster& cluster) {
     auto& machine = cluster[*cluster.leader()];
-    machine.is_awake = true;
+    machine.needs_turn = true;
     return *machine.quorum;
   }
   // Asks until the moment is right, as the broker does.
-  static VoterChange insist(QuorumCluster& cluster, const auto& ask) {
+  static VoterChange retry_change(QuorumCluster& cluster, const auto& ask) {
     VoterChange answer = VoterChange::retry_later;
     for (int i = 0; i < 3000 && answer == VoterChange::retry_later; ++i) {
       if (cluster.leader().has_value()) answer = ask(leader(cluster));
@@ -30,10 +30,10 @@ class Administration : public testing::Test {
     return answer;
   }
   static VoterChange add(QuorumCluster& cluster, size_t node) {
-    return insist(cluster, [&](Quorum& quorum) { return quorum.add_voter(cluster[node].voter); });
+    return retry_change(cluster, [&](Quorum& quorum) { return quorum.add_voter(cluster[node].voter); });
   }
   static VoterChange remove(QuorumCluster& cluster, size_t node) {
-    return insist(cluster, [&](Quorum& quorum) { return quorum.remove_voter(cluster[node].voter); });
+    return retry_change(cluster, [&](Quorum& quorum) { return quorum.remove_voter(cluster[node].voter); });
   }
   static size_t voter_count(QuorumCluster& cluster) { return leader(cluster).voters().count(); }
 };
@@ -41,7 +41,7 @@ class Administration : public testing::Test {
 // Of three voters two are removed. The wish for one of them outlives a power cut, and waits for the next.
 TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
   QuorumCluster cluster(1, 3, 1);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_s(2));
   ASSERT_EQ(voter_count(cluster), 3U);
   ASSERT_EQ(cluster.leader(), 0U);
@@ -60,7 +60,7 @@ TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
   cluster.run(Duration::from_ms(100));
   for (const size_t node : {0, 1, 2}) cluster.crash(node);
   for (const size_t node : {0, 1, 2}) cluster.start(node);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voter_count(cluster), 1U);
   EXPECT_EQ(add(cluster, 2), VoterChange::awaits_third_voter);
@@ -72,7 +72,7 @@ TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
 // The log has room for nine removed nodes. The tenth takes the place of one that is down.
 TEST_F(Administration, forgets_removed_nodes_that_are_gone_first) {
   QuorumCluster cluster(6, 12, 1);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   std::set<size_t> removed;
   std::optional<size_t> gone;
   while (removed.size() < 10) {
@@ -96,7 +96,7 @@ TEST_F(Administration, forgets_removed_nodes_that_are_gone_first) {
 // It hands over first, so the next leader does it.
 TEST_F(Administration, removes_the_leader) {
   QuorumCluster cluster(2, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   const size_t old = *cluster.leader();
   EXPECT_EQ(remove(cluster, old), VoterChange::written);
@@ -110,7 +110,7 @@ TEST_F(Administration, removes_the_leader) {
 
 TEST_F(Administration, says_why_a_node_cannot_vote) {
   QuorumCluster cluster(3, 4, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   Voter unknown = cluster[3].voter;
   unknown.directory.bytes[5] = 1;
@@ -127,7 +127,7 @@ TEST_F(Administration, says_why_a_node_cannot_vote) {
 
 TEST_F(Administration, tells_how_far_each_node_is) {
   QuorumCluster cluster(4, 4, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   const size_t at = *cluster.leader();
   const size_t away = (at + 1) % 3;
   cluster.run(Duration::from_ms(500));
@@ -141,7 +141,7 @@ TEST_F(Administration, tells_how_far_each_node_is) {
     EXPECT_EQ(nodes[node].node, cluster[node].voter);
     EXPECT_EQ(nodes[node].votes, node < 3);
     EXPECT_EQ(nodes[node].log_end, node == away ? end - 1 : end);
-    const Duration silence = nodes[at].heard - nodes[node].heard;
+    const Duration silence = nodes[at].state - nodes[node].state;
     EXPECT_EQ(silence < Duration::from_ms(500), node != away) << node;
     EXPECT_EQ(nodes[at].caught_up - nodes[node].caught_up < Duration::from_ms(500), node != away) << node;
   }
@@ -159,7 +159,7 @@ TEST_F(Administration, tells_how_far_each_node_is) {
 // The disk takes the batch that removes the node from the voters only at the second try.
 TEST_F(Administration, does_not_take_up_voters_that_were_not_written) {
   QuorumCluster cluster(5, 4, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   const size_t other = (*cluster.leader() + 1) % 3;
   cluster[other].disk.faults().add({.operation = IoOperation::write, .code = IoError::no_space});

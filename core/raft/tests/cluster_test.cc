@@ -11,7 +11,7 @@ using raft_testing::Values;
 
 TEST(Quorum, of_three_elects_commits_and_copies) {
   QuorumCluster cluster(1, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   for (int i = 0; i < 50; ++i) {
     EXPECT_TRUE(cluster.append("value " + std::to_string(i)));
     cluster.run(Duration::from_ms(i % 7));
@@ -26,13 +26,13 @@ TEST(Quorum, of_three_elects_commits_and_copies) {
 TEST(Quorum, has_a_new_leader_soon_after_the_old_one_ended) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     QuorumCluster cluster(seed, 3);
-    ASSERT_TRUE(cluster.run_until_led());
+    ASSERT_TRUE(cluster.run_until_leader());
     ASSERT_TRUE(cluster.append("before"));
     cluster.run(Duration::from_ms(50));
     const size_t old = *cluster.leader();
     cluster.kill(old);
     const Instant ended = cluster.now;
-    ASSERT_TRUE(cluster.run_until_led());
+    ASSERT_TRUE(cluster.run_until_leader());
     EXPECT_LT((cluster.now - ended).ms(), 200) << "seed " << seed;
     ASSERT_TRUE(cluster.append("after"));
     cluster.start(old);
@@ -45,7 +45,7 @@ TEST(Quorum, has_a_new_leader_soon_after_the_old_one_ended) {
 
 TEST(Quorum, leaves_a_leader_that_is_cut_off) {
   QuorumCluster cluster(3, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   const size_t old = *cluster.leader();
   cluster.isolate(old);
   EXPECT_TRUE(cluster.append("nobody hears this"));
@@ -63,7 +63,7 @@ TEST(Quorum, leaves_a_leader_that_is_cut_off) {
 
 TEST(Quorum, confirms_that_its_leader_leads_and_no_other_node) {
   QuorumCluster cluster(5, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   const size_t old = *cluster.leader();
   Quorum& leader = *cluster[old].quorum;
   const uint64_t asked = leader.request_leadership_check();
@@ -87,7 +87,7 @@ TEST(Quorum, confirms_that_its_leader_leads_and_no_other_node) {
 
 TEST(Quorum, knows_when_no_majority_is_left) {
   QuorumCluster cluster(6, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   cluster.kill(0);
   EXPECT_FALSE(cluster[1].quorum->has_lost_majority());
@@ -101,7 +101,7 @@ TEST(Quorum, knows_when_no_majority_is_left) {
 // The leader drops what two snapshots cover. A node that was away, and one that comes for the first time, get one.
 TEST(Quorum, sends_a_snapshot_to_who_is_behind) {
   QuorumCluster cluster(4, 4, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.crash(1);
   cluster.crash(3);
   for (int i = 0; i < 200; ++i) {
@@ -118,7 +118,7 @@ TEST(Quorum, sends_a_snapshot_to_who_is_behind) {
   EXPECT_EQ(cluster[3].quorum->log_start(), cluster[1].quorum->log_start());
   // The snapshot names the voters, so who has it can lead.
   cluster.kill(0);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   ASSERT_TRUE(cluster.append("after"));
   cluster.start(0);
   cluster.run(Duration::from_s(1));
@@ -134,7 +134,7 @@ TEST(Quorum, is_founded_when_all_configured_voters_are_there) {
   EXPECT_FALSE(cluster.leader().has_value());
   EXPECT_EQ(cluster[0].lines.count_of("waits for the other voters"), 2U);
   cluster.start(2);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   EXPECT_EQ(voters_of(cluster).count(), 3U);
 }
 
@@ -142,7 +142,7 @@ TEST(Quorum, of_one_becomes_one_of_three_at_once) {
   QuorumCluster cluster(6, 4, 1);
   cluster.kill(2);
   cluster.kill(3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   ASSERT_TRUE(cluster.append("alone"));
   cluster.run(Duration::from_s(5));
   EXPECT_EQ(voters_of(cluster).count(), 1U);
@@ -157,7 +157,7 @@ TEST(Quorum, of_one_becomes_one_of_three_at_once) {
   cluster.run(Duration::from_s(2));
   EXPECT_EQ(voters_of(cluster), (VoterSet{cluster[0].voter, cluster[1].voter, cluster[2].voter}));
   cluster.kill(0);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.start(0);
   cluster.run(Duration::from_s(1));
   EXPECT_EQ(cluster.check_complete(), "");
@@ -165,7 +165,7 @@ TEST(Quorum, of_one_becomes_one_of_three_at_once) {
 
 TEST(Quorum, replaces_the_directory_of_a_voter_with_a_new_disk) {
   QuorumCluster cluster(7, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   ASSERT_TRUE(cluster.append("before"));
   cluster.run(Duration::from_ms(100));
   ASSERT_TRUE(cluster.may_lose_disk());
@@ -178,7 +178,7 @@ TEST(Quorum, replaces_the_directory_of_a_voter_with_a_new_disk) {
 // Five voters stay five. The leader ends between the two changes, so its successor must know whose vote is missing.
 TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leader) {
   QuorumCluster cluster(7, 5);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   const size_t leader = *cluster.leader();
   const size_t wiped = (leader + 1) % 5;
@@ -192,7 +192,7 @@ TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leade
   cluster.kill(leader);
   cluster.start(wiped);
   cluster.run(Duration::from_s(1));
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   EXPECT_EQ(voters_of(cluster).count(), 5U);
   EXPECT_TRUE(voters_of(cluster).has(cluster[wiped].voter));
   EXPECT_FALSE(cluster[*cluster.leader()].quorum->is_becoming_voter(cluster[wiped].voter.id));
@@ -200,20 +200,20 @@ TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leade
 
 TEST(Quorum, leaves_out_who_was_removed_until_somebody_adds_it) {
   QuorumCluster cluster(8, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
   const size_t leader = *cluster.leader();
   const size_t other = (leader + 1) % 3;
   EXPECT_EQ(cluster[leader].quorum->remove_voter(cluster[other].voter), VoterChange::written);
   EXPECT_EQ(cluster[leader].quorum->add_voter(cluster[other].voter), VoterChange::retry_later);
-  cluster[leader].is_awake = true;
+  cluster[leader].needs_turn = true;
   cluster.run(Duration::from_s(3));
   cluster.crash(other);
   cluster.start(other);
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voters_of(cluster).count(), 2U);
   EXPECT_EQ(cluster[leader].quorum->add_voter(cluster[other].voter), VoterChange::written);
-  cluster[leader].is_awake = true;
+  cluster[leader].needs_turn = true;
   cluster.run(Duration::from_s(3));
   EXPECT_EQ(voters_of(cluster).count(), 3U);
   EXPECT_TRUE(cluster[leader].quorum->voters_committed());
@@ -221,14 +221,14 @@ TEST(Quorum, leaves_out_who_was_removed_until_somebody_adds_it) {
 
 TEST(Quorum, has_a_new_leader_at_once_when_the_old_one_resigns) {
   QuorumCluster cluster(9, 3);
-  ASSERT_TRUE(cluster.run_until_led());
+  ASSERT_TRUE(cluster.run_until_leader());
   for (int i = 0; i < 20; ++i) {
     cluster.append("value " + std::to_string(i));
     cluster.run(Duration::from_ms(3));
   }
   const size_t old = *cluster.leader();
   cluster[old].quorum->resign();
-  cluster[old].is_awake = true;
+  cluster[old].needs_turn = true;
   const Instant before = cluster.now;
   while (cluster.leader() == old && cluster.now < before + Duration::from_s(1)) cluster.run(Duration::from_ms(1));
   EXPECT_LT((cluster.now - before).ms(), 40);
@@ -240,7 +240,7 @@ TEST(Quorum, has_a_new_leader_at_once_when_the_old_one_resigns) {
 
 TEST(Quorum, keeps_its_promises_whatever_fails) {
   raft_testing::ClusterCounts counts;
-  for (uint64_t seed = 1; seed <= 400; ++seed) ASSERT_EQ(raft_testing::live_together(seed, counts), "");
+  for (uint64_t seed = 1; seed <= 400; ++seed) ASSERT_EQ(raft_testing::run_cluster_workload(seed, counts), "");
   std::printf("%zu elections, %zu truncations, %zu snapshots taken, %zu disks lost, %zu voters changed, %zu values\n",
               counts.elections, counts.truncations, counts.snapshots, counts.disks_lost, counts.voters_changed,
               counts.committed);

@@ -28,7 +28,7 @@ QuorumCluster::~QuorumCluster() {
   for (size_t node = 0; node < machines_.size(); ++node) end(node);
 }
 
-void QuorumCluster::tell(size_t node, const std::string& what) {
+void QuorumCluster::add_trace(size_t node, const std::string& what) {
   if (trace == nullptr) return;
   const std::string time = std::to_string(now.ns() / 1'000'000);
   *trace += std::string(time.size() < 5 ? 5 - time.size() : 0, ' ') + time + "  " + std::to_string(node + 1) + " " +
@@ -41,8 +41,8 @@ void QuorumCluster::end(size_t node) {
   machine.consumer.reset();
   machine.quorum.reset();
   machine.directory.reset();
-  for (auto& [link, letters] : links_) {
-    if (link.first == node || link.second == node) letters.clear();
+  for (auto& [link, in_flight] : links_) {
+    if (link.first == node || link.second == node) in_flight.clear();
   }
 }
 
@@ -60,26 +60,26 @@ void QuorumCluster::start(size_t node) {
   options.segment_size_max = 2000;
   options.voters.emplace();
   // Who founded alone is started to join once others are there, as people have to do it.
-  const bool founded_alone = voters_ == 1 && machine.voter != voter_of(node);
-  for (size_t voter = 0; voter < voters_ && !founded_alone; ++voter) options.voters->push_back(voter_of(voter).id);
+  const bool bootstrapped_alone = voters_ == 1 && machine.voter != voter_of(node);
+  for (size_t voter = 0; voter < voters_ && !bootstrapped_alone; ++voter) options.voters->push_back(voter_of(voter).id);
   for (size_t peer = 0; peer < machines_.size(); ++peer) options.peers.push_back(voter_of(peer).id);
   machine.quorum = std::make_unique<Quorum>(options, *machine.directory, machine.jobs, machine.lines, now, wall());
   machine.consumer = std::make_unique<Consumer>(*machine.quorum);
   machine.quorum->observe(machine.consumer.get());
   machine.noted_end = Offset(0);
-  machine.is_awake = true;
-  tell(node, "starts");
+  machine.needs_turn = true;
+  add_trace(node, "starts");
 }
 
 void QuorumCluster::kill(size_t node) {
   end(node);
-  tell(node, "ends");
+  add_trace(node, "ends");
   for (size_t other = 0; other < machines_.size(); ++other) {
     Machine& machine = *machines_[other];
     if (machine.quorum == nullptr || cuts_.contains({node, other}) || cuts_.contains({other, node})) continue;
     machine.quorum->tick(now, wall());
     machine.quorum->peer_ended(voter_of(node).id);
-    machine.is_awake = true;
+    machine.needs_turn = true;
   }
 }
 
@@ -87,7 +87,7 @@ void QuorumCluster::kill(size_t node) {
 void QuorumCluster::crash(size_t node) {
   end(node);
   machines_[node]->disk.crash();
-  tell(node, "loses power");
+  add_trace(node, "loses power");
 }
 
 void QuorumCluster::lose_disk(size_t node) {
@@ -95,7 +95,7 @@ void QuorumCluster::lose_disk(size_t node) {
   Voter voter = machines_[node]->voter;
   voter.directory.bytes[1] = static_cast<uint8_t>(++disks_lost);
   machines_[node] = std::make_unique<Machine>(seed_ * 100 + 50 + disks_lost, voter);
-  tell(node, "has a new disk");
+  add_trace(node, "has a new disk");
   start(node);
 }
 
@@ -103,11 +103,11 @@ bool QuorumCluster::may_lose_disk() const {
   const auto at = leader();
   if (!at.has_value() || !check_complete().empty()) return false;
   const Quorum& quorum = *machines_[*at]->quorum;
-  const auto is_there = [&](const Voter& voter) {
+  const auto has_its_disk = [&](const Voter& voter) {
     return machines_[static_cast<size_t>(voter.id.value()) - 1]->voter == voter;
   };
   const VoterSet& voters = quorum.voters();
-  return voters.count() >= 3 && quorum.voters_committed() && std::all_of(voters.begin(), voters.end(), is_there);
+  return voters.count() >= 3 && quorum.voters_committed() && std::all_of(voters.begin(), voters.end(), has_its_disk);
 }
 
 void QuorumCluster::pause(size_t node, Duration time) { machines_[node]->paused_until = now + time; }
@@ -139,19 +139,19 @@ void QuorumCluster::heal() {
 }
 
 void QuorumCluster::run(Duration time) {
-  for (const Instant end = now + time; now < end && broken_.empty();) step();
+  for (const Instant end = now + time; now < end && violation_.empty();) step();
 }
 
-bool QuorumCluster::run_until_led() {
-  const auto is_led = [&] {
+bool QuorumCluster::run_until_leader() {
+  const auto has_leader = [&] {
     const auto at = leader();
     return at.has_value() && machines_[*at]->quorum->leading().has_value() &&
            std::all_of(machines_.begin(), machines_.end(), [&](const auto& machine) {
              return machine->quorum == nullptr || machine->quorum->leader() == voter_of(*at).id;
            });
   };
-  for (const Instant end = now + Duration::from_s(10); !is_led(); step()) {
-    if (now >= end || !broken_.empty()) return false;
+  for (const Instant end = now + Duration::from_s(10); !has_leader(); step()) {
+    if (now >= end || !violation_.empty()) return false;
   }
   return true;
 }
@@ -159,50 +159,50 @@ bool QuorumCluster::run_until_led() {
 void QuorumCluster::step() {
   now = now + Duration::from_ms(1);
   for (size_t node = 0; node < machines_.size(); ++node) {
-    if (machines_[node]->quorum != nullptr && now >= machines_[node]->paused_until) live(node);
+    if (machines_[node]->quorum != nullptr && now >= machines_[node]->paused_until) run_node(node);
   }
 }
 
 // One millisecond of a node: what has arrived, a few steps of its jobs, and a turn.
-void QuorumCluster::live(size_t node) {
+void QuorumCluster::run_node(size_t node) {
   Machine& machine = *machines_[node];
   Quorum& quorum = *machine.quorum;
   if (now >= std::min(quorum.next_deadline(), machine.directory->next_deadline())) {
     machine.directory->tick(now, wall());
     quorum.tick(now, wall());
-    machine.is_awake = true;
+    machine.needs_turn = true;
   }
   for (size_t from = 0; from < machines_.size(); ++from) {
-    auto& letters = links_[{from, node}];
-    while (!letters.empty() && letters.front().arrives <= now) {
-      const Letter letter = std::move(letters.front());
-      letters.pop_front();
-      if (!machine.is_awake) quorum.tick(now, wall());
-      machine.is_awake = true;
-      quorum.receive(voter_of(from).id, letter.message);
+    auto& in_flight = links_[{from, node}];
+    while (!in_flight.empty() && in_flight.front().arrives <= now) {
+      const InFlight sent = std::move(in_flight.front());
+      in_flight.pop_front();
+      if (!machine.needs_turn) quorum.tick(now, wall());
+      machine.needs_turn = true;
+      quorum.receive(voter_of(from).id, sent.message);
     }
   }
-  for (uint64_t steps = is_calm ? 1000 : prng.below(6); steps > 0 && machine.jobs.count() > 0; --steps) {
-    auto done = machine.jobs.step(is_calm ? 0 : prng.below(machine.jobs.count()));
-    machine.is_awake = true;
+  for (uint64_t steps = has_fixed_delays ? 1000 : prng.below(6); steps > 0 && machine.jobs.count() > 0; --steps) {
+    auto done = machine.jobs.step(has_fixed_delays ? 0 : prng.below(machine.jobs.count()));
+    machine.needs_turn = true;
     if (done.has_value() && !quorum.completed(done->first, *done->second)) {
       machine.directory->completed(done->first, std::move(done->second));
     }
   }
-  if (!std::exchange(machine.is_awake, false)) return;
+  if (!std::exchange(machine.needs_turn, false)) return;
   while (quorum.turn()) {
   }
   machine.directory->sync_due();
-  for (QuorumEnvelope& letter : quorum.take_messages()) {
-    const auto to = static_cast<size_t>(letter.to.value()) - 1;
-    std::string said;
-    if (trace != nullptr) said = text_of(letter.message);
-    tell(node, "to " + std::to_string(to + 1) + ": " + said);
+  for (QuorumEnvelope& sent : quorum.take_messages()) {
+    const auto to = static_cast<size_t>(sent.to.value()) - 1;
+    std::string sent_text;
+    if (trace != nullptr) sent_text = text_of(sent.message);
+    add_trace(node, "to " + std::to_string(to + 1) + ": " + sent_text);
     if (cuts_.contains({node, to}) || prng.below(1000) < lost_per_mille) continue;
-    auto& letters = links_[{node, to}];
-    const Instant arrives = now + Duration::from_ms(1 + (is_calm ? 0 : static_cast<int64_t>(prng.below(3))));
-    letters.push_back({.arrives = letters.empty() ? arrives : std::max(arrives, letters.back().arrives),
-                       .message = std::move(letter.message)});
+    auto& in_flight = links_[{node, to}];
+    const Instant arrives = now + Duration::from_ms(1 + (has_fixed_delays ? 0 : static_cast<int64_t>(prng.below(3))));
+    in_flight.push_back({.arrives = in_flight.empty() ? arrives : std::max(arrives, in_flight.back().arrives),
+                       .message = std::move(sent.message)});
   }
   note(node);
 }
@@ -210,26 +210,26 @@ void QuorumCluster::live(size_t node) {
 void QuorumCluster::note(size_t node) {
   Machine& machine = *machines_[node];
   const std::string name = "node " + std::to_string(node + 1);
-  if (!machine.quorum->trouble().empty()) broken_ = name + ": " + machine.quorum->trouble();
-  if (!machine.consumer->surprise.empty()) broken_ = name + " " + machine.consumer->surprise;
+  if (!machine.quorum->trouble().empty()) violation_ = name + ": " + machine.quorum->trouble();
+  if (!machine.consumer->violation.empty()) violation_ = name + " " + machine.consumer->violation;
   snapshots += std::exchange(machine.consumer->snapshots_taken, 0);
   truncations += static_cast<size_t>(std::exchange(machine.consumer->truncations, 0));
   if (const BrokerId leader = machine.quorum->leader(); leader != kNoBroker) {
     const auto [named, is_new] = named_.emplace(machine.quorum->epoch(), leader);
     if (named->second != leader)
-      broken_ = "two nodes are said to lead epoch " + std::to_string(machine.quorum->epoch().value());
+      violation_ = "two nodes are said to lead epoch " + std::to_string(machine.quorum->epoch().value());
   }
   if (machine.quorum->leader() == voter_of(node).id) {
     const LeaderEpoch epoch = machine.quorum->epoch();
     const auto [known, is_new] = leaders.emplace(epoch, voter_of(node).id);
-    if (known->second != voter_of(node).id) broken_ = "two nodes lead epoch " + std::to_string(epoch.value());
-    if (is_new) tell(node, "leads epoch " + std::to_string(epoch.value()));
+    if (known->second != voter_of(node).id) violation_ = "two nodes lead epoch " + std::to_string(epoch.value());
+    if (is_new) add_trace(node, "leads epoch " + std::to_string(epoch.value()));
   }
   const Values& values = machine.consumer->values;
   for (auto at = values.lower_bound(machine.noted_end.value()); at != values.end(); ++at) {
     const auto [known, is_new] = committed.emplace(*at);
     if (known->second != at->second) {
-      broken_ = name + " has '" + at->second + "' at " + std::to_string(at->first) + ", not '" + known->second + "'";
+      violation_ = name + " has '" + at->second + "' at " + std::to_string(at->first) + ", not '" + known->second + "'";
     }
     machine.noted_end = Offset(at->first + 1);
   }
@@ -238,7 +238,7 @@ void QuorumCluster::note(size_t node) {
 bool QuorumCluster::save_snapshot(size_t node) {
   Machine& machine = *machines_[node];
   if (machine.quorum == nullptr || machine.consumer->applied == Offset(0)) return false;
-  machine.is_awake = true;
+  machine.needs_turn = true;
   return machine.quorum->save_snapshot(machine.consumer->snapshot(wall())).ok();
 }
 
@@ -256,7 +256,7 @@ bool QuorumCluster::append(const std::string& value) {
   const auto at = leader();
   if (!at.has_value()) return false;
   Quorum& quorum = *machines_[*at]->quorum;
-  machines_[*at]->is_awake = true;
+  machines_[*at]->needs_turn = true;
   if (!quorum.leading().has_value()) return false;
   const auto appended = quorum.append(*quorum.leading(), batch_of(value, wall()));
   if (appended.ok()) machines_[*at]->consumer->expected[appended->first_offset.value()] = value;
@@ -264,7 +264,7 @@ bool QuorumCluster::append(const std::string& value) {
 }
 
 std::string QuorumCluster::check_complete() const {
-  if (!broken_.empty()) return broken_;
+  if (!violation_.empty()) return violation_;
   for (size_t node = 0; node < machines_.size(); ++node) {
     if (machines_[node]->quorum == nullptr) return "node " + std::to_string(node + 1) + " is down";
     const Values& values = machines_[node]->consumer->values;
@@ -275,7 +275,7 @@ std::string QuorumCluster::check_complete() const {
   return {};
 }
 
-std::string live_together(uint64_t seed, ClusterCounts& counts) {
+std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
   const size_t voters = seed % 4 == 0 ? 5 : seed % 4 == 1 ? 1 : 3;
   const size_t nodes = std::max<size_t>(voters, 3) + seed % 3 % 2;
   QuorumCluster cluster(seed, nodes, voters);
@@ -338,12 +338,12 @@ std::string live_together(uint64_t seed, ClusterCounts& counts) {
   }
   cluster.heal();
   cluster.run(Duration::from_s(2));  // a leader that was cut off may notice it only now
-  const std::string life = "seed " + std::to_string(seed) + ": ";
-  if (!cluster.run_until_led()) return life + (cluster.check().empty() ? "nobody leads" : cluster.check());
+  const std::string run = "seed " + std::to_string(seed) + ": ";
+  if (!cluster.run_until_leader()) return run + (cluster.check().empty() ? "nobody leads" : cluster.check());
   cluster.append("last");
   cluster.run(Duration::from_s(2));
-  if (auto wrong = cluster.check_complete(); !wrong.empty()) return life + wrong;
-  if (cluster.committed.empty() || cluster.committed.rbegin()->second != "last") return life + "does not commit";
+  if (auto wrong = cluster.check_complete(); !wrong.empty()) return run + wrong;
+  if (cluster.committed.empty() || cluster.committed.rbegin()->second != "last") return run + "does not commit";
   counts.elections += cluster.leaders.size();
   counts.truncations += cluster.truncations;
   counts.committed += cluster.committed.size();

@@ -2,7 +2,7 @@
 // decides how long messages and jobs take.
 //
 //   QuorumCluster cluster(seed, 3);
-//   cluster.run_until_led();
+//   cluster.run_until_leader();
 //   cluster.append("a");
 //   cluster.crash(0);                       // a power cut
 //   cluster.run(Duration::from_s(2));
@@ -44,7 +44,7 @@ class QuorumCluster {
     std::unique_ptr<Quorum> quorum;  // null while the node is down
     std::unique_ptr<Consumer> consumer;
     Instant paused_until;
-    bool is_awake = true;  // something happened to it
+    bool needs_turn = true;  // something happened to it
     Offset noted_end;      // of the consumer's values that were compared
   };
 
@@ -62,19 +62,19 @@ class QuorumCluster {
   void isolate(size_t node, bool is_cut = true);
   void heal();  // starts all, and mends all links
   uint64_t lost_per_mille = 0;
-  bool is_calm = false;  // every message takes a millisecond, and every job less
+  bool has_fixed_delays = false;  // every message takes a millisecond, and every job less
 
   // --- Time
   void run(Duration time);
   // False if nobody leads, or not everybody knows it, after ten seconds.
-  bool run_until_led();
+  bool run_until_leader();
 
   // --- The state
   Machine& operator[](size_t node) { return *machines_[node]; }
   [[nodiscard]] std::optional<size_t> leader() const;  // of the latest epoch
   bool append(const std::string& value);               // at the leader
   bool save_snapshot(size_t node);
-  [[nodiscard]] std::string check() const { return broken_; }
+  [[nodiscard]] std::string check() const { return violation_; }
   // The same, and whether all nodes have all that was ever committed.
   [[nodiscard]] std::string check_complete() const;
 
@@ -89,26 +89,26 @@ class QuorumCluster {
   std::string* trace = nullptr;
 
  private:
-  struct Letter {
+  struct InFlight {
     Instant arrives;
     QuorumMessage message;
   };
 
   void step();
-  void live(size_t node);
+  void run_node(size_t node);
   void note(size_t node);
   void end(size_t node);
   [[nodiscard]] Timestamp wall() const { return Timestamp::from_ms(1'700'000'000'000 + now.ns() / 1'000'000); }
-  void tell(size_t node, const std::string& what);
+  void add_trace(size_t node, const std::string& what);
 
   std::vector<std::unique_ptr<Machine>> machines_;
   uint64_t seed_;
   size_t voters_;
   // By sender and receiver.
-  std::map<std::pair<size_t, size_t>, std::deque<Letter>> links_;
+  std::map<std::pair<size_t, size_t>, std::deque<InFlight>> links_;
   std::set<std::pair<size_t, size_t>> cuts_;
   std::map<LeaderEpoch, BrokerId> named_;  // as leaders, by anybody
-  std::string broken_;
+  std::string violation_;
 };
 
 // A life in which any node may end, lose power or stop for a while, any link may fail in one direction, and messages
@@ -121,6 +121,6 @@ struct ClusterCounts {
   size_t disks_lost = 0;
   size_t voters_changed = 0;
 };
-std::string live_together(uint64_t seed, ClusterCounts& counts);
+std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts);
 
 }  // namespace ottla::raft_testing

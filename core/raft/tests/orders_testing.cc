@@ -14,7 +14,7 @@ using namespace toy;
 
 // --- What is promised
 
-bool are_there(Bits those, const Node* nodes) {
+bool have_their_disks(Bits those, const Node* nodes) {
   for (int id = 0; id < kNodes; ++id) {
     if (those.directory(id) != 0 && those.directory(id) != nodes[id].directory) return false;
   }
@@ -23,26 +23,26 @@ bool are_there(Bits those, const Node* nodes) {
 
 // One disk at a time: the next one when the last one is no voter any more. A node that is only about to become a voter
 // may lose its disk at any time, because one that joins must not put the others at risk.
-bool may_lose_disk(const State& s, int id, const Orders& orders) {
+bool may_lose_disk(const State& s, int id, const ModelOptions& options) {
   int lost = 0;
   for (const Node& node : s.nodes) lost += node.directory - 1;
-  if (lost == orders.disks || s.nodes[id].directory == kDirectories - 1) return false;
-  if (orders.any_disk) return true;
+  if (lost == options.disks || s.nodes[id].directory == kDirectories - 1) return false;
+  if (options.any_disk) return true;
   const Bits decided = latest_voters(s.committed);
   const bool is_joining = s.committed.end > 0 && decided.directory(id) == 0;
-  if (!are_there(decided, s.nodes) || (decided.directory(id) != 0 && voters(decided).count() < 3)) return false;
+  if (!have_their_disks(decided, s.nodes) || (decided.directory(id) != 0 && voters(decided).count() < 3)) return false;
   for (const Node& node : s.nodes) {
     const Bits its = latest_voters(node.log);
-    if (!are_there(node.reported_empty, s.nodes)) return false;
+    if (!have_their_disks(node.reported_empty, s.nodes)) return false;
     if (common_end(node.log, s.committed) == node.log.end) continue;  // it is only behind
-    if (!are_there(its, s.nodes)) return false;
+    if (!have_their_disks(its, s.nodes)) return false;
     if (its.directory(id) != 0 && voters(its).count() < 3 && !is_joining) return false;
   }
   return true;
 }
 
 // Once all are up and hear each other: can one that leads commit, or one that is elected now?
-bool can_go_on(const State& s, const Orders& orders) {
+bool can_make_progress(const State& s, const ModelOptions& options) {
   if (std::all_of(s.nodes, s.nodes + kNodes, is_empty)) return true;  // they can found
   const auto is_older = [](const Node& a, const Node& b) { return a.epoch < b.epoch; };
   const int newest = std::max_element(s.nodes, s.nodes + kNodes, is_older)->epoch;
@@ -57,7 +57,7 @@ bool can_go_on(const State& s, const Orders& orders) {
         if (node.id != me.id && votes_for(node, me, may_vote)) vote(node, me);
       }
       if (!has_votes(me, then.nodes)) continue;
-      lead(me, orders);
+      lead(me, options);
     }
     me.synced_end = me.log.end;
     for (Node& node : then.nodes) {
@@ -65,12 +65,12 @@ bool can_go_on(const State& s, const Orders& orders) {
         follow(node, me, me.log.end);
       }
     }
-    if (committed_end(me, then.nodes, orders) == me.log.end) return true;
+    if (committed_end(me, then.nodes, options) == me.log.end) return true;
   }
   return false;
 }
 
-const char* broken(const State& s, const Orders& orders) {
+const char* violated_invariant(const State& s, const ModelOptions& options) {
   if (s.forked != 0) return "two histories are committed";
   for (const Node& a : s.nodes) {
     for (const Node& b : s.nodes) {
@@ -78,69 +78,69 @@ const char* broken(const State& s, const Orders& orders) {
       if (both_lead && a.epoch == b.epoch && a.log.cluster == b.log.cluster) return "two lead in one epoch";
     }
   }
-  if (orders.any_disk) return nullptr;
+  if (options.any_disk) return nullptr;
   for (const Node& me : s.nodes) {
     if (is_empty(me) || s.committed.end == 0) continue;
     if (me.log.cluster != s.committed.cluster) return "a node is in another cluster";
     const bool is_new = me.role == Role::leader && me.epoch > s.committed_in;
     if (is_new && common_end(me.log, s.committed) < s.committed.end) return "a leader lacks what was committed";
   }
-  return can_go_on(s, orders) ? nullptr : "nobody can ever lead again";
+  return can_make_progress(s, options) ? nullptr : "nobody can ever lead again";
 }
 
 // --- What can happen next
 
 std::string name(int id) { return {static_cast<char>('A' + id)}; }
 
-void accidents(const State& s, const Node& me, const Orders& orders, auto step) {
+void faults(const State& s, const Node& me, const ModelOptions& options, auto step) {
   if (me.role != Role::follower || me.reported_empty != Bits()) step(me, " restarts", restart);
-  if (may_lose_disk(s, me.id, orders)) step(me, " loses disk", lose_disk);
+  if (may_lose_disk(s, me.id, options)) step(me, " loses disk", lose_disk);
   if (me.synced_end < me.log.end) step(me, " syncs", [](Node& then) { then.synced_end = then.log.end; });
 }
 
-void found_a_cluster(const State& s, const Node& me, const Orders& orders, auto step) {
+void bootstrap_cluster(const State& s, const Node& me, const ModelOptions& options, auto step) {
   if (!is_empty(me) || me.id != 0) return;
-  for (int id = 1; id < orders.founders; ++id) {
+  for (int id = 1; id < options.configured; ++id) {
     const Node& node = s.nodes[id];
     if (!is_empty(node)) continue;
-    BootstrapState heard = bootstrap(me, orders);
-    record_empty(heard, voter(node));
+    BootstrapState state = bootstrap(me, options);
+    record_empty(state, voter(node));
     step(me, " hears " + name(id) + " empty", [&](Node& then) {
-      then.reported_empty = bits(heard.reported_empty);
-      then.confirmed_empty = bits(heard.confirmed_empty);
+      then.reported_empty = bits(state.reported_empty);
+      then.confirmed_empty = bits(state.confirmed_empty);
     });
   }
-  if (may_bootstrap(bootstrap(me, orders))) step(me, " founds", [&](Node& then) { found(then, orders); });
+  if (may_bootstrap(bootstrap(me, options))) step(me, " founds", [&](Node& then) { found(then, options); });
 }
 
-void elect(const State& s, const Node& me, const Orders& orders, auto step) {
-  if (!may_campaign(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == orders.entries) return;
+void elect(const State& s, const Node& me, const ModelOptions& options, auto step) {
+  if (!may_campaign(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == options.entries) return;
   const auto would = [&](const Node& node) { return votes_for(node, me, grants_pre_vote); };
   if (has_majority_of(me, s.nodes, would)) {
     for (const Node& node : s.nodes) {  // it goes on from the newest epoch that it hears of when it asks
-      if (node.epoch < me.epoch || node.epoch >= orders.epochs) continue;
+      if (node.epoch < me.epoch || node.epoch >= options.epochs) continue;
       step(me, " campaigns e" + std::to_string(node.epoch + 1), [&](Node& then) { campaign(then, node.epoch + 1); });
     }
   }
-  if (me.role == Role::candidate && has_votes(me, s.nodes)) step(me, " leads", [&](Node& then) { lead(then, orders); });
+  if (me.role == Role::candidate && has_votes(me, s.nodes)) step(me, " leads", [&](Node& then) { lead(then, options); });
 }
 
-void write(const State& s, const Node& me, const Orders& orders, auto step) {
-  if (me.role != Role::leader || me.log.end == orders.entries) return;
+void write(const State& s, const Node& me, const ModelOptions& options, auto step) {
+  if (me.role != Role::leader || me.log.end == options.entries) return;
   const auto appends = [&](const std::string& what, Bits next) {
-    step(me, what, [&](Node& then) { append(then, {me.epoch, next}, orders); });
+    step(me, what, [&](Node& then) { append(then, {me.epoch, next}, options); });
   };
-  if (orders.appends) appends(" appends", {});
-  const Leadership leader = leadership(me, orders);
+  if (options.appends) appends(" appends", {});
+  const Leadership leader = leadership(me, options);
   const Nodes synced = synced_nodes(me, s.nodes);
   const VoterSet& now = voters(latest_voters(me.log));
   std::vector<Voter> ready;
   for (const SyncedNode& node : synced) {
     if (node.end == leader.log_end) ready.push_back(node.node);
   }
-  const VoterSet next = next_voters(now, ready, static_cast<size_t>(orders.voters_max));
+  const VoterSet next = next_voters(now, ready, static_cast<size_t>(options.voters_max));
   if (next != now && may_change_voters(leader, next, synced)) appends(" sets voters", bits(next));
-  for (int id = 0; orders.removals && id < kNodes; ++id) {
+  for (int id = 0; options.removals && id < kNodes; ++id) {
     const VoterSet rest = now.without(BrokerId(id));
     if (rest == now || rest.empty() || !may_change_voters(leader, rest, synced)) continue;
     appends(" removes " + name(id), bits(rest));
@@ -149,7 +149,7 @@ void write(const State& s, const Node& me, const Orders& orders, auto step) {
 
 // What `from` says reaches `me`. What a node sent in an earlier life is dropped once a later one has called, and a
 // founder calls everybody.
-void messages(const State& s, const Node& from, const Node& me, const Orders& orders, auto step) {
+void messages(const State& s, const Node& from, const Node& me, const ModelOptions& options, auto step) {
   if (from.id == me.id || from.directory != s.nodes[from.id].directory) return;
   const bool late = &from == &s.late;
   const std::string how = late ? " late" : " of " + name(from.id);
@@ -160,8 +160,8 @@ void messages(const State& s, const Node& from, const Node& me, const Orders& or
   const LogPosition now = position(me.log);
   const EpochEnd there = end_of(from.log, now.epoch);
   if (late && !log_matches(now, there)) {  // it is the answer to what the node had said by then
-    const Position said = s.late_asked[me.id];
-    const LogPosition then_said{.epoch = LeaderEpoch(said.end == 0 ? -1 : said.epoch), .end = Offset(said.end)};
+    const Position sent_text = s.late_requested[me.id];
+    const LogPosition then_said{.epoch = LeaderEpoch(sent_text.end == 0 ? -1 : sent_text.epoch), .end = Offset(sent_text.end)};
     const auto cut = truncation_offset(then_said, now, there, end_of(me.log, there.epoch));
     if (!cut.has_value()) return;
     step(me, " cuts late", [&](Node& then) {
@@ -171,48 +171,48 @@ void messages(const State& s, const Node& from, const Node& me, const Orders& or
     });
     return;
   }
-  const int sendable = static_cast<int>(sendable_end(leadership(from, orders)).value());
+  const int sendable = static_cast<int>(sendable_end(leadership(from, options)).value());
   for (int end = std::max(common_end(me.log, from.log), 1); end <= sendable; ++end) {
     step(me, " takes " + std::to_string(end) + how, [&](Node& then) { follow(then, from, end); });
   }
 }
 
-void steps(const State& s, const Orders& orders, auto emit) {
+void steps(const State& s, const ModelOptions& options, auto emit) {
   const auto step = [&](const Node& me, const std::string& what, auto change) {
     State next = s;
     change(next.nodes[me.id]);
     if (std::memcmp(&next, &s, sizeof(State)) != 0) emit(name(me.id) + what, next);
   };
-  for (int id = 0; id < orders.founders + orders.joiners; ++id) {
+  for (int id = 0; id < options.configured + options.joiners; ++id) {
     const Node& me = s.nodes[id];
-    accidents(s, me, orders, step);
-    found_a_cluster(s, me, orders, step);
-    elect(s, me, orders, step);
-    write(s, me, orders, step);
-    for (const Node& from : s.nodes) messages(s, from, me, orders, step);
-    messages(s, s.late, me, orders, step);
+    faults(s, me, options, step);
+    bootstrap_cluster(s, me, options, step);
+    elect(s, me, options, step);
+    write(s, me, options, step);
+    for (const Node& from : s.nodes) messages(s, from, me, options, step);
+    messages(s, s.late, me, options, step);
     State next = s;
-    if (me.role == Role::leader && committed_end(me, s.nodes, orders) > me.committed_end) {
-      commit(next, next.nodes[id], orders);
+    if (me.role == Role::leader && committed_end(me, s.nodes, options) > me.committed_end) {
+      commit(next, next.nodes[id], options);
       emit(name(id) + " commits " + std::to_string(next.nodes[id].committed_end), next);
     }
-    if (!orders.late || me.role == Role::follower || s.late.role != Role::follower) continue;
+    if (!options.late || me.role == Role::follower || s.late.role != Role::follower) continue;
     next = s;
     next.late = me;
-    for (int other = 0; other < kNodes; ++other) next.late_asked[other] = asked(s.nodes[other].log);
+    for (int other = 0; other < kNodes; ++other) next.late_requested[other] = asked(s.nodes[other].log);
     emit(name(id) + " sends late", next);
   }
 }
 
-State start(const Orders& orders) {
+State start(const ModelOptions& options) {
   State s;
   for (int id = 0; id < kNodes; ++id) s.nodes[id].id = static_cast<uint8_t>(id);
-  if (!orders.founded) return s;
-  for (int id = 1; id < orders.founders; ++id) s.nodes[0].reported_empty = s.nodes[0].reported_empty.with(id, 1);
-  found(s.nodes[0], orders);
+  if (!options.bootstrapped) return s;
+  for (int id = 1; id < options.configured; ++id) s.nodes[0].reported_empty = s.nodes[0].reported_empty.with(id, 1);
+  found(s.nodes[0], options);
   s.nodes[0].synced_end = 1;
-  for (int id = 1; id < orders.founders; ++id) follow(s.nodes[id], s.nodes[0], 1);
-  commit(s, s.nodes[0], orders);
+  for (int id = 1; id < options.configured; ++id) follow(s.nodes[id], s.nodes[0], 1);
+  commit(s, s.nodes[0], options);
   return s;
 }
 
@@ -227,8 +227,8 @@ std::string text(Bits those) {
 }
 
 std::string text(const Node& me) {
-  constexpr const char* kDoes[] = {" in ", " asks ", " leads "};
-  std::string all = text(only(me)) + kDoes[static_cast<int>(me.role)] + std::to_string(me.epoch) + ":";
+  constexpr const char* kRoles[] = {" in ", " asks ", " leads "};
+  std::string all = text(only(me)) + kRoles[static_cast<int>(me.role)] + std::to_string(me.epoch) + ":";
   for (int i = 0; i < me.log.end; ++i) {
     const Entry& entry = me.log.entries[i];
     all += " " + std::to_string(entry.epoch) + (entry.voters == Bits() ? "" : "(" + text(entry.voters) + ")");
@@ -238,18 +238,18 @@ std::string text(const Node& me) {
 
 }  // namespace
 
-explore_testing::SearchResult try_orders(const Orders& orders) {
+explore_testing::SearchResult check_model(const ModelOptions& options) {
   constexpr uint64_t kStatesMax = 10'000'000;  // 1.6 GB
-  const auto next = [&](const State& s, auto emit) { steps(s, orders, emit); };
+  const auto next = [&](const State& s, auto emit) { steps(s, options, emit); };
   explore_testing::SearchResult found = explore_testing::explore(
-      start(orders), next, [&](const State& s) { return broken(s, orders); }, kStatesMax);
-  State s = start(orders);
+      start(options), next, [&](const State& s) { return violated_invariant(s, options); }, kStatesMax);
+  State s = start(options);
   for (std::string& label : found.trace) {
     State after = s;
-    steps(s, orders, [&](const std::string& what, const State& then) { after = what == label ? then : after; });
+    steps(s, options, [&](const std::string& what, const State& then) { after = what == label ? then : after; });
     s = after;
     label.resize(std::max<size_t>(label.size(), 18), ' ');
-    for (int id = 0; id < orders.founders + orders.joiners; ++id) label += text(s.nodes[id]);
+    for (int id = 0; id < options.configured + options.joiners; ++id) label += text(s.nodes[id]);
     label.erase(label.find_last_not_of(' ') + 1);
   }
   return found;

@@ -23,10 +23,10 @@
 namespace ottla::raft_testing {
 
 // What is tried, and how far.
-struct Orders {
-  int founders = 3;         // nodes that the settings name as voters: A, B, ...
+struct ModelOptions {
+  int configured = 3;         // nodes that the settings name as voters: A, B, ...
   int joiners = 0;          // nodes that join: those after them
-  bool founded = false;     // begins when the founders have the first batch, and A leads
+  bool bootstrapped = false;     // begins when the founders have the first batch, and A leads
   int epochs = 3;           // the last one
   int entries = 4;          // in a log, at most
   int disks = 0;            // that are lost
@@ -38,14 +38,14 @@ struct Orders {
   int voters_max = 3;       // up to which the cluster adds voters by itself
 };
 
-struct Tried {
+struct NamedModel {
   const char* name;
-  Orders orders;
+  ModelOptions options;
 };
 
 // Stops at the first broken promise. `way` also shows the nodes after each step. "B' leads 3: 1(ABC) 3" says: B, with
 // its second disk, leads in epoch 3; its log has an entry of epoch 1, from which on A, B and C vote, and one of epoch
 // 3.
-explore_testing::SearchResult try_orders(const Orders& orders);
+explore_testing::SearchResult check_model(const ModelOptions& options);
 
 }  // namespace ottla::raft_testing

@@ -10,9 +10,9 @@ using raft_testing::QuorumWorld;
 
 TEST(QuorumCrash, loses_nothing_when_nothing_fails) {
   QuorumWorld world(1, raft_testing::small_segments());
-  raft_testing::run_story(world);
+  raft_testing::run_scenario(world);
   EXPECT_EQ(world.check(), "");
-  EXPECT_EQ(world.promised.size(), raft_testing::kStoryAppends);
+  EXPECT_EQ(world.acknowledged.size(), raft_testing::kScenarioAppends);
   EXPECT_GT(world.quorum().log_start(), Offset(0));
   EXPECT_EQ(world.epochs.size(), 2U);
 }
@@ -20,7 +20,7 @@ TEST(QuorumCrash, loses_nothing_when_nothing_fails) {
 TEST(QuorumCrash, at_every_point_loses_nothing_that_was_committed) {
   size_t count = 0;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
-    ASSERT_EQ(raft_testing::break_story_everywhere(seed, count), "") << "seed " << seed;
+    ASSERT_EQ(raft_testing::interrupt_scenario_everywhere(seed, count), "") << "seed " << seed;
   }
   RecordProperty("cases", static_cast<int>(count));
   EXPECT_GT(count, 2'000U);
@@ -28,16 +28,16 @@ TEST(QuorumCrash, at_every_point_loses_nothing_that_was_committed) {
 }
 
 TEST(QuorumCrash, at_random_points_loses_nothing_that_was_committed) {
-  size_t promised = 0;
-  for (uint64_t seed = 1; seed <= 1'500; ++seed) ASSERT_EQ(raft_testing::live_at_random(seed, 80, promised), "");
-  EXPECT_GT(promised, 10'000U);
-  std::printf("%zu values promised\n", promised);
+  size_t acknowledged = 0;
+  for (uint64_t seed = 1; seed <= 1'500; ++seed) ASSERT_EQ(raft_testing::run_random_faults(seed, 80, acknowledged), "");
+  EXPECT_GT(acknowledged, 10'000U);
+  std::printf("%zu values promised\n", acknowledged);
 }
 
 // The older snapshot is needed only when the newest is corrupt, and no crash causes that.
 TEST(QuorumCrash, keeps_the_log_that_the_older_snapshot_needs) {
   QuorumWorld world(1, raft_testing::small_segments());
-  raft_testing::run_story(world);
+  raft_testing::run_scenario(world);
   const auto newest = world.consumer().applied;
   world.restart();
   const auto entries = world.disk.list("__cluster_metadata-0");
@@ -59,11 +59,11 @@ TEST(QuorumCrash, survives_one_failure_of_the_disk_at_every_point) {
     for (uint64_t nth = 1;; ++nth, ++count) {
       QuorumWorld world(nth, raft_testing::small_segments());
       world.disk.faults().add({.operation = operation, .nth = nth, .code = IoError::io});
-      raft_testing::run_story(world);
+      raft_testing::run_scenario(world);
       const bool hit = world.disk.faults().hit_count() > 0;
       world.disk.faults().clear();
       if (!world.running() || !world.quorum().trouble().empty()) {
-        operation == IoOperation::sync ? world.crash() : world.kill();  // see live_at_random()
+        operation == IoOperation::sync ? world.crash() : world.kill();  // see run_random_faults()
       }
       ASSERT_TRUE(world.lead()) << text(operation) << " " << nth << "\n" << world.lines.text();
       ASSERT_EQ(world.check(), "") << text(operation) << " " << nth << "\n" << world.lines.text();

@@ -56,19 +56,19 @@ TEST(QuorumOfOne, refuses_an_append_for_another_epoch) {
 TEST(QuorumOfOne, begins_a_new_epoch_at_every_start_and_keeps_what_was_committed) {
   QuorumWorld world(4);
   world.settle();
-  for (int life = 0; life < 5; ++life) {
-    ASSERT_TRUE(world.append("life " + std::to_string(life)));
+  for (int run = 0; run < 5; ++run) {
+    ASSERT_TRUE(world.append("life " + std::to_string(run)));
     world.settle();
-    if (life % 2 == 0) {
+    if (run % 2 == 0) {
       world.restart();
     } else {
       world.crash();
     }
     world.settle();
     EXPECT_EQ(world.check(), "");
-    EXPECT_EQ(world.quorum().leading(), LeaderEpoch(life + 2));
+    EXPECT_EQ(world.quorum().leading(), LeaderEpoch(run + 2));
   }
-  EXPECT_EQ(world.promised.size(), 5U);
+  EXPECT_EQ(world.acknowledged.size(), 5U);
 }
 
 TEST(QuorumOfOne, starts_from_the_newest_snapshot_and_drops_the_log_below_the_older_one) {
@@ -92,7 +92,7 @@ TEST(QuorumOfOne, starts_from_the_newest_snapshot_and_drops_the_log_below_the_ol
   world.crash();
   world.settle();
   EXPECT_EQ(world.check(), "");
-  EXPECT_EQ(world.promised.size(), 30U);
+  EXPECT_EQ(world.acknowledged.size(), 30U);
 }
 
 TEST(QuorumOfOne, uses_the_older_snapshot_when_the_newest_is_damaged) {
@@ -164,8 +164,8 @@ TEST(QuorumOfOne, refuses_a_directory_of_a_quorum_with_other_voters) {
 TEST(QuorumOfOne, is_the_same_voter_after_meta_properties_was_lost) {
   QuorumWorld world(9);
   world.settle();
-  for (int life = 0; life < 2; ++life) {
-    ASSERT_TRUE(world.append("life " + std::to_string(life)));
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_TRUE(world.append("life " + std::to_string(run)));
     world.settle();
     world.lose_directory_id();
     world.restart();

@@ -10,17 +10,17 @@ QuorumOptions small_segments() {
   return options;
 }
 
-void run_story(QuorumWorld& world, uint64_t steps_max) {
+void run_scenario(QuorumWorld& world, uint64_t steps_max) {
   const auto settle = [&] {
     while (steps_max > 0 && world.disk.has_power() && world.step()) --steps_max;
     return steps_max > 0 && world.disk.has_power();
   };
-  for (size_t i = 0; i < kStoryAppends; ++i) {
+  for (size_t i = 0; i < kScenarioAppends; ++i) {
     if (!settle() || !world.append("value " + std::to_string(i))) return;
     if (i % 3 == 1) continue;  // so that two appends share a sync
     if (!settle()) return;
     if (i % 8 == 7 && world.save_snapshot() && !settle()) return;
-    if (i == kStoryAppends / 2) world.kill();
+    if (i == kScenarioAppends / 2) world.kill();
   }
   settle();
 }
@@ -30,7 +30,7 @@ std::string check_after(QuorumWorld& world) {
   if (auto wrong = world.check(); !wrong.empty()) return wrong;
   if (!world.append("after")) return "takes nothing any more";
   world.settle();
-  if (!world.promised.empty() && world.promised.rbegin()->second != "after") return "does not commit any more";
+  if (!world.acknowledged.empty() && world.acknowledged.rbegin()->second != "after") return "does not commit any more";
   world.save_snapshot();
   world.settle();
   world.crash();
@@ -38,11 +38,11 @@ std::string check_after(QuorumWorld& world) {
   return world.check();
 }
 
-std::string break_story_everywhere(uint64_t seed, size_t& count) {
+std::string interrupt_scenario_everywhere(uint64_t seed, size_t& count) {
   for (uint64_t changes = 0;; ++changes, ++count) {
     QuorumWorld world(seed, small_segments());
     world.disk.cut_power_after(changes);
-    run_story(world);
+    run_scenario(world);
     const bool cut = !world.disk.has_power();
     world.crash();
     if (auto wrong = check_after(world); !wrong.empty()) {
@@ -52,8 +52,8 @@ std::string break_story_everywhere(uint64_t seed, size_t& count) {
   }
   for (uint64_t steps = 1;; ++steps, ++count) {
     QuorumWorld world(seed, small_segments());
-    run_story(world, steps);
-    const bool whole = world.promised.size() == kStoryAppends;
+    run_scenario(world, steps);
+    const bool whole = world.acknowledged.size() == kScenarioAppends;
     world.kill();
     if (auto wrong = check_after(world); !wrong.empty()) {
       return "killed after " + std::to_string(steps) + " steps: " + wrong;
@@ -62,11 +62,11 @@ std::string break_story_everywhere(uint64_t seed, size_t& count) {
   }
 }
 
-std::string live_at_random(uint64_t seed, int acts, size_t& promised_count) {
+std::string run_random_faults(uint64_t seed, int acts, size_t& acknowledged_count) {
   sim::SimDiskOptions disk;
   disk.would_block_per_mille = seed % 3 == 0 ? 200 : 0;
   QuorumWorld world(seed, small_segments(), disk);
-  std::string trail;
+  std::string history;
   // After a failed sync the cache shows data that is not on disk. The process knows, and writes it again. If it is
   // killed before that, the next one cannot know, and no log could promise more. So this must be a power cut.
   bool sync_may_fail = false;
@@ -76,44 +76,44 @@ std::string live_at_random(uint64_t seed, int acts, size_t& promised_count) {
     world.crash();
   };
   const auto wrong = [&](const std::string& what) {
-    return "seed " + std::to_string(seed) + ":" + trail + ": " + what + "\n" + world.lines.text();
+    return "seed " + std::to_string(seed) + ":" + history + ": " + what + "\n" + world.lines.text();
   };
   for (int act = 0; act < acts; ++act) {
-    const uint64_t die = world.prng.below(100);
-    if (die < 45) {
-      trail += world.append("act " + std::to_string(act)) ? " append" : " (append)";
-    } else if (die < 75) {
+    const uint64_t roll = world.prng.below(100);
+    if (roll < 45) {
+      history += world.append("act " + std::to_string(act)) ? " append" : " (append)";
+    } else if (roll < 75) {
       for (uint64_t left = world.prng.below(12); left > 0; --left) world.step();
-    } else if (die < 83) {
-      trail += world.save_snapshot() ? " snapshot" : " (snapshot)";
-    } else if (die < 87) {
-      trail += " crash";
+    } else if (roll < 83) {
+      history += world.save_snapshot() ? " snapshot" : " (snapshot)";
+    } else if (roll < 87) {
+      history += " crash";
       world.crash();
       sync_may_fail = false;
       world.disk.faults().clear();
-    } else if (die < 90) {
-      trail += " kill";
+    } else if (roll < 90) {
+      history += " kill";
       end_process();
-    } else if (die < 92 && world.lead()) {
-      trail += " restart";
+    } else if (roll < 92 && world.lead()) {
+      history += " restart";
       world.settle();
       sync_may_fail ? end_process() : world.restart();
-    } else if (die < 95) {
-      trail += " cut";
+    } else if (roll < 95) {
+      history += " cut";
       world.disk.cut_power_after(world.prng.below(20));
-    } else if (die < 97) {
-      trail += " fault";
+    } else if (roll < 97) {
+      history += " fault";
       constexpr IoOperation kFailing[] = {IoOperation::write,  IoOperation::sync,   IoOperation::create,
                                           IoOperation::rename, IoOperation::unlink, IoOperation::sync_directory};
       const IoOperation failing = kFailing[world.prng.below(std::size(kFailing))];
       sync_may_fail |= failing == IoOperation::sync;
       world.disk.faults().add({.operation = failing, .nth = 1 + world.prng.below(4), .code = IoError::no_space});
     } else {
-      trail += " pass";
+      history += " pass";
       world.pass(Duration::from_s(static_cast<int64_t>(world.prng.below(100))));
     }
     if (!world.disk.has_power()) {
-      trail += " dark";
+      history += " dark";
       world.crash();
     }
     if (!world.running()) {
@@ -125,7 +125,7 @@ std::string live_at_random(uint64_t seed, int acts, size_t& promised_count) {
       // A failure that cannot be repaired takes the log offline. The consumer is told, and everything is there after a
       // restart.
       world.disk.faults().clear();
-      trail += " trouble";
+      history += " trouble";
       end_process();
     }
   }
@@ -138,7 +138,7 @@ std::string live_at_random(uint64_t seed, int acts, size_t& promised_count) {
   if (auto what = world.check(); !what.empty()) return wrong(what);
   world.crash();
   if (auto what = check_after(world); !what.empty()) return wrong(what);
-  promised_count += world.promised.size();
+  acknowledged_count += world.acknowledged.size();
   return {};
 }
 

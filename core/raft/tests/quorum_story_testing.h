@@ -10,8 +10,8 @@ QuorumOptions small_segments();
 
 // Runs the script as far as the disk allows: appends, a snapshot after every few of them, and a restart in the middle.
 // It stops after `steps_max` steps of jobs.
-void run_story(QuorumWorld& world, uint64_t steps_max = UINT64_MAX);
-inline constexpr size_t kStoryAppends = 24;
+void run_scenario(QuorumWorld& world, uint64_t steps_max = UINT64_MAX);
+inline constexpr size_t kScenarioAppends = 24;
 
 // Checks a quorum after the script was interrupted and the node started again. Everything promised must be there. It
 // must lead, in a new epoch. It must take another value, and keep that through one more crash. Returns what is wrong,
@@ -20,8 +20,8 @@ std::string check_after(QuorumWorld& world);
 
 // Runs the script again and again: with a power cut after each change on disk, and with a kill after each step of a
 // job. Returns the first thing that goes wrong, or nothing. `count` is raised by the number of runs.
-std::string break_story_everywhere(uint64_t seed, size_t& count);
+std::string interrupt_scenario_everywhere(uint64_t seed, size_t& count);
 // Runs random requests, faults, kills and crashes.
-std::string live_at_random(uint64_t seed, int acts, size_t& promised_count);
+std::string run_random_faults(uint64_t seed, int acts, size_t& acknowledged_count);
 
 }  // namespace ottla::raft_testing

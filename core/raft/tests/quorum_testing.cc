@@ -94,7 +94,7 @@ void Consumer::catch_up() {
       values[offset.value()] = text;
       applied_epoch = epoch;
       const auto own = expected.find(offset.value());
-      if (own != expected.end() && own->second != text) surprise = "believes that it has committed " + own->second;
+      if (own != expected.end() && own->second != text) violation = "believes that it has committed " + own->second;
     });
   }
 }
@@ -106,9 +106,9 @@ QuorumWorld::QuorumWorld(uint64_t seed, QuorumOptions options, sim::SimDiskOptio
   start();
 }
 
-QuorumWorld::~QuorumWorld() { end_life(); }
+QuorumWorld::~QuorumWorld() { stop_process(); }
 
-void QuorumWorld::end_life() {
+void QuorumWorld::stop_process() {
   jobs.drop_all();
   consumer_.reset();
   quorum_.reset();
@@ -116,7 +116,7 @@ void QuorumWorld::end_life() {
 }
 
 bool QuorumWorld::start() {
-  end_life();
+  stop_process();
   auto started = LogDirectory::start(disk, jobs, lines, marks, entropy_, {}, now);
   if (!started.ok()) return false;
   directory_ = std::move(*started);
@@ -130,7 +130,7 @@ bool QuorumWorld::start() {
 void QuorumWorld::kill() { start(); }
 
 void QuorumWorld::crash() {
-  end_life();
+  stop_process();
   disk.crash();
   start();
 }
@@ -154,14 +154,14 @@ void QuorumWorld::complete(std::pair<JobId, JobResult> done) {
 // Everything that the consumer has got counts as promised from now on.
 void QuorumWorld::note() {
   for (const auto& [offset, value] : consumer_->values) {
-    const auto [at, added] = promised.emplace(offset, value);
-    if (!added && at->second != value) broken_ = "offset " + std::to_string(offset) + " was " + at->second;
+    const auto [at, added] = acknowledged.emplace(offset, value);
+    if (!added && at->second != value) violation_ = "offset " + std::to_string(offset) + " was " + at->second;
   }
   const LeaderEpoch epoch = quorum_->epoch();
   if (epoch == kNoLeaderEpoch || epoch == epoch_seen_) return;
   epoch_seen_ = epoch;
   if (!epochs.empty() && epoch <= epochs.back()) {
-    broken_ = "epoch " + std::to_string(epoch.value()) + " after " + std::to_string(epochs.back().value());
+    violation_ = "epoch " + std::to_string(epoch.value()) + " after " + std::to_string(epochs.back().value());
   }
   epochs.push_back(epoch);
 }
@@ -184,7 +184,7 @@ void QuorumWorld::settle() {
   }
   std::string names;
   for (size_t i = 0; i < jobs.count(); ++i) names += " " + std::string(jobs.name_of(i));
-  broken_ = "does not come to rest:" + names + "\n" + disk.history();
+  violation_ = "does not come to rest:" + names + "\n" + disk.history();
 }
 
 void QuorumWorld::pass(Duration time) {
@@ -215,12 +215,12 @@ bool QuorumWorld::save_snapshot() {
 }
 
 std::string QuorumWorld::check() {
-  if (!broken_.empty()) return broken_;
+  if (!violation_.empty()) return violation_;
   if (!running()) return "not running";
   if (!quorum_->trouble().empty()) return quorum_->trouble();
   if (consumer_->truncations > 0) return "truncated";
   if (consumer_->read_error.has_value()) return "unreadable: " + std::string(text(consumer_->read_error->code()));
-  for (const auto& [offset, value] : promised) {
+  for (const auto& [offset, value] : acknowledged) {
     const auto found = consumer_->values.find(offset);
     if (found == consumer_->values.end()) return "offset " + std::to_string(offset) + " is gone: " + value;
     if (found->second != value) return "offset " + std::to_string(offset) + " is " + found->second + ", was " + value;

@@ -59,7 +59,7 @@ class Consumer final : public ReplicatedLog::Observer {
   // What this node appended since it leads, if the test says so. Nothing else may be committed in its place before the
   // consumer hears that the leadership is lost.
   Values expected;
-  std::string surprise;
+  std::string violation;
 
  private:
   ReplicatedLog& log_;
@@ -103,12 +103,12 @@ class QuorumWorld {
   bool save_snapshot();
 
   // --- Promises. check() compares the running quorum with them, and returns what is wrong, or nothing.
-  Values promised;
+  Values acknowledged;
   std::vector<LeaderEpoch> epochs;  // all epochs in which it led, in order
   [[nodiscard]] std::string check();
 
  private:
-  void end_life();
+  void stop_process();
   void note();
   void complete(std::pair<JobId, JobResult> done);
 
@@ -118,7 +118,7 @@ class QuorumWorld {
   std::unique_ptr<Quorum> quorum_;
   std::unique_ptr<Consumer> consumer_;
   LeaderEpoch epoch_seen_ = kNoLeaderEpoch;  // by this process
-  std::string broken_;
+  std::string violation_;
 };
 
 // A batch with one record.

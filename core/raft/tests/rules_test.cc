@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-using raft_testing::Orders;
+using raft_testing::ModelOptions;
 
 Voter voter(int32_t id, uint8_t directory = 1) {
   Voter voter{.id = BrokerId(id), .directory = {}};
@@ -57,24 +57,24 @@ TEST(Rules, leave_room_for_the_voters_that_are_wanted) {
 
 // Each line is complete: every state within its bounds was seen.
 TEST(Rules, keep_their_invariants_in_every_order) {
-  const raft_testing::Tried kTried[] = {
-      {"one", {.founders = 1, .epochs = 6, .entries = 6}},
-      {"two found, one joins", {.founders = 2, .joiners = 1, .epochs = 4, .disks = 1, .removals = true}},
+  const raft_testing::NamedModel kModels[] = {
+      {"one", {.configured = 1, .epochs = 6, .entries = 6}},
+      {"two found, one joins", {.configured = 2, .joiners = 1, .epochs = 4, .disks = 1, .removals = true}},
       {"three found", {.epochs = 4, .disks = 2}},
       {"three found, any disk", {.disks = 3, .any_disk = true}},
       {"three found, any disk, late", {.disks = 1, .any_disk = true, .late = true}},
-      {"three", {.founded = true, .epochs = 4, .entries = 5, .appends = true}},
-      {"three, late", {.founded = true, .epochs = 4, .late = true}},
-      {"three, disks", {.founded = true, .epochs = 4, .entries = 5, .disks = 2}},
-      {"one grows", {.founders = 1, .joiners = 2, .epochs = 4, .entries = 5, .disks = 2}},
-      {"one grows, removals", {.founders = 1, .joiners = 2, .entries = 5, .disks = 1, .removals = true}},
+      {"three", {.bootstrapped = true, .epochs = 4, .entries = 5, .appends = true}},
+      {"three, late", {.bootstrapped = true, .epochs = 4, .late = true}},
+      {"three, disks", {.bootstrapped = true, .epochs = 4, .entries = 5, .disks = 2}},
+      {"one grows", {.configured = 1, .joiners = 2, .epochs = 4, .entries = 5, .disks = 2}},
+      {"one grows, removals", {.configured = 1, .joiners = 2, .entries = 5, .disks = 1, .removals = true}},
       {"one grows, removals, synced late",
-       {.founders = 1, .joiners = 2, .entries = 5, .appends = true, .removals = true, .syncs_late = true}},
-      {"three and a spare", {.joiners = 1, .founded = true, .disks = 1, .removals = true}},
-      {"three become four", {.joiners = 1, .founded = true, .removals = true, .voters_max = 4}},
+       {.configured = 1, .joiners = 2, .entries = 5, .appends = true, .removals = true, .syncs_late = true}},
+      {"three and a spare", {.joiners = 1, .bootstrapped = true, .disks = 1, .removals = true}},
+      {"three become four", {.joiners = 1, .bootstrapped = true, .removals = true, .voters_max = 4}},
   };
-  for (const auto& [name, orders] : kTried) {
-    const auto found = raft_testing::try_orders(orders);
+  for (const auto& [name, options] : kModels) {
+    const auto found = raft_testing::check_model(options);
     const std::string told = describe(name, found);
     std::fputs(told.c_str(), stdout);
     EXPECT_TRUE(found.holds()) << told;

@@ -7,50 +7,50 @@
 namespace ottla {
 namespace {
 
-void expect_small_model_holds(const raft_testing::Orders& options) {
-  const auto result = raft_testing::try_orders(options);
+void expect_small_model_holds(const raft_testing::ModelOptions& options) {
+  const auto result = raft_testing::check_model(options);
   ASSERT_TRUE(result.invariant.empty()) << describe("counterexample after", result);
   EXPECT_TRUE(result.holds()) << "the search is incomplete";
 }
 
 TEST(SmallModel, three_bootstrap) { expect_small_model_holds({}); }
 
-TEST(SmallModel, one_joins_a_single_voter) { expect_small_model_holds({.founders = 1, .joiners = 1, .disks = 1}); }
+TEST(SmallModel, one_joins_a_single_voter) { expect_small_model_holds({.configured = 1, .joiners = 1, .disks = 1}); }
 
-TEST(SmallModel, two_join_a_single_voter) { expect_small_model_holds({.founders = 1, .joiners = 2, .disks = 1}); }
+TEST(SmallModel, two_join_a_single_voter) { expect_small_model_holds({.configured = 1, .joiners = 2, .disks = 1}); }
 
 TEST(SmallModel, three_bootstrap_and_lose_two_disks) { expect_small_model_holds({.disks = 2, .any_disk = true}); }
 
 TEST(SmallModel, three_bootstrap_and_lose_one_disk) { expect_small_model_holds({.disks = 1, .any_disk = true}); }
 
-TEST(SmallModel, voters_are_removed) { expect_small_model_holds({.founded = true, .removals = true}); }
+TEST(SmallModel, voters_are_removed) { expect_small_model_holds({.bootstrapped = true, .removals = true}); }
 
-TEST(SmallModel, a_voter_loses_its_disk) { expect_small_model_holds({.founded = true, .disks = 1}); }
+TEST(SmallModel, a_voter_loses_its_disk) { expect_small_model_holds({.bootstrapped = true, .disks = 1}); }
 
 TEST(SmallModel, two_join_a_leader_that_syncs_late) {
-  expect_small_model_holds({.founders = 1, .joiners = 2, .syncs_late = true});
+  expect_small_model_holds({.configured = 1, .joiners = 2, .syncs_late = true});
 }
 
 TEST(SmallModel, two_join_a_leader_that_appends_and_syncs_late) {
-  expect_small_model_holds({.founders = 1, .joiners = 2, .appends = true, .syncs_late = true});
+  expect_small_model_holds({.configured = 1, .joiners = 2, .appends = true, .syncs_late = true});
 }
 
 TEST(SmallModel, a_response_is_delayed) {
-  expect_small_model_holds({.founded = true, .entries = 3, .appends = true, .late = true});
+  expect_small_model_holds({.bootstrapped = true, .entries = 3, .appends = true, .late = true});
 }
 
 TEST(SmallModel, leaders_of_four_epochs_append) {
-  expect_small_model_holds({.founded = true, .epochs = 4, .appends = true});
+  expect_small_model_holds({.bootstrapped = true, .epochs = 4, .appends = true});
 }
 
 TEST(SmallModel, one_of_four_voters_is_removed) {
-  expect_small_model_holds({.founders = 4, .founded = true, .entries = 3, .removals = true});
+  expect_small_model_holds({.configured = 4, .bootstrapped = true, .entries = 3, .removals = true});
 }
 
-TEST(SmallModel, three_voters_elect_leaders) { expect_small_model_holds({.founded = true}); }
+TEST(SmallModel, three_voters_elect_leaders) { expect_small_model_holds({.bootstrapped = true}); }
 
 TEST(SmallModel, voters_are_removed_and_lose_a_disk) {
-  expect_small_model_holds({.founded = true, .disks = 1, .removals = true});
+  expect_small_model_holds({.bootstrapped = true, .disks = 1, .removals = true});
 }
 
 }  // namespace

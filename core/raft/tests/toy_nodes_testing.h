@@ -11,7 +11,7 @@
 namespace ottla::raft_testing::toy {
 
 inline constexpr int kNodes = 4;
-inline constexpr int kEntriesMax = 7;  // one more than any orders have, because can_go_on() needs it
+inline constexpr int kEntriesMax = 7;  // one more than any orders have, because can_make_progress() needs it
 
 // --- What there is
 
@@ -69,7 +69,7 @@ struct Node {
 struct State {
   Node nodes[kNodes];
   Node late;                    // as it was when it sent what is still under way
-  Position late_asked[kNodes];  // what each had said of its log by then
+  Position late_requested[kNodes];  // what each had said of its log by then
   ToyLog committed;             // the most that ever was
   uint8_t committed_in = 0;     // the epoch of the leader that did it
   uint8_t forked = 0;           // something else is committed in its place
@@ -160,11 +160,11 @@ inline PersistentState persistent_state(const Node& me) {
 }
 
 // As the candidate asks the node with this id: it names the directory that its own log knows.
-inline std::optional<Candidacy> question(const Node& candidate, int id) {
-  const Voter* asked_one = voters(latest_voters(candidate.log)).find(BrokerId(id));
-  if (asked_one == nullptr) return std::nullopt;
+inline std::optional<Candidacy> candidacy(const Node& candidate, int id) {
+  const Voter* target = voters(latest_voters(candidate.log)).find(BrokerId(id));
+  if (target == nullptr) return std::nullopt;
   return Candidacy{.cluster = cluster_id(candidate.log),
-                      .asked = *asked_one,
+                      .asked = *target,
                       .candidate = voter(candidate),
                       .epoch = LeaderEpoch(candidate.epoch),
                       .log = position(candidate.log)};
@@ -183,12 +183,12 @@ inline Nodes synced_nodes(const Node& leader, const Node* nodes) {
   return synced;
 }
 
-inline Leadership leadership(const Node& me, const Orders& orders) {
+inline Leadership leadership(const Node& me, const ModelOptions& options) {
   int epoch_start = 0;
   while (epoch_start < me.log.end && me.log.entries[epoch_start].epoch != me.epoch) ++epoch_start;
   const int changed = voters_end(me.log);
   // A later leader knows that the first batch is committed, if that happened before the beginning.
-  const int committed = std::max<int>(me.committed_end, orders.founded && me.epoch > 1 ? 1 : 0);
+  const int committed = std::max<int>(me.committed_end, options.bootstrapped && me.epoch > 1 ? 1 : 0);
   return {.self = voter(me),
           .epoch_start = Offset(epoch_start),
           .committed_end = Offset(committed),
@@ -198,8 +198,8 @@ inline Leadership leadership(const Node& me, const Orders& orders) {
           .log_end = Offset(me.log.end)};
 }
 
-inline int committed_end(const Node& leader, const Node* nodes, const Orders& orders) {
-  const Leadership knows = leadership(leader, orders);
+inline int committed_end(const Node& leader, const Node* nodes, const ModelOptions& options) {
+  const Leadership knows = leadership(leader, options);
   const Offset end = committed_end(knows, voters(latest_voters(leader.log)), synced_nodes(leader, nodes));
   return end > knows.committed_end ? static_cast<int>(end.value()) : leader.committed_end;
 }
@@ -224,26 +224,26 @@ inline void enter(Node& me, int epoch, Bits voted) {
   me.voted = voted;
 }
 
-inline void append(Node& me, Entry entry, const Orders& orders) {
+inline void append(Node& me, Entry entry, const ModelOptions& options) {
   me.log.append(entry);
-  if (!orders.syncs_late) me.synced_end = me.log.end;
+  if (!options.syncs_late) me.synced_end = me.log.end;
 }
 
-inline BootstrapState bootstrap(const Node& me, const Orders& orders) {
+inline BootstrapState bootstrap(const Node& me, const ModelOptions& options) {
   return {.self = voter(me),
-          .configured = static_cast<size_t>(orders.founders),
+          .configured = static_cast<size_t>(options.configured),
           .is_lowest = me.id == 0,
-          .joins = me.id >= orders.founders || (orders.founders == 1 && me.directory > 1),
+          .joins = me.id >= options.configured || (options.configured == 1 && me.directory > 1),
           .reported_empty = voters(me.reported_empty),
           .confirmed_empty = voters(me.confirmed_empty)};
 }
 
-inline void found(Node& me, const Orders& orders) {
-  const Bits first = bits(first_voters(bootstrap(me, orders)));
+inline void found(Node& me, const ModelOptions& options) {
+  const Bits first = bits(first_voters(bootstrap(me, options)));
   enter(me, 1, only(me));
   me.role = Role::leader;
   me.log.cluster = only(me).bits;
-  append(me, {me.epoch, first}, orders);
+  append(me, {me.epoch, first}, options);
 }
 
 inline void campaign(Node& me, int epoch) {
@@ -253,9 +253,9 @@ inline void campaign(Node& me, int epoch) {
 
 inline void vote(Node& me, const Node& candidate) { enter(me, candidate.epoch, only(candidate)); }
 
-inline void lead(Node& me, const Orders& orders) {
+inline void lead(Node& me, const ModelOptions& options) {
   me.role = Role::leader;
-  append(me, {me.epoch, {}}, orders);
+  append(me, {me.epoch, {}}, options);
 }
 
 // Asks until the follower's log is the beginning of the leader's, and cuts it where they differ.
@@ -285,10 +285,10 @@ inline void lose_disk(Node& me) {
   me.directory = directory;
 }
 
-inline void commit(State& s, Node& leader, const Orders& orders) {
-  leader.committed_end = static_cast<uint8_t>(committed_end(leader, s.nodes, orders));
-  const auto has_copy = [&](const Node& node) { return node.log.cluster == s.committed.cluster; };
-  if (std::none_of(s.nodes, s.nodes + kNodes, has_copy)) {
+inline void commit(State& s, Node& leader, const ModelOptions& options) {
+  leader.committed_end = static_cast<uint8_t>(committed_end(leader, s.nodes, options));
+  const auto has_replica = [&](const Node& node) { return node.log.cluster == s.committed.cluster; };
+  if (std::none_of(s.nodes, s.nodes + kNodes, has_replica)) {
     s.committed = {};
     s.committed_in = 0;
   }
@@ -301,8 +301,8 @@ inline void commit(State& s, Node& leader, const Orders& orders) {
 }
 
 inline bool votes_for(const Node& me, const Node& candidate, const auto& rule) {
-  const auto asks = question(candidate, me.id);
-  return asks.has_value() && rule(persistent_state(me), *asks);
+  const auto request = candidacy(candidate, me.id);
+  return request.has_value() && rule(persistent_state(me), *request);
 }
 
 // Whether the nodes that fit are a majority of the candidate's voters.

@@ -11,7 +11,7 @@ using raft_testing::QuorumCluster;
 // Where every message takes a millisecond, and every job less.
 class Trace : public testing::Test {
  protected:
-  Trace() : cluster_(1, 3) { cluster_.is_calm = true; }
+  Trace() : cluster_(1, 3) { cluster_.has_fixed_delays = true; }
 
   // What was said in this time.
   std::string trace_of(int64_t ms) {
@@ -66,7 +66,7 @@ TEST_F(Trace, of_a_founding) {
 }
 
 TEST_F(Trace, of_a_failover) {
-  ASSERT_TRUE(cluster_.run_until_led());
+  ASSERT_TRUE(cluster_.run_until_leader());
   cluster_.run(Duration::from_ms(100));
   cluster_.kill(0);
   EXPECT_EQ(trace_of(12), R"(
@@ -90,7 +90,7 @@ TEST_F(Trace, of_a_failover) {
 }
 
 TEST_F(Trace, of_a_divergence) {
-  ASSERT_TRUE(cluster_.run_until_led());
+  ASSERT_TRUE(cluster_.run_until_leader());
   cluster_.run(Duration::from_ms(100));
   cluster_.isolate(0);
   cluster_.append("nobody hears this");
