@@ -21,7 +21,7 @@
 #include "core/base/hash_map.h"
 #include "core/base/time.h"
 #include "core/cleanup/compaction_transactions.h"
-#include "core/cleanup/key_offsets.h"
+#include "core/cleanup/offset_map.h"
 #include "core/log/marks.h"
 #include "core/model/ids.h"
 #include "core/record/batch_builder.h"

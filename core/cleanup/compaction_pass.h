@@ -36,13 +36,13 @@
 
 #include "core/cleanup/batch_filter.h"
 #include "core/cleanup/compaction_plan.h"
-#include "core/cleanup/key_offsets.h"
+#include "core/cleanup/offset_map.h"
 #include "core/io/disk.h"
 #include "core/io/job.h"
 #include "core/log/files/aborted_index.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/segment.h"
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment.h"
+#include "core/log/segment/segment_scan.h"
 
 namespace ottla {
 

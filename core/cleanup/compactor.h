@@ -20,7 +20,7 @@
 
 #include "core/base/entropy.h"
 #include "core/cleanup/compaction_pass.h"
-#include "core/cleanup/io_pace.h"
+#include "core/cleanup/io_throttler.h"
 #include "core/io/job.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/log_directory.h"

@@ -16,7 +16,7 @@
 //
 // Failures. A failed write leaves the log as it was, and the next append may succeed. After a failed sync the page
 // cache is not believed: the log goes back to its synced end, continues in a new file, and writes the lost batches
-// again from memory (unsynced.h). Readers never notice. If memory does not have them, the log goes offline.
+// again from memory (unsynced_batches.h). Readers never notice. If memory does not have them, the log goes offline.
 //
 // Jobs never touch a Log. They get values, and completed() takes up their results. A result is dropped when the log was
 // truncated, or rewritten after a failed sync, since the job began: its generation is over.
@@ -37,19 +37,19 @@
 
 #include "core/base/time.h"
 #include "core/io/file.h"
-#include "core/log/condemned_segments.h"
-#include "core/log/dormant_log.h"
+#include "core/log/segment/segment_deletion_queue.h"
+#include "core/log/load/dormant_log.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/leader_epochs.h"
 #include "core/log/log_error.h"
 #include "core/log/log_host.h"
 #include "core/log/log_settings.h"
 #include "core/log/log_types.h"
-#include "core/log/pending_cut.h"
+#include "core/log/load/pending_load.h"
 #include "core/log/producer_state.h"
-#include "core/log/segment.h"
-#include "core/log/sync_progress.h"
-#include "core/log/unsealed.h"
+#include "core/log/segment/segment.h"
+#include "core/log/sync/sync_progress.h"
+#include "core/log/sync/unsealed.h"
 #include "core/record/batch_format.h"
 #include "core/record/batch_view.h"
 

@@ -6,8 +6,8 @@
 #include "core/io/whole_file.h"
 #include "core/log/directory_jobs.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/companions.h"
-#include "core/log/seal_job.h"
+#include "core/log/files/segment_files.h"
+#include "core/log/sync/seal_job.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -32,7 +32,7 @@
 #include "core/base/entropy.h"
 #include "core/base/hash_map.h"
 #include "core/io/job.h"
-#include "core/log/flush_schedule.h"
+#include "core/log/sync/flush_schedule.h"
 #include "core/log/log.h"
 #include "core/log/log_host.h"
 

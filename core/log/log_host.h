@@ -10,7 +10,7 @@
 #include "core/base/time.h"
 #include "core/io/disk.h"
 #include "core/io/job.h"
-#include "core/log/file_pool.h"
+#include "core/log/segment/file_pool.h"
 #include "core/log/marks.h"
 #include "core/model/ids.h"
 

@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/cold_read.h"
+#include "core/log/read/cold_read.h"
 #include "core/log/load/load_job.h"
 #include "core/log/log.h"
-#include "core/log/offset_for_time.h"
-#include "core/log/seal_job.h"
+#include "core/log/read/offset_for_time.h"
+#include "core/log/sync/seal_job.h"
 
 namespace ottla {
 

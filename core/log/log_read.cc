@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/cold_read.h"
+#include "core/log/read/cold_read.h"
 #include "core/log/log.h"
-#include "core/log/offset_for_time.h"
-#include "core/log/slice_lookup.h"
+#include "core/log/read/offset_for_time.h"
+#include "core/log/read/slice_lookup.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 
 #include "core/base/crc32c.h"
 #include "core/log/log.h"
-#include "core/log/seal_job.h"
+#include "core/log/sync/seal_job.h"
 
 namespace ottla {
 

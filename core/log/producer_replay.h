@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/log/producer_state.h"
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment_scan.h"
 
 namespace ottla {
 

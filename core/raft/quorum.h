@@ -35,7 +35,7 @@
 #include "core/io/job.h"
 #include "core/log/leadership_check.h"
 #include "core/log/log_directory.h"
-#include "core/log/records_reader.h"
+#include "core/log/read/records_reader.h"
 #include "core/log/replicated_log.h"
 #include "core/model/limits.h"
 #include "core/raft/administration.h"

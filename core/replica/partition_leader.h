@@ -16,7 +16,7 @@
 
 #include "core/base/time.h"
 #include "core/log/log.h"
-#include "core/log/records_reader.h"
+#include "core/log/read/records_reader.h"
 #include "core/metadata/image.h"
 #include "core/replica/replication_messages.h"
 #include "core/replica/replication_rules.h"

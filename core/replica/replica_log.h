@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/log/records_reader.h"
+#include "core/log/read/records_reader.h"
 #include "core/log/replicated_log.h"
 #include "core/replica/replica.h"
 

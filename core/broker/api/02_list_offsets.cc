@@ -27,7 +27,7 @@
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 #include "core/io/job.h"
-#include "core/log/offset_for_time.h"
+#include "core/log/read/offset_for_time.h"
 #include "core/wire/messages/02_list_offsets.h"
 
 namespace ottla::api::list_offsets {

@@ -5,7 +5,7 @@
 #include "core/base/crc32c.h"
 #include "core/base/hash_map.h"
 #include "core/log/files/checkpoint_text.h"
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "core/base/crc32c.h"
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/log/producer_state.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 #include "core/log/files/replacement_note.h"
 
 #include "core/base/crc32c.h"
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -1,5 +1,5 @@
 #include "core/log/files/checksums.h"
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/model/limits.h"
 
 namespace ottla {

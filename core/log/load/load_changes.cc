@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/io/whole_file.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 
 namespace ottla {
 

@@ -7,7 +7,7 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/replacement_note.h"
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment_scan.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -8,7 +8,7 @@
 
 #include "core/io/disk.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/marks.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/load/load_companions.h"
+#include "core/log/load/load_auxiliary_files.h"
 
 namespace ottla {
 

@@ -15,7 +15,7 @@
 //
 // The phases, and where to read on:
 //
-//   prepare   a start identifies the topic; a truncation syncs the log        load_companions.h
+//   prepare   a start identifies the topic; a truncation syncs the log        load_auxiliary_files.h
 //   settle    a start finishes or removes what was under way at the crash     load_folder.h
 //   plan      what is read, believed and dropped: pure functions              load_plan.h, load_truncation.cc
 //   replay    reads batches; judges where they end                            load_replay.h, load_tail.cc

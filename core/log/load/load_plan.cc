@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 
 namespace ottla {
 

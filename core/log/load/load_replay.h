@@ -18,8 +18,8 @@
 #include "core/log/log_settings.h"
 #include "core/log/producer_replay.h"
 #include "core/log/producer_state.h"
-#include "core/log/segment.h"
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment.h"
+#include "core/log/segment/segment_scan.h"
 
 namespace ottla {
 

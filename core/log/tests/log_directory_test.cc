@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/log/offset_for_time.h"
+#include "core/log/read/offset_for_time.h"
 #include "core/log/tests/log_testing.h"
 
 namespace ottla::log_testing {

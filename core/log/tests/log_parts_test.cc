@@ -1,11 +1,11 @@
 // The parts of a Log, each by itself: what is pending, what is condemned, what is unsynced, what is unsealed.
 #include <gtest/gtest.h>
 
-#include "core/log/condemned_segments.h"
-#include "core/log/dormant_log.h"
-#include "core/log/pending_cut.h"
-#include "core/log/sync_progress.h"
-#include "core/log/unsealed.h"
+#include "core/log/segment/segment_deletion_queue.h"
+#include "core/log/load/dormant_log.h"
+#include "core/log/load/pending_load.h"
+#include "core/log/sync/sync_progress.h"
+#include "core/log/sync/unsealed.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla {

@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "core/io/whole_file.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/log/tests/log_testing.h"
 #include "core/log/tests/rare_marks_testing.h"
 

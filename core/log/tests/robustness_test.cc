@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "core/log/files/checksums.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/log/tests/log_testing.h"
-#include "core/log/unsynced.h"
+#include "core/log/sync/unsynced_batches.h"
 
 namespace ottla::log_testing {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/replica/tests/replica_testing.h"
 
 namespace ottla::replica_testing {

@@ -6,7 +6,7 @@
 
 #include "core/base/hex.h"
 #include "core/io/whole_file.h"
-#include "core/log/offset_for_time.h"
+#include "core/log/read/offset_for_time.h"
 
 namespace ottla::log_testing {
 

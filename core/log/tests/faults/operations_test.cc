@@ -5,7 +5,7 @@
 
 #include <cstdio>
 
-#include "core/log/tests/faults/scripted_life_testing.h"
+#include "core/log/tests/faults/scripted_run_testing.h"
 
 namespace ottla::log_testing {
 namespace {

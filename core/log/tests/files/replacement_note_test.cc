@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/cleanup/compactor.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/log/tests/files/log_files_testing.h"
 #include "core/log/tests/log_testing.h"
 

@@ -12,12 +12,12 @@ namespace {
 
 constexpr std::string_view kOperationNames[] = {
 #define OTTLA_OPERATION(name, weight) #name,
-#include "core/log/tests/histories/acts_testing.inc"
+#include "core/log/tests/histories/operations_testing.inc"
 #undef OTTLA_OPERATION
 };
 constexpr uint32_t kOperationWeights[] = {
 #define OTTLA_OPERATION(name, weight) weight,
-#include "core/log/tests/histories/acts_testing.inc"
+#include "core/log/tests/histories/operations_testing.inc"
 #undef OTTLA_OPERATION
 };
 // Two failures count as the same if this many of their first letters are equal.

@@ -18,10 +18,10 @@
 
 namespace ottla::log_testing {
 
-// Each is a row of acts_testing.inc.
+// Each is a row of operations_testing.inc.
 enum class OperationKind : uint8_t {
 #define OTTLA_OPERATION(name, weight) name,
-#include "core/log/tests/histories/acts_testing.inc"
+#include "core/log/tests/histories/operations_testing.inc"
 #undef OTTLA_OPERATION
 };
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/log/offset_for_time.h"
+#include "core/log/read/offset_for_time.h"
 #include "core/log/tests/histories/run_testing.h"
 
 namespace ottla::log_testing {

@@ -1,6 +1,6 @@
 // A running history: the directory, its world, and the model. run_testing.cc lets time pass and checks what must hold
-// at any time; lives_testing.cc has crashes and recovery; adopt_testing.cc checks what must be there after a start;
-// acts_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
+// at any time; restarts_testing.cc has crashes and recovery; recovery_check_testing.cc checks what must be there after a start;
+// operations_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
 #pragma once
 
 #include <deque>
@@ -58,7 +58,7 @@ class HistoryRun {
     std::optional<LogError::Code> code = std::nullopt;
   };
 
-  // --- run_testing.cc, lives_testing.cc
+  // --- run_testing.cc, restarts_testing.cc
   void begin();
   void end_process(Shutdown shutdown, std::optional<Damage> damage);
   // Starts and loads until that succeeds: the power may be cut in the middle of it.
@@ -91,7 +91,7 @@ class HistoryRun {
   void maybe_unload(uint32_t draw);
   void reload();
 
-  // --- adopt_testing.cc
+  // --- recovery_check_testing.cc
   // Checks that the log has what it must have after a start, and adjusts the model. False when the power was cut
   // meanwhile.
   bool adopt(Log& log);
@@ -103,7 +103,7 @@ class HistoryRun {
   std::optional<std::vector<ModelBatch>> match(const std::vector<std::string>& stored, Offset start, Offset end,
                                                Offset needed);
 
-  // --- acts_testing.cc, appends_testing.cc, reads_testing.cc
+  // --- operations_testing.cc, appends_testing.cc, reads_testing.cc
   void apply(const Operation& operation);
   void append(Log& log, const Operation& operation);
   void append_idempotent(Log& log, const Operation& operation);

@@ -1,4 +1,4 @@
-#include "core/log/tests/faults/scripted_life_testing.h"
+#include "core/log/tests/faults/scripted_run_testing.h"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 #include "core/log/load/load_folder.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/producer_state.h"
-#include "core/log/segment_content.h"
+#include "core/log/segment/segment_content.h"
 
 namespace ottla {
 

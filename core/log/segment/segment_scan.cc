@@ -1,4 +1,4 @@
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment_scan.h"
 
 #include <algorithm>
 #include <cstring>

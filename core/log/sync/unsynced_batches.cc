@@ -1,4 +1,4 @@
-#include "core/log/unsynced.h"
+#include "core/log/sync/unsynced_batches.h"
 
 #include <utility>
 

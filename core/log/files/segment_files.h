@@ -7,7 +7,7 @@
 
 #include "core/io/disk.h"
 #include "core/log/marks.h"
-#include "core/log/segment_content.h"
+#include "core/log/segment/segment_content.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 
 #include "core/base/crc32c.h"
 

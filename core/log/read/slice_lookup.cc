@@ -1,8 +1,8 @@
-#include "core/log/slice_lookup.h"
+#include "core/log/read/slice_lookup.h"
 
 #include <algorithm>
 
-#include "core/log/header_walk.h"
+#include "core/log/read/header_walk.h"
 
 namespace ottla {
 

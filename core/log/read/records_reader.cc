@@ -1,4 +1,4 @@
-#include "core/log/records_reader.h"
+#include "core/log/read/records_reader.h"
 
 #include <algorithm>
 #include <span>

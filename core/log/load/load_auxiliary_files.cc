@@ -1,11 +1,11 @@
-#include "core/log/load/load_companions.h"
+#include "core/log/load/load_auxiliary_files.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "core/base/crc32c.h"
 #include "core/io/whole_file.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -10,7 +10,7 @@
 #include "core/io/disk.h"
 #include "core/io/job.h"
 #include "core/log/marks.h"
-#include "core/log/segment_content.h"
+#include "core/log/segment/segment_content.h"
 #include "core/record/decompression_scratch.h"
 
 namespace ottla {

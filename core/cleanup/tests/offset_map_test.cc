@@ -1,4 +1,4 @@
-#include "core/cleanup/key_offsets.h"
+#include "core/cleanup/offset_map.h"
 
 #include <gtest/gtest.h>
 

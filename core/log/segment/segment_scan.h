@@ -11,7 +11,7 @@
 
 #include "core/base/bytes.h"
 #include "core/io/file.h"
-#include "core/log/segment_content.h"
+#include "core/log/segment/segment_content.h"
 #include "core/model/ids.h"
 #include "core/record/batch_view.h"
 

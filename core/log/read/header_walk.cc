@@ -1,4 +1,4 @@
-#include "core/log/header_walk.h"
+#include "core/log/read/header_walk.h"
 
 #include <algorithm>
 

@@ -19,7 +19,7 @@
 #include "core/io/disk.h"
 #include "core/io/job.h"
 #include "core/log/files/checksums.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/log/log_host.h"
 
 namespace ottla {

@@ -6,7 +6,7 @@
 
 #include "core/io/file.h"
 #include "core/log/log_types.h"
-#include "core/log/segment.h"
+#include "core/log/segment/segment.h"
 
 namespace ottla {
 

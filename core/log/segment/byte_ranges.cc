@@ -1,4 +1,4 @@
-#include "core/log/byte_ranges.h"
+#include "core/log/segment/byte_ranges.h"
 
 #include <algorithm>
 

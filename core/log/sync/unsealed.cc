@@ -1,4 +1,4 @@
-#include "core/log/unsealed.h"
+#include "core/log/sync/unsealed.h"
 
 #include <utility>
 

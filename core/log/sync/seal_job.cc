@@ -1,4 +1,4 @@
-#include "core/log/seal_job.h"
+#include "core/log/sync/seal_job.h"
 
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"

@@ -11,9 +11,9 @@
 
 #include <cstdint>
 
-#include "core/log/file_pool.h"
+#include "core/log/segment/file_pool.h"
 #include "core/log/log_types.h"
-#include "core/log/unsynced.h"
+#include "core/log/sync/unsynced_batches.h"
 
 namespace ottla {
 

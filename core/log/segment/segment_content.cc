@@ -1,4 +1,4 @@
-#include "core/log/segment_content.h"
+#include "core/log/segment/segment_content.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/sealed_file.h"
+#include "core/log/files/framed_file.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 

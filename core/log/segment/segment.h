@@ -20,11 +20,11 @@
 #include <string>
 #include <utility>
 
-#include "core/log/byte_ranges.h"
-#include "core/log/file_pool.h"
+#include "core/log/segment/byte_ranges.h"
+#include "core/log/segment/file_pool.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/latest_batches.h"
-#include "core/log/segment_content.h"
+#include "core/log/segment/latest_batches.h"
+#include "core/log/segment/segment_content.h"
 #include "core/model/ids.h"
 
 namespace ottla {

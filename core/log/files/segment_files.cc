@@ -1,4 +1,4 @@
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 
 #include <array>
 #include <utility>

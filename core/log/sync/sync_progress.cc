@@ -1,4 +1,4 @@
-#include "core/log/sync_progress.h"
+#include "core/log/sync/sync_progress.h"
 
 #include <utility>
 

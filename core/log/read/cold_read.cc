@@ -1,11 +1,11 @@
-#include "core/log/cold_read.h"
+#include "core/log/read/cold_read.h"
 
 #include <algorithm>
 
 #include "core/base/crc32c.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -1,10 +1,10 @@
-#include "core/log/offset_for_time.h"
+#include "core/log/read/offset_for_time.h"
 
 #include <algorithm>
 
 #include "core/base/crc32c.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/companions.h"
+#include "core/log/files/segment_files.h"
 #include "core/record/record_iterator.h"
 
 namespace ottla {

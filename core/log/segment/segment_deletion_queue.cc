@@ -1,4 +1,4 @@
-#include "core/log/condemned_segments.h"
+#include "core/log/segment/segment_deletion_queue.h"
 
 #include <algorithm>
 #include <utility>

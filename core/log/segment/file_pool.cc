@@ -1,4 +1,4 @@
-#include "core/log/file_pool.h"
+#include "core/log/segment/file_pool.h"
 
 #include "core/base/assert.h"
 

@@ -15,8 +15,8 @@
 #include "core/io/job.h"
 #include "core/log/marks.h"
 #include "core/log/producer_replay.h"
-#include "core/log/segment_content.h"
-#include "core/log/segment_scan.h"
+#include "core/log/segment/segment_content.h"
+#include "core/log/segment/segment_scan.h"
 
 namespace ottla {
 
