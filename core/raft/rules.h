@@ -1,6 +1,6 @@
 // The rules of the metadata quorum: who founds a cluster, who votes for whom, what is committed, who may become a
 // voter. They are functions of small values. They allocate nothing and change nothing but their argument, so a test can
-// try them in every order of events (orders_testing.h). A reason stands at the rule that it is for.
+// try them in every order of events (model_check_testing.h). A reason stands at the rule that it is for.
 //
 // What a rule calls "on the disk" must be there before anybody hears of it.
 #pragma once

@@ -1,7 +1,7 @@
 // Interrupts a quorum of one at every point. Nothing that was committed may be lost, and no epoch may come twice.
 #include <gtest/gtest.h>
 
-#include "core/raft/tests/quorum_story_testing.h"
+#include "core/raft/tests/quorum_scenario_testing.h"
 
 namespace ottla {
 namespace {

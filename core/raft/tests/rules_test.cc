@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-#include "core/raft/tests/orders_testing.h"
+#include "core/raft/tests/model_check_testing.h"
 
 namespace ottla {
 namespace {

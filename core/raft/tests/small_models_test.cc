@@ -2,7 +2,7 @@
 // mistake in that rule gives a short counterexample.
 #include <gtest/gtest.h>
 
-#include "core/raft/tests/orders_testing.h"
+#include "core/raft/tests/model_check_testing.h"
 
 namespace ottla {
 namespace {

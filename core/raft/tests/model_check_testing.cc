@@ -1,10 +1,10 @@
-#include "core/raft/tests/orders_testing.h"
+#include "core/raft/tests/model_check_testing.h"
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
 
-#include "core/raft/tests/toy_nodes_testing.h"
+#include "core/raft/tests/model_state_testing.h"
 
 namespace ottla::raft_testing {
 

@@ -1,4 +1,4 @@
-#include "core/raft/tests/quorum_story_testing.h"
+#include "core/raft/tests/quorum_scenario_testing.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-// The toy nodes of orders_testing.h: what they have, what the rules see of that, and what they do. All is made of
+// The toy nodes of model_check_testing.h: what they have, what the rules see of that, and what they do. All is made of
 // bytes, because the explorer compares states as bytes.
 #pragma once
 
@@ -6,7 +6,7 @@
 #include <array>
 
 #include "core/raft/rules.h"
-#include "core/raft/tests/orders_testing.h"
+#include "core/raft/tests/model_check_testing.h"
 
 namespace ottla::raft_testing::toy {
 
