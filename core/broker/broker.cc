@@ -3,10 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/access/authorizer.h"
+#include "core/broker/auth/password_checks.h"
 #include "core/broker/broker_parts.h"
+#include "core/broker/coordinators/markers.h"
 #include "core/broker/dynamic_settings.h"
 #include "core/broker/feature_check.h"
+#include "core/broker/fetch/cold_reads.h"
+#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/metrics.h"
 #include "core/broker/metrics_page.h"
+#include "core/broker/peers/lost_nodes.h"
+#include "core/broker/peers/transaction_route.h"
+#include "core/broker/topic_rules.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"
@@ -35,7 +44,7 @@ int16_t security_protocol(const SettingValues& node, std::string_view listener) 
   return found == std::end(kProtocols) ? int16_t{0} : static_cast<int16_t>(found - kProtocols);
 }
 
-bool serves_closest_replica(const SettingValues& node) {
+bool has_rack_aware_selector(const SettingValues& node) {
   return node.find(settings::kReplicaSelectorClass) == "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 }
 
@@ -59,21 +68,23 @@ Connections::Options connection_options(const SettingValues& node) {
 // --- Start
 
 Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date)
-    : options(given),
-      self(id),
-      topics(*given.settings, given.settings->profile(), *given.sink),
-      connections(connection_options(*given.settings), *this, *given.sink, &metrics),
-      now(at),
-      wall(date) {
+    : Services(id, *given.settings, *given.sink, *given.entropy),
+      options(given),
+      connections(connection_options(*given.settings), *this, *given.sink, metrics.get()) {
+  listeners = &options.listeners;
+  fetch_from_follower = has_rack_aware_selector(*given.settings);
+  now = at;
+  wall = date;
   connections.tick(at);
 }
 
-// A fetch that waits leaves its session when it is destroyed, so the parked requests go before the sessions. Requests
-// that wait for another node go before the connections.
+// Whatever holds a request is destroyed first, because requests return to the pool of the connections.
 Broker::Parts::~Parts() {
   connections.close_all("the broker goes");
   parking.reset();
   if (transaction_route != nullptr) transaction_route->drop_pending();
+  transactions.reset();
+  groups.reset();
 }
 
 Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(const std::vector<Disk*>& disks) {
@@ -104,17 +115,17 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.joined = options.joined;
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
-  auto opened = open_data_directories(directories, parts->jobs, *options.sink, parts->marks, *options.entropy, now);
+  auto opened = open_data_directories(directories, *parts->jobs, *options.sink, *parts->marks, *options.entropy, now);
   if (!opened.ok()) return Failure(start_error(opened.error()));
   parts->open(std::move(opened).value());
   return std::unique_ptr<Broker>(new Broker(std::move(parts)));
 }
 
 void Broker::Parts::open(OpenDirectories opened) {
-  directories = std::move(opened);
+  directories = std::make_unique<OpenDirectories>(std::move(opened));
   make_replicas();
   const SettingValues& node = *options.settings;
-  OpenDirectory& first = directories.directories.front();
+  OpenDirectory& first = directories->directories.front();
   quorum = std::make_unique<Quorum>(
       QuorumOptions{.self = self,
                     .directory = first.id,
@@ -128,7 +139,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .snapshot_interval = milliseconds(node, settings::kMetadataLogMaxSnapshotIntervalMs),
                     .may_vote = has_role(node, "controller"),
                     .push_size_max = options.metadata_push_max},
-      *first.logs, jobs, *options.sink, now, wall);
+      *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
   controller = std::make_unique<ControllerRuntime>(ControllerRuntime::Options{.incarnation = incarnation,
                                                                               .node = options.settings,
@@ -139,7 +150,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                               .admin = options.admin},
                                                    now, wall);
   quorum_requests = std::make_unique<QuorumRequests>(QuorumRequests::Options{.self = self,
-                                                                             .cluster_id = &directories.cluster_id,
+                                                                             .cluster_id = &directories->cluster_id,
                                                                              .controller = controller.get(),
                                                                              .quorum = quorum.get(),
                                                                              .listeners = &options.listeners},
@@ -147,7 +158,7 @@ void Broker::Parts::open(OpenDirectories opened) {
   route = std::make_unique<ControllerRoute>(
       ControllerRoute::Options{.self = self, .alone = !options.voters.has_value(), .controller = quorum_requests.get()},
       now);
-  if (options.voters.has_value()) transaction_route = std::make_unique<TransactionRoute>(services);
+  if (options.voters.has_value()) transaction_route = std::make_unique<TransactionRoute>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
   parking = std::make_unique<ParkingLot>(route.get());
   fetch_sessions = std::make_unique<FetchSessions>(
@@ -161,18 +172,20 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                           .sink = options.sink},
                                                now, wall);
 
-  MarkerChannel* marker_channel = &markers;
+  MarkerChannel* marker_channel = markers.get();
   if (transaction_route != nullptr) marker_channel = transaction_route.get();
   transactions = std::make_unique<TransactionCoordinators>(TransactionCoordinators::Options{.self = self,
                                                                                             .node = options.settings,
-                                                                                            .services = &services,
+                                                                                            .services = this,
                                                                                             .replicas = replicas.get(),
                                                                                             .parking = parking.get(),
                                                                                             .markers = marker_channel,
                                                                                             .sink = options.sink},
                                                            now, wall);
   make_registration(incarnation);
-  fill_services();
+  cluster_id = directories->cluster_id;
+  sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
+  image = controller->image();
 }
 
 void Broker::Parts::make_registration(const Incarnation& incarnation) {
@@ -191,7 +204,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
   }
   // A node that is only a controller keeps no partitions.
   if (has_role(node, "broker")) {
-    for (const OpenDirectory& directory : directories.directories) broker.directories.push_back(directory.id);
+    for (const OpenDirectory& directory : directories->directories) broker.directories.push_back(directory.id);
   }
   broker.last_shutdown = last_shutdown();
   registration = std::make_unique<Registration>(
@@ -209,7 +222,7 @@ ShutdownKind Broker::Parts::last_shutdown() const {
   const auto is_note = [&](std::string_view text) { return noted.ok() && noted->view() == BytesView::of(text); };
   if (is_note(kLossNote)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
-  if (std::ranges::all_of(directories.directories, is_clean)) return ShutdownKind::killed;
+  if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::killed;
   if (!options.boot_id.empty() && is_note(options.boot_id)) return ShutdownKind::killed;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kLossNote)); !done.ok()) {
     options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
@@ -217,41 +230,9 @@ ShutdownKind Broker::Parts::last_shutdown() const {
   return ShutdownKind::power_lost;
 }
 
-void Broker::Parts::fill_services() {
-  services.self = self;
-  services.lost_nodes = &lost_nodes;
-  services.serves_closest_replica = serves_closest_replica(*options.settings);
-  services.cluster_id = directories.cluster_id;
-  services.sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
-  services.password_checks = &password_checks;
-  services.denials = &denials;
-  services.settings = options.settings;
-  services.listeners = &options.listeners;
-  services.image = controller->image();
-  services.now = now;
-  services.wall = wall;
-  services.replicas = replicas.get();
-  services.parking = parking.get();
-  services.jobs = &jobs;
-  services.metrics = &metrics;
-  services.sink = options.sink;
-  services.entropy = options.entropy;
-  services.validator = &validator;
-  services.cold_reads = &cold_reads;
-  services.fetch_sessions = fetch_sessions.get();
-  services.fetch_scratch = &fetch_scratch;
-  services.producer_ids = &producer_ids;
-  services.refused_batches = &refused_batches;
-  services.topics = &topics;
-  services.groups = groups.get();
-  services.markers = &markers;
-  services.transactions = transactions.get();
-  services.transaction_route = transaction_route.get();
-}
-
 void Broker::Parts::make_replicas() {
   std::vector<ReplicaManager::Directory> places;
-  for (const OpenDirectory& directory : directories.directories) {
+  for (const OpenDirectory& directory : directories->directories) {
     places.push_back({.logs = directory.logs.get(), .id = directory.id});
   }
   replicas = std::make_unique<ReplicaManager>(
@@ -260,8 +241,8 @@ void Broker::Parts::make_replicas() {
                               .profile = options.settings->profile(),
                               .ephemeral = options.ephemeral,
                               .replication_window_size = options.replication_window_size,
-                              .fetch_from_follower = serves_closest_replica(*options.settings)},
-      std::move(places), jobs, *options.entropy, *options.sink, now);
+                              .fetch_from_follower = fetch_from_follower},
+      std::move(places), *jobs, *options.entropy, *options.sink, now);
 }
 
 Broker::Broker(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -273,8 +254,6 @@ void Broker::tick(Instant now, Timestamp wall) {
   Parts& p = *parts_;
   p.now = now;
   p.wall = wall;
-  p.services.now = now;
-  p.services.wall = wall;
   p.connections.tick(now);
   p.quorum->tick(now, wall);
   p.controller->tick(now, wall);
@@ -288,7 +267,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.parking->tick(now);
 }
 
-bool Broker::is_secure() const { return parts_->services.image->feature(kSecure) != 0; }
+bool Broker::is_secure() const { return parts_->image->feature(kSecure) != 0; }
 
 void Broker::client_arrived(ConnectionId connection, const ClientAddress& address) {
   parts_->connections.arrived(connection, address.text);
@@ -321,9 +300,9 @@ void Broker::client_closed(ConnectionId connection) { parts_->connections.closed
 void Broker::completed(JobId id, JobResult result) {
   Parts& p = *parts_;
   p.woken = true;
-  p.jobs.ended();
-  if (p.password_checks.completed(id, *result)) return;
-  p.cold_reads.ended(id);
+  p.jobs->ended();
+  if (p.password_checks->completed(id, *result)) return;
+  p.cold_reads->ended(id);
   p.parking->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
 }
@@ -334,7 +313,7 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   Parts& p = *parts_;
   p.woken = true;
   p.controller->broker_reconnected(peer);
-  p.lost_nodes.reconnected(peer);
+  p.lost_nodes->reconnected(peer);
   const Incarnation known = p.last_known(peer);
   if (known != incarnation && !known.is_zero()) p.peer_ended(peer, known);
   p.peers[peer] = incarnation;
@@ -347,7 +326,7 @@ void Broker::peer_closed(BrokerId peer, PeerLoss loss) {
   p.route->peer_closed(peer);
   p.replicas->peer_closed(peer);
   if (p.transaction_route != nullptr) p.transaction_route->peer_closed(peer);
-  p.lost_nodes.link_closed(peer, p.now);
+  p.lost_nodes->link_closed(peer, p.now);
   if (loss != PeerLoss::process) return;
   p.peer_ended(peer, p.last_known(peer));
   p.peers.erase(peer);
@@ -356,13 +335,13 @@ void Broker::peer_closed(BrokerId peer, PeerLoss loss) {
 // The process of a peer, by its latest link. If there was none yet, only the metadata know it.
 Incarnation Broker::Parts::last_known(BrokerId peer) const {
   if (const auto known = peers.find(peer); known != peers.end()) return known->second;
-  const BrokerImage* registered = services.image->find_broker(peer);
+  const BrokerImage* registered = image->find_broker(peer);
   return registered == nullptr ? Incarnation() : registered->incarnation;
 }
 
 void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
   quorum->on_peer_exited(peer);
-  lost_nodes.process_exited(peer, incarnation);
+  lost_nodes->process_exited(peer, incarnation);
   controller->broker_exited(peer, incarnation);
 }
 
@@ -408,13 +387,13 @@ void Broker::take_effects(Effects& effects) {
       moved = true;
     }
     moved |= p.dispatch_controller_replies();
-    p.registration->turn(*p.services.image, p.route->controller(), p.replicas.get());
-    p.services.broker_epoch = p.registration->epoch();
-    p.services.quorum_leader = p.quorum->leader();
-    p.services.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
+    p.registration->turn(*p.image, p.route->controller(), p.replicas.get());
+    p.broker_epoch = p.registration->epoch();
+    p.quorum_leader = p.quorum->leader();
+    p.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
     moved |= p.take_notices();
-    p.alter_partition->turn(p.services.broker_epoch);
-    if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.services.image)) {
+    p.alter_partition->turn(p.broker_epoch);
+    if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.image)) {
       p.stage = Parts::Stage::ready;
       p.connections.set_running(true);
     }
@@ -433,54 +412,54 @@ void Broker::take_effects(Effects& effects) {
     if (!p.registration->error().empty()) p.failure = StartError{p.registration->error(), ErrorCode::bad_setting};
   }
   if (p.stage >= Parts::Stage::controlled_shutdown && p.stage != Parts::Stage::stopped) p.continue_shutdown();
-  for (const OpenDirectory& directory : p.directories.directories) {
-    if (const auto took = directory.logs->take_round_time()) p.metrics.sync_round(*took);
+  for (const OpenDirectory& directory : p.directories->directories) {
+    if (const auto took = directory.logs->take_round_time()) p.metrics->sync_round(*took);
   }
   // This comes after all appends of the turn, so that one round syncs them all.
   p.replicas->sync();
   p.connections.collect(effects);
   p.collect_messages(effects.messages);
-  p.jobs.take(effects.jobs);
+  p.jobs->take(effects.jobs);
   // Once drained, the broker goes on to close, whatever comes in before the next turn: a client may send for ever, but
   // its requests are not begun any more.
   if (p.stage == Parts::Stage::draining && p.drained()) p.drain_until = p.now;
 }
 
 void Broker::Parts::take_committed(const MetadataDelta& delta) {
-  services.image = delta.after();
+  image = delta.after();
   const bool first = !replicas->has_image();
   const bool brokers_changed =
       std::any_of(delta.configs().begin(), delta.configs().end(),
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
-  if ((first || brokers_changed) && apply_broker_settings(*options.settings, *services.image, self, *options.sink)) {
-    topics.forget_all();
+  if ((first || brokers_changed) && apply_broker_settings(*options.settings, *image, self, *options.sink)) {
+    topics->forget_all();
     groups->take_settings();
     transactions->take_settings();
   }
-  services.fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
+  fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
   const bool acls_changed = first || delta.acls_changed() || delta.features_changed();
-  if (acls_changed && Authorizer::is_enabled(*services.image, *options.settings)) {
-    services.authorizer = &authorizer.emplace(*services.image, *options.settings);
+  if (acls_changed && Authorizer::is_enabled(*image, *options.settings)) {
+    authorizer = std::make_unique<Authorizer>(*image, *options.settings);
   }
-  lost_nodes.apply(delta, now);
+  lost_nodes->apply(delta, now);
   if (first) {
     note_boot();
   } else {
-    if (is_awaited(delta)) registration->report(services.image->end());
+    if (is_awaited(delta)) registration->report(image->end());
   }
   if (delta.credentials_changed()) {
     connections.revoke_sessions(
         [&](std::string_view user) { return !has_same_password(*delta.before(), *delta.after(), user); });
   }
-  replicas->apply(services.image, delta);
-  groups->apply(services.image, delta);
-  transactions->apply(services.image, delta);
-  topics.changed(delta);
+  replicas->apply(image, delta);
+  groups->apply(image, delta);
+  transactions->apply(image, delta);
+  topics->changed(delta);
   for (const TopicChange& change : delta.topics()) {
-    if (change.after == nullptr) metrics.forget(change.before->name);
+    if (change.after == nullptr) metrics->forget(change.before->name);
   }
   fetch_sessions->image_changed();
-  parking->image_reached(services.image->end());
+  parking->image_reached(image->end());
   parking->noticed(kClusterChanges);
 }
 
@@ -498,7 +477,7 @@ bool Broker::Parts::dispatch_controller_replies() {
   const std::span<const ControllerReply> replies = route->take_responses();
   for (const ControllerReply& reply : replies) {
     if (registration->on_response(reply) || alter_partition->on_response(reply)) continue;
-    parking->on_response(reply, services.image->end());
+    parking->on_response(reply, image->end());
   }
   return !replies.empty();
 }
@@ -567,7 +546,7 @@ bool Broker::Parts::has_resigned() {
 }
 
 bool Broker::Parts::is_last() const {
-  return std::ranges::none_of(services.image->brokers(), [&](const auto& other) {
+  return std::ranges::none_of(image->brokers(), [&](const auto& other) {
     return other.first != self && !other.second->fenced && !other.second->shutting_down;
   });
 }
@@ -602,9 +581,9 @@ std::string Broker::coordinator_error() const {
   std::string error = parts_->groups->error();
   return error.empty() ? parts_->transactions->error() : error;
 }
-const ImagePtr& Broker::image() const { return parts_->services.image; }
-const std::string& Broker::cluster_id() const { return parts_->services.cluster_id; }
-const Metrics& Broker::metrics() const { return parts_->metrics; }
+const ImagePtr& Broker::image() const { return parts_->image; }
+const std::string& Broker::cluster_id() const { return parts_->cluster_id; }
+const Metrics& Broker::metrics() const { return *parts_->metrics; }
 const Incarnation& Broker::incarnation() const { return parts_->incarnation; }
 QuorumView Broker::quorum() const {
   const Quorum& quorum = *parts_->quorum;
@@ -616,10 +595,10 @@ std::vector<BrokerId> Broker::voters() const {
   return ids;
 }
 bool Broker::stopped() const { return parts_->stage == Parts::Stage::stopped; }
-void Broker::turn_ended(Instant now) { parts_->metrics.turn_ended(now); }
+void Broker::turn_ended(Instant now) { parts_->metrics->turn_ended(now); }
 
 void Broker::write_metrics(std::string& page) const {
-  write_metrics_page(page, parts_->metrics, parts_->services.image.get(), parts_->replicas.get());
+  write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get());
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
 }
 

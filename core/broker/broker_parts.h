@@ -1,4 +1,5 @@
-// What a broker is made of. The order matters: each part may use those above it, and is destroyed before them.
+// What a broker is made of: the Services that handlers use, and the parts below. The order matters: each part may use
+// the services and the parts above it, and is destroyed before them.
 #pragma once
 
 #include <map>
@@ -7,34 +8,17 @@
 #include <string>
 #include <vector>
 
-#include "core/access/authorizer.h"
-#include "core/access/denial_log.h"
 #include "core/broker/api/served.h"
-#include "core/broker/auth/password_checks.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/coordinators/markers.h"
-#include "core/broker/coordinators/producer_ids.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/fetch/cold_reads.h"
-#include "core/broker/fetch/fetch_read.h"
-#include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/job_queue.h"
-#include "core/broker/metrics.h"
-#include "core/broker/parking_lot.h"
 #include "core/broker/peers/alter_partition_manager.h"
 #include "core/broker/peers/controller_route.h"
-#include "core/broker/peers/lost_nodes.h"
 #include "core/broker/peers/quorum_requests.h"
 #include "core/broker/peers/registration.h"
-#include "core/broker/peers/transaction_route.h"
-#include "core/broker/produce/batch_validator.h"
-#include "core/broker/produce/refused_batches.h"
 #include "core/broker/services.h"
-#include "core/broker/topic_rules.h"
 #include "core/controller/controller_runtime.h"
-#include "core/log/marks.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
 #include "core/replica/replica_manager.h"
@@ -45,7 +29,7 @@ namespace ottla {
 inline constexpr std::string_view kBootFile = "ottla.boot";
 inline constexpr std::string_view kLossNote = "lost power";
 
-struct Broker::Parts final : RequestSink {
+struct Broker::Parts final : RequestSink, Services {
   enum class Stage : uint8_t { starting, ready, controlled_shutdown, draining, closing, stopped };
 
   Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date);
@@ -53,13 +37,12 @@ struct Broker::Parts final : RequestSink {
 
   // --- RequestSink
   [[nodiscard]] const ServedApi* find(int16_t key) const override { return find_served(key); }
-  void begin(const ServedApi& api, RequestContextPtr context) override { api.handle(services, std::move(context)); }
+  void begin(const ServedApi& api, RequestContextPtr context) override { api.handle(*this, std::move(context)); }
 
   void open(OpenDirectories opened);
   void make_replicas();
   void make_registration(const Incarnation& incarnation);
   [[nodiscard]] ShutdownKind last_shutdown() const;
-  void fill_services();
 
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
@@ -79,42 +62,17 @@ struct Broker::Parts final : RequestSink {
   [[nodiscard]] bool drained() const;
 
   BrokerOptions options;
-  BrokerId self;
-  Marks marks;
-  Metrics metrics;
-  JobQueue jobs;
-  OpenDirectories directories;
-  std::unique_ptr<ReplicaManager> replicas;  // runs the directories, the metadata log's included
   std::unique_ptr<Quorum> quorum;
   std::unique_ptr<ControllerRuntime> controller;
   std::unique_ptr<QuorumRequests> quorum_requests;
   std::unique_ptr<ControllerRoute> route;
-  std::unique_ptr<TransactionRoute> transaction_route;  // null if this node is alone
   std::unique_ptr<AlterPartitionManager> alter_partition;
   Incarnation incarnation;
   std::map<BrokerId, Incarnation> peers;  // the process of each node that was heard last
-  LostNodes lost_nodes;
-  BatchValidator validator;
-  ColdReads cold_reads;
-  ProducerIds producer_ids;
-  RefusedBatches refused_batches;
-  TopicRulesCache topics;
-  PasswordChecks password_checks{jobs};
   Connections connections;
-  std::unique_ptr<ParkingLot> parking;
-  std::unique_ptr<FetchSessions> fetch_sessions;
-  FetchScratch fetch_scratch;
-  std::unique_ptr<GroupCoordinators> groups;
-  Markers markers{services};
-  std::unique_ptr<TransactionCoordinators> transactions;
   std::unique_ptr<Registration> registration;
-  std::optional<Authorizer> authorizer;  // if the settings ask for them
-  DenialLog denials;
-  Services services;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
-  Instant now;
-  Timestamp wall;
   bool stops_alone = false;            // the other nodes go on
   std::optional<Offset> resigned_end;  // of the metadata log, when this node gave up being the controller
   Duration drain;                      // how long a stop may wait: for the controller, and then for clients

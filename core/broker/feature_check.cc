@@ -5,7 +5,6 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
-#include "core/log/files/companions.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"

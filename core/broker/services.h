@@ -1,6 +1,8 @@
-// What a handler may use. A broker has one of these, for as long as it lives.
+// The components and the state of a broker that handlers use. It owns the components. Broker::Parts adds what handlers
+// do not see, such as the quorum and the connections.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -9,7 +11,8 @@
 #include "core/base/time.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/parking.h"
+#include "core/broker/job_queue.h"
+#include "core/broker/parking_lot.h"
 #include "core/metadata/image.h"
 #include "core/model/settings_values.h"
 
@@ -18,60 +21,32 @@ namespace ottla {
 class Authorizer;
 class BatchValidator;
 class ColdReads;
-class FetchSessions;
+class DenialLog;
 struct FetchScratch;
+class FetchSessions;
 class GroupCoordinators;
-class Jobs;
 class LostNodes;
 class Markers;
+class Marks;
 class Metrics;
+struct OpenDirectories;
 class PasswordChecks;
 class ProducerIds;
-class DenialLog;
 class RefusedBatches;
 class ReplicaManager;
+struct TopicRules;
 class TopicRulesCache;
 class TransactionCoordinators;
 class TransactionRoute;
-struct TopicRules;
 
 struct Services {
-  BrokerId self = kNoBroker;
-  int64_t broker_epoch = -1;  // -1: not registered yet
-  std::string cluster_id;
-  std::string sasl_secret;  // see BrokerOptions
-  PasswordChecks* password_checks = nullptr;
-  const Authorizer* authorizer = nullptr;  // null: everybody may do everything
-  DenialLog* denials = nullptr;
-  BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
-  const LostNodes* lost_nodes = nullptr;
-  bool serves_closest_replica = false;  // consumers may read from followers (replica.selector.class)
-  int64_t internal_replicas_max = 1;    // of the topics of the coordinators: as many as the metadata quorum has voters
-  int64_t fetch_size_max = INT32_MAX;   // fetch.max.bytes, which every fetch needs
-  SettingValues* settings = nullptr;    // the node's
-  const std::vector<BrokerListener>* listeners = nullptr;
-  ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
-  Instant now;     // of the last tick
-  Timestamp wall;
-  ReplicaManager* replicas = nullptr;
-  Parking* parking = nullptr;
-  Jobs* jobs = nullptr;
-  Metrics* metrics = nullptr;
-  LogSink* sink = nullptr;
-  Entropy* entropy = nullptr;
-  BatchValidator* validator = nullptr;
-  ColdReads* cold_reads = nullptr;
-  FetchSessions* fetch_sessions = nullptr;
-  FetchScratch* fetch_scratch = nullptr;
-  ProducerIds* producer_ids = nullptr;
-  RefusedBatches* refused_batches = nullptr;
-  TopicRulesCache* topics = nullptr;
-  GroupCoordinators* groups = nullptr;
-  Markers* markers = nullptr;
-  TransactionCoordinators* transactions = nullptr;
-  TransactionRoute* transaction_route = nullptr;  // to other nodes; null if this one is alone
+  // The settings, the sink and the entropy outlive this object.
+  Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy& random);
+  ~Services();
+  Services(const Services&) = delete;
+  Services& operator=(const Services&) = delete;
 
-  // Where the request came in.
+  // The listener that received the request.
   [[nodiscard]] const BrokerListener& listener_of(const RequestContext& context) const {
     return (*listeners)[context.listener().value()];
   }
@@ -79,6 +54,48 @@ struct Services {
   [[nodiscard]] const SettingValues& topic_settings(const TopicImage& topic) const;
   // The settings that every batch needs, parsed once. Valid for as long.
   [[nodiscard]] const TopicRules& topic_rules(const TopicImage& topic) const;
+
+  const BrokerId self;
+  SettingValues* const settings;  // the node's
+  LogSink* const sink;
+  Entropy* const entropy;
+  const std::vector<BrokerListener>* listeners = nullptr;
+  std::string cluster_id;
+  std::string sasl_secret;           // see BrokerOptions
+  bool fetch_from_follower = false;  // replica.selector.class
+
+  ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
+  Instant now;     // of the last tick
+  Timestamp wall;
+  int64_t broker_epoch = -1;           // -1: not registered yet
+  BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
+  int64_t internal_replicas_max = 1;   // caps the replication factor of internal topics: the number of quorum voters
+  int64_t fetch_size_max = INT32_MAX;  // fetch.max.bytes, which every fetch needs
+
+  // --- Created by the constructor. Each component may use those above it, and is destroyed before them.
+  const std::unique_ptr<Marks> marks;
+  const std::unique_ptr<Metrics> metrics;
+  const std::unique_ptr<JobQueue> jobs;
+  const std::unique_ptr<LostNodes> lost_nodes;
+  const std::unique_ptr<BatchValidator> validator;
+  const std::unique_ptr<ColdReads> cold_reads;
+  const std::unique_ptr<FetchScratch> fetch_scratch;
+  const std::unique_ptr<ProducerIds> producer_ids;
+  const std::unique_ptr<RefusedBatches> refused_batches;
+  const std::unique_ptr<TopicRulesCache> topics;
+  const std::unique_ptr<PasswordChecks> password_checks;
+  const std::unique_ptr<DenialLog> denials;
+  const std::unique_ptr<Markers> markers;
+
+  // --- Created when the data directories are open. Tests of handlers create only those that they need.
+  std::unique_ptr<OpenDirectories> directories;
+  std::unique_ptr<ReplicaManager> replicas;             // runs the directories, the metadata log's included
+  std::unique_ptr<TransactionRoute> transaction_route;  // to other nodes; null in a single-node cluster
+  std::unique_ptr<FetchSessions> fetch_sessions;        // a parked fetch leaves its session when it is destroyed
+  std::unique_ptr<ParkingLot> parking;
+  std::unique_ptr<GroupCoordinators> groups;
+  std::unique_ptr<TransactionCoordinators> transactions;
+  std::unique_ptr<const Authorizer> authorizer;  // null: every operation is allowed
 };
 
 }  // namespace ottla

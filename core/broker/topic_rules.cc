@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/broker/services.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/record/compression.h"
@@ -64,8 +63,5 @@ void TopicRulesCache::changed(const MetadataDelta& delta) {
     if (const TopicImage* topic = delta.after()->find_topic(resource.name); topic != nullptr) topics_.erase(topic->id);
   }
 }
-
-const SettingValues& Services::topic_settings(const TopicImage& topic) const { return topics->values(*image, topic); }
-const TopicRules& Services::topic_rules(const TopicImage& topic) const { return topics->rules(*image, topic); }
 
 }  // namespace ottla

@@ -218,7 +218,7 @@ FetchLimits FetchOperation::request_limits() const {
           .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
           .version = context_->version(),
           .from_follower = replica_id >= 0,
-          .rack = services_->serves_closest_replica ? request_->rack_id.view() : std::string_view(),
+          .rack = services_->fetch_from_follower ? request_->rack_id.view() : std::string_view(),
           .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
                                  static_cast<int64_t>(limits::kFetchSizeMax)})};
 }

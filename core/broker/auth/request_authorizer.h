@@ -94,7 +94,7 @@ class RequestAuthorizer {
  private:
   [[nodiscard]] bool has_permission(Permission permission, ResourceType type, std::string_view name) const;
   [[nodiscard]] bool authorize(AclOperation operation, ResourceType type, std::string_view name) const;
-  [[nodiscard]] const Authorizer* authorizer() const { return services_->authorizer; }
+  [[nodiscard]] const Authorizer* authorizer() const { return services_->authorizer.get(); }
   [[nodiscard]] Authorizer::Client client() const { return {context_->principal(), context_->client_host()}; }
 
   const Services* services_;

@@ -54,7 +54,7 @@ TEST(EveryVersion, of_every_api_answers_random_requests) {
         }
         ASSERT_TRUE(broker.has_response()) << where;
         ASSERT_TRUE(broker.response_is_readable()) << where;
-        ASSERT_EQ(broker.parking.count(), 0U) << where;
+        ASSERT_EQ(broker.services.parking->count(), 0U) << where;
       }
     }
   }

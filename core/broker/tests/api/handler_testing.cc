@@ -52,27 +52,27 @@ class Handlers::Owner final : public RequestOwner {
   bool open_ = true;
 };
 
-Handlers::Handlers(BrokerId self) {
-  services.self = self;
-  services.lost_nodes = &lost_nodes;
+Handlers::Handlers(BrokerId self) : services(self, settings, log, entropy) {
   services.cluster_id = "a-cluster";
-  services.settings = &settings;
   services.listeners = &listeners;
   services.image = MetadataImage::empty();
-  services.parking = &parking;
-  services.sink = &log;
-  services.entropy = &entropy;
-  services.topics = &topics_;
-  services.groups = &groups;
-  services.producer_ids = &producer_ids;
-  services.transactions = &transactions;
+  services.parking = std::make_unique<ParkingLot>(&controller);
+  Parking* parking = services.parking.get();
+  services.groups = std::make_unique<GroupCoordinators>(
+      GroupCoordinators::Options{
+          .self = self, .node = &settings, .parking = parking, .entropy = &entropy, .sink = &log},
+      services.now, services.wall);
+  services.transactions = std::make_unique<TransactionCoordinators>(
+      TransactionCoordinators::Options{
+          .self = self, .node = &settings, .services = &services, .parking = parking, .sink = &log},
+      services.now, services.wall);
   RecordList records;
   records.add(wire::FeatureLevelRecord{.name = kMetadataVersion, .feature_level = kMetadataVersionLevel});
   apply(records);
   add_broker({.id = self.value()});
 }
 
-Handlers::~Handlers() { parking.stop(); }
+Handlers::~Handlers() { services.parking->stop(); }
 
 void Handlers::add_broker(const BrokerSpec& broker) {
   std::vector<wire::RegisterBrokerRecord::Endpoint> endpoints;
@@ -123,9 +123,9 @@ void Handlers::set_config(ConfigResource::Type type, std::string_view resource, 
 
 void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
-  lost_nodes.apply(*MetadataDelta::between(before, services.image), services.now);
-  topics_.forget_all();
-  parking.noticed(kClusterChanges);
+  services.lost_nodes->apply(*MetadataDelta::between(before, services.image), services.now);
+  services.topics->forget_all();
+  services.parking->noticed(kClusterChanges);
 }
 
 void Handlers::send(int16_t key, wire::Version version, BytesView body) {
@@ -155,12 +155,12 @@ void Handlers::controller_responds(ControllerResponse response) {
   OTTLA_ASSERT(!controller.requests.empty());
   const ControllerRequestId id(controller.last_id - controller.requests.size() + 1);
   controller.requests.pop_front();
-  parking.on_response({id, std::move(response)}, services.image->end());
+  services.parking->on_response({id, std::move(response)}, services.image->end());
 }
 
 void Handlers::pass(Duration time) {
   services.now = services.now + time;
-  parking.tick(services.now);
+  services.parking->tick(services.now);
 }
 
 }  // namespace ottla

@@ -108,26 +108,14 @@ class Handlers {
   SettingValues settings{SettingScope::node, SettingProfile::node};
   std::vector<BrokerListener> listeners = {{"PLAINTEXT", "here", 9092}};
   ScriptedController controller;
-  ParkingLot parking{&controller};
   sim::SimLog log;
   sim::SeededEntropy entropy{1};
-  GroupCoordinators groups{
-      {.self = BrokerId(1), .node = &settings, .parking = &parking, .entropy = &entropy, .sink = &log},
-      Instant(),
-      Timestamp()};  // has no groups, since there are no replicas
-  LostNodes lost_nodes;
-  Services services;
-  ProducerIds producer_ids;
-  TransactionCoordinators transactions{
-      {.self = services.self, .node = &settings, .services = &services, .parking = &parking, .sink = &log},
-      services.now,
-      services.wall};
+  Services services;       // its coordinators have no groups and no transactions, since there are no replicas
   ListenerId listener{0};  // of the next request
 
  private:
   class Owner;
 
-  TopicRulesCache topics_{settings, SettingProfile::node, log};
   RequestPool pool_;
   std::shared_ptr<Owner> owner_;
   const wire::ApiRow* api_ = nullptr;

@@ -215,7 +215,7 @@ TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
     node.directories.clear();
     const ControllerRequestId id = requests->send({node});
     controller.turn();
-    const ControllerResponse* reply = controller.response(id);
+    const ControllerResponse* reply = controller.response_to(id);
     return reply == nullptr ? -1 : std::get<BrokerRegistered>(reply->what).id.value();
   };
   int32_t free = 2;  // the controller's broker has the first

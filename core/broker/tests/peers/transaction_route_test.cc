@@ -253,8 +253,9 @@ TEST_F(CoordinatorElsewhere, is_not_believed_once_a_newer_one_has_ended_a_transa
 // A question about many partitions goes in parts. What is said about one of them may be old, whatever happens to the
 // others.
 TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_lost) {
-  Services services;
-  services.self = BrokerId(1);
+  SettingValues settings(SettingScope::node, SettingProfile::node);
+  sim::SeededEntropy entropy(1);
+  Services services(BrokerId(1), settings, host.log(), entropy);
   services.image = host.broker().image();
   TransactionRoute route(services);
   TransactionCheck check{.id = id, .producer = producer, .partitions = {}};

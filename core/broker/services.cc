@@ -1,0 +1,49 @@
+#include "core/broker/services.h"
+
+#include "core/access/authorizer.h"
+#include "core/access/denial_log.h"
+#include "core/broker/auth/password_checks.h"
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/coordinators/markers.h"
+#include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/fetch/cold_reads.h"
+#include "core/broker/fetch/fetch_read.h"
+#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/metrics.h"
+#include "core/broker/peers/lost_nodes.h"
+#include "core/broker/peers/transaction_route.h"
+#include "core/broker/produce/batch_validator.h"
+#include "core/broker/produce/refused_batches.h"
+#include "core/broker/topic_rules.h"
+#include "core/log/marks.h"
+#include "core/replica/data_directories.h"
+#include "core/replica/replica_manager.h"
+
+namespace ottla {
+
+Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy& random)
+    : self(id),
+      settings(&node),
+      sink(&log_sink),
+      entropy(&random),
+      marks(std::make_unique<Marks>()),
+      metrics(std::make_unique<Metrics>()),
+      jobs(std::make_unique<JobQueue>()),
+      lost_nodes(std::make_unique<LostNodes>()),
+      validator(std::make_unique<BatchValidator>()),
+      cold_reads(std::make_unique<ColdReads>()),
+      fetch_scratch(std::make_unique<FetchScratch>()),
+      producer_ids(std::make_unique<ProducerIds>()),
+      refused_batches(std::make_unique<RefusedBatches>()),
+      topics(std::make_unique<TopicRulesCache>(node, node.profile(), log_sink)),
+      password_checks(std::make_unique<PasswordChecks>(*jobs)),
+      denials(std::make_unique<DenialLog>()),
+      markers(std::make_unique<Markers>(*this)) {}
+
+Services::~Services() = default;
+
+const SettingValues& Services::topic_settings(const TopicImage& topic) const { return topics->values(*image, topic); }
+const TopicRules& Services::topic_rules(const TopicImage& topic) const { return topics->rules(*image, topic); }
+
+}  // namespace ottla
