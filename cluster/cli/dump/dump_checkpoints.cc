@@ -130,7 +130,7 @@ void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump) 
   }
 }
 
-bool is_replacement_note(BytesView bytes) { return bytes.text().starts_with(kReplacementNoteLetters); }
+bool is_replacement_note(BytesView bytes) { return bytes.text().starts_with(kReplacementNoteMagic); }
 
 void dump_replacement_note(BytesView bytes, FileDump& dump) {
   const auto note = decode_replacement_note(bytes);
