@@ -1,4 +1,4 @@
-// The results of operations, in the order in which they became known. Any thread may add results and take them.
+// The results of operations, in order of completion. Any thread may add results and take them.
 #pragma once
 
 #include <atomic>
@@ -19,9 +19,9 @@ namespace ottla {
 // Results as columns: event i has tags[i], codes[i] and offsets[i].
 struct Events {
   std::vector<uint64_t> tags;
-  std::vector<int32_t> codes;       // of ErrorCode
-  std::vector<int32_t> partitions;  // where the record was to be stored; -1 if the event is about something else
-  std::vector<int64_t> offsets;     // of the stored record; -1 if it is not known
+  std::vector<int32_t> codes;                         // of ErrorCode
+  std::vector<int32_t> partitions;                    // the record's partition; -1 if the event is not about a record
+  std::vector<int64_t> offsets;                       // of the stored record; -1 if it is not known
   std::vector<std::pair<size_t, std::string>> texts;  // of those events that have one, in their order
 
   void clear() { tags.clear(), codes.clear(), partitions.clear(), offsets.clear(), texts.clear(); }
@@ -29,12 +29,12 @@ struct Events {
 
 class EventQueue {
  public:
-  // At most `limit` operations are under way or have results here.
+  // At most `limit` operations are in flight or have results in the queue.
   explicit EventQueue(size_t limit) : limit_(limit) {}
   EventQueue(const EventQueue&) = delete;
   EventQueue& operator=(const EventQueue&) = delete;
 
-  // Makes room for the results of up to `wanted` operations, and returns for how many. The results must follow.
+  // Reserves slots for the results of up to `wanted` operations, and returns how many. Each slot must get a result.
   size_t reserve(size_t wanted = 1);
   void release(size_t count = 1) { reserved_ -= count; }
 
@@ -57,7 +57,7 @@ class EventQueue {
   FileDescriptor descriptor_;
 };
 
-// Who waits for an event: a queue that has promised room for it, and the event's tag.
+// Whoever waits for an event: a queue with a reserved slot, and the event's tag.
 using Waiter = std::pair<std::shared_ptr<EventQueue>, uint64_t>;
 
 }  // namespace ottla

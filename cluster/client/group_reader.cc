@@ -44,7 +44,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
   SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_consumer(consumer_options(options, settings));
   locked.add_observer(*this);
-  options.is_manual ? (void)locked.await_turn(monotonic_now() + kCommitMin) : locked.wake();  // time must have begun
+  options.is_manual ? (void)locked.await_turn(monotonic_now() + kCommitMin) : locked.wake();  // needs the first tick
 }
 
 GroupReader::~GroupReader() {
@@ -74,13 +74,13 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
         return Failure(ClientError{last_error.code, std::move(last_error.text)});
       }
       taken = *std::exchange(prefetched_, std::nullopt);
-      client.wake();  // there is room for more now
+      client.wake();  // the fetch buffer has space again
     }
     auto read = read_some(taken, records);
     const SharedClient::Locked client = client_->lock();
     client->notice_time(monotonic_now());
     if (!read.ok() && records.size() == 0) {
-      consumer_->rewind();  // otherwise the group would go on behind it as if it were read
+      consumer_->rewind();  // otherwise the group would commit past the unread records
       client.wake();
       return Failure(std::move(read).error());
     }
@@ -152,7 +152,7 @@ Result<void, ClientError> GroupReader::commit(Instant deadline) {
 
 Result<void, ClientError> GroupReader::close(Instant deadline) {
   auto committed = auto_commit_ ? commit(deadline) : Result<void, ClientError>();
-  if (!committed.ok() && committed.error().code == ErrorCode::unknown_member_id) committed = {};  // others go on
+  if (!committed.ok() && committed.error().code == ErrorCode::unknown_member_id) committed = {};  // fenced already
   SharedClient::Locked client = client_->lock();
   consumer_->leave();
   while (!consumer_->has_left() && client.await_turn(deadline)) {
@@ -160,7 +160,7 @@ Result<void, ClientError> GroupReader::close(Instant deadline) {
   return committed;
 }
 
-// --- For callers that do not wait
+// --- Non-blocking calls
 
 bool GroupReader::is_readable() {
   if (prefetched_ || error_.code != ErrorCode::none) return true;
@@ -243,7 +243,7 @@ Result<void, ClientError> GroupReader::set_subscription_type(bool subscribe) {
   }
   if (subscribes_.value_or(subscribe) != subscribe) {
     return Failure(
-        ClientError{ErrorCode::invalid_state, "a consumer subscribes or chooses its partitions itself, not both"});
+        ClientError{ErrorCode::invalid_state, "a consumer subscribes or assigns partitions manually, not both"});
   }
   subscribes_ = subscribe;
   return {};
@@ -303,7 +303,7 @@ Result<void, ClientError> GroupReader::pause(const TopicPartition& partition, bo
   return with_partition(partition, [&] { return consumer_->pause(partition, pauses); });
 }
 
-// --- For callers that do not wait
+// --- Non-blocking position and commit
 
 void GroupReader::find_position(const TopicPartition& partition, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();

@@ -1,5 +1,5 @@
-// Reads topics as a member of a consumer group, for a thread of a program. core/client/consumer/group_consumer.h says what
-// becomes of the records; this waits for them and makes columns of them.
+// A blocking consumer for application threads. It waits for records and decodes them into columns.
+// core/client/consumer/group_consumer.h describes acknowledgements and commits.
 #pragma once
 
 #include <functional>
@@ -23,17 +23,17 @@ class GroupReader final : SharedClient::Observer {
   struct Options {
     std::string group;
     std::vector<std::string> topics;
-    bool follows = true;  // goes on for ever; otherwise it ends where its partitions ended when it got them
-    // Called on the client's thread when the caller has been away for so long that the group goes on without it.
+    bool follows = true;  // false: it stops at the end offsets that its partitions had when they were assigned
+    // Called on the client's thread when max.poll.interval.ms has expired and the member leaves the group.
     std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout{};
-    // The caller subscribes later or chooses partitions itself, and hears of changes. Without a group it cannot commit.
+    // The caller subscribes or assigns partitions later, and handles rebalances. Without a group it cannot commit.
     bool is_manual = false;
-    bool auto_commit = true;  // unless the settings say otherwise
+    bool auto_commit = true;  // unless enable.auto.commit is false
   };
 
-  // Brokers may let the client's requests wait until there are records.
+  // Brokers may hold the client's requests until there are records.
   GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options);
-  // Without close() the group learns of the end when the session is over. Whoever waits for an event gets `closed`.
+  // Without close() the coordinator removes the member after its session timeout. Waiters get `closed`.
   ~GroupReader() override;
   GroupReader(const GroupReader&) = delete;
   GroupReader& operator=(const GroupReader&) = delete;
@@ -42,38 +42,38 @@ class GroupReader final : SharedClient::Observer {
   // The next records of one partition. Waits for them until the deadline. One thread at a time may call it; any thread
   // may call the others, and close() ends the wait.
   Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
-  // The caller is done with all records of the partition below `next`.
+  // Acknowledges all records of the partition below `next`.
   void store_offset(const TopicPartition& partition, Offset next);
-  // The caller is done with this record, and perhaps not with those before it.
+  // Acknowledges this record only.
   void ack(const TopicPartition& partition, Offset one);
-  // A transaction has committed that.
+  // A transaction has committed this offset.
   void mark_committed(const TopicPartition& partition, Offset next);
   [[nodiscard]] const std::string& group() const { return group_; }
-  // As GroupConsumer says.
+  // See GroupConsumer.
   [[nodiscard]] bool is_assignment_valid() const;
-  // Tells who this member is, from any thread and also when it has gone.
+  // Returns a getter for the member's id and epoch. Any thread may call it, also after this reader is destroyed.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
-  // Commits what is done.
+  // Commits the acknowledged offsets.
   Result<void, ClientError> commit(Instant deadline);
-  // Commits what is done, and leaves the group.
+  // Commits the acknowledged offsets, and leaves the group.
   Result<void, ClientError> close(Instant deadline);
 
-  // --- For callers that steer. GroupConsumer says more.
+  // --- Manual control. See GroupConsumer.
 
   Result<void, ClientError> subscribe(std::vector<std::string> topics);
   Result<void, ClientError> subscribe(const std::string& pattern);
   Result<void, ClientError> assign(MemberPartitions partitions);
   std::vector<GroupConsumer::PartitionChange> poll_rebalance();
-  // These fail if the member does not have the partition.
+  // These fail if the partition is not assigned to the member.
   Result<void, ClientError> seek(const TopicPartition& partition, Offset to);
   Result<void, ClientError> seek(const TopicPartition& partition, Timestamp to);
   Result<void, ClientError> pause(const TopicPartition& partition, bool pauses);
 
-  // The same for callers that do not wait. An event tells the outcome.
-  void notify_readable(Waiter waiter);  // there is a reason to call poll() again
+  // Non-blocking variants. An event reports the result.
+  void notify_readable(Waiter waiter);  // poll() has something to return
   void commit(Waiter waiter);
   void close(Waiter waiter);
-  // The event tells the offset of the next record, once that is known.
+  // The event carries the offset of the next record, once that is known.
   void find_position(const TopicPartition& partition, Waiter waiter);
   void commit(const TopicPartition& partition, Offset next, Waiter waiter);
 
@@ -95,7 +95,7 @@ class GroupReader final : SharedClient::Observer {
   const std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout_;
   DecompressionScratch scratch_;
   size_t poll_records_max_ = 0;
-  // What was decoded last, so that each part of it need not be decoded again.
+  // The last decoded fetch, so that it is decoded only once when it takes several polls.
   struct Decoded {
     Bytes source;
     RecordColumns records;
@@ -106,10 +106,10 @@ class GroupReader final : SharedClient::Observer {
   GroupConsumer* consumer_;
   std::optional<GroupConsumer::Taken> prefetched_;
   ConsumerError error_;
-  std::vector<Waiter> waiting_;  // for news
+  std::vector<Waiter> waiting_;  // for notify_readable()
   std::vector<Waiter> close_waiters_;
   std::vector<std::pair<TopicPartition, Waiter>> position_waiters_;  // for a position
-  std::optional<bool> subscribes_;                                   // or chooses its partitions itself
+  std::optional<bool> subscribes_;                                   // false: manual assignment
   std::shared_ptr<ErrorCode> last_commit_;
 };
 

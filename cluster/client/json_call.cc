@@ -34,7 +34,7 @@ std::optional<ClientTarget> read_target(std::string_view to) {
   return TopicPartition{std::string(to.substr(end + 4)), PartitionIndex(static_cast<int32_t>(*number))};
 }
 
-// The answer as JSON; nothing if its bytes are malformed.
+// The response as JSON; nothing if its bytes are malformed.
 std::optional<std::string> text_of(const wire::Message& message, const ClientResponse& received) {
   wire::Arena arena;
   void* response = arena.take(message.schema->size);
@@ -65,7 +65,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   const auto json = std::make_shared<nlohmann::json>();
   try {
     *json = parse_json(body);
-    // Finds what no version knows before anything is sent.
+    // Reports fields that no version has before anything is sent.
     wire::Arena arena;
     const wire::Message& message = row->request();
     read_json(*json, message, message.versions.last, arena, arena.take(message.schema->size));

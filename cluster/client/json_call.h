@@ -1,5 +1,5 @@
-// Any request of Kafka's protocol as JSON, for programs that know it only while they run. So other languages can do
-// everything that an administrator does, and need no function for each request.
+// Any request of Kafka's protocol as JSON. So other languages have the whole admin API without a function for each
+// request.
 #pragma once
 
 #include <memory>
@@ -13,10 +13,11 @@ namespace ottla {
 
 // Sends the request `api` ("CreateTopics"). `body` is an object with Kafka's names of the fields; missing ones get
 // their defaults. `to` names who gets it: "" any broker, "broker 2", "partition 0 of orders" its leader, "group
-// billing" or "transaction billing-1" its coordinator. The answer comes to the queue as JSON, in the text of the event.
+// billing" or "transaction billing-1" its coordinator. The response comes to the queue as JSON, in the text of the
+// event.
 //
-// An error that comes back at once was found before anything was sent. One in the event's code says that there was no
-// answer. What the broker refused is in the answer.
+// A returned error was found before anything was sent. An error in the event's code means that there was no response.
+// The broker's own errors are in the response.
 Result<void, ClientError> call_json(SharedClient& client, std::string_view api, const std::string& body,
                                     std::string_view to, Duration timeout, std::shared_ptr<EventQueue> queue,
                                     uint64_t tag);

@@ -1,4 +1,4 @@
-// Turns JSON into wire messages, for people who write requests by hand. wire::write_json does the reverse.
+// Turns JSON into wire messages, for handwritten requests. wire::write_json does the reverse.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -16,7 +16,7 @@ ClientError error_of(const Fetched& fetched) {
   if (fetched.error == ErrorCode::offset_out_of_range && fetched.log_start >= Offset(0)) {
     text += "there are records from offset " + std::to_string(fetched.log_start.value()) + " to " +
             std::to_string(fetched.high_watermark.value());
-  } else if (fetched.error == ErrorCode::offset_out_of_range) {  // brokers usually do not say what there is
+  } else if (fetched.error == ErrorCode::offset_out_of_range) {  // brokers usually omit the valid range
     text += "the partition does not have this offset; its record may have been deleted meanwhile";
   } else {
     text += error_info(fetched.error).meaning;

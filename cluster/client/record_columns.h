@@ -32,7 +32,7 @@ struct BytesColumn {
 
 struct RecordColumns {
   TopicPartition partition;
-  int64_t member_incarnation = 0;  // in the group, as GroupConsumer counts it
+  int64_t member_incarnation = 0;  // see GroupConsumer::member_incarnation()
   std::vector<int64_t> offsets;
   std::vector<int64_t> timestamps;  // milliseconds since 1970
   BytesColumn keys;

@@ -7,7 +7,7 @@ RecordReader::RecordReader(std::shared_ptr<SharedClient> client, const ClientSet
     : client_(std::move(client)) {
   FetcherOptions options = settings.fetcher();
   options.reset.reset();     // the caller has named the offsets
-  options.sessions = false;  // otherwise a broker says nothing of a partition that has no more records
+  options.sessions = false;  // an incremental fetch response omits a partition that has no more records
   const SharedClient::Locked locked = client_->lock();
   fetcher_ = &locked->add_fetcher(options);
   locked.add_observer(*this);
@@ -39,7 +39,7 @@ Result<RecordReader::Outcome, ClientError> RecordReader::poll(RecordColumns& rec
       while (!next(fetched)) {
         if (!client.await_turn(deadline)) return Outcome::none_yet;
       }
-      client.wake();  // there is room for more now
+      client.wake();  // the fetch buffer has space again
     }
     OTTLA_TRY(const bool any, read(fetched, records));
     if (any) return Outcome::records;

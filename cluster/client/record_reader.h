@@ -1,4 +1,4 @@
-// Reads ranges of partitions for a thread of a program. It ends when it has read all ranges, also where the last
+// Reads offset ranges of partitions for an application thread. It ends when it has read all ranges, also where the last
 // offsets have no records: because they are markers, belong to aborted transactions, or were compacted away.
 #pragma once
 
@@ -19,7 +19,7 @@ namespace ottla {
 class RecordReader final : SharedClient::Observer {
  public:
   RecordReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings);
-  ~RecordReader() override;  // whoever waits for an announcement gets `closed`
+  ~RecordReader() override;  // waiters get `closed`
   RecordReader(const RecordReader&) = delete;
   RecordReader& operator=(const RecordReader&) = delete;
 
@@ -29,13 +29,13 @@ class RecordReader final : SharedClient::Observer {
   enum class Outcome : uint8_t { records, none_yet, end };
   // The next records of one partition. Waits for them until the deadline.
   Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
-  // Adds an event with the tag once there is a reason to call poll() again. The queue must have promised room for it.
+  // Adds an event with the tag once poll() has something to return. The caller must have reserved a slot in the queue.
   void notify_readable(std::shared_ptr<EventQueue> queue, uint64_t tag);
 
  private:
   void on_turn() override;
   bool next(Fetched& fetched);
-  // Whether there is a record or an error to tell.
+  // Returns whether it has read any record.
   Result<bool, ClientError> read(const Fetched& fetched, RecordColumns& records);
 
   const std::shared_ptr<SharedClient> client_;
@@ -43,8 +43,8 @@ class RecordReader final : SharedClient::Observer {
   // Guarded by the client's lock:
   Fetcher* fetcher_;
   std::optional<Fetched> prefetched_;
-  std::vector<std::pair<std::shared_ptr<EventQueue>, uint64_t>> waiting_;  // for an announcement
-  std::optional<ClientError> error_;  // that the next poll() tells, because there were good records before it
+  std::vector<std::pair<std::shared_ptr<EventQueue>, uint64_t>> waiting_;  // for notify_readable()
+  std::optional<ClientError> error_;  // for the next poll(), because good records came before it
   DecompressionScratch scratch_;
 };
 

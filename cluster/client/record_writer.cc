@@ -83,9 +83,8 @@ Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, co
                                                    Offset next) {
   if (!reader.is_assignment_valid()) {
     return Failure(
-        ClientError{ErrorCode::unknown_member_id, "group " + reader.group() +
-                                                      " has gone on without this member, so others get these "
-                                                      "records; take new ones"});
+        ClientError{ErrorCode::unknown_member_id,
+                    "group " + reader.group() + " has fenced this member, so others get these records; poll again"});
   }
   auto group_metadata = reader.group_metadata();
   const SharedClient::Locked client = client_->lock();
@@ -128,7 +127,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
     Route route{.partitioner = Partitioner(options_.partitioning, options_.batch_size)};
     at = routes_.emplace(topic, std::move(route)).first;
   }
-  const ClientTopic* known = nullptr;  // unknown, because the lock was open
+  const ClientTopic* known = nullptr;  // must be looked up after the lock was released
   while (taken < granted) {
     Producer::Run run = first_run(records.subspan(taken, granted - taken), partition.has_value());
     run.has_more = records.size() > 1;
@@ -145,8 +144,8 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   return sent;
 }
 
-// Small records that need no choice of their own go to one partition together. A run is a small part of a batch, so
-// that batches still get full.
+// Small records without a key go to one partition together. A run is a small part of a batch, so that batches still get
+// full.
 Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
   const auto is_unkeyed = [&](const RecordToAppend& record) {
     return has_partition || options_.partitioning == Partitioning::batch_by_batch ||
@@ -197,7 +196,7 @@ void RecordWriter::notify_writable(Waiter waiter) {
   on_turn();
 }
 
-// As send() and find_partitions() would find out.
+// Mirrors the conditions on which send() and find_partitions() block.
 bool RecordWriter::can_retry_send() const {
   if (refused_.empty()) return true;
   const ClientTopic* known = metadata_->find(refused_);
@@ -245,25 +244,25 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       const bool is_forbidden = route.creation == Creation::forbidden;
       if (is_forbidden || (route.creation == Creation::responded && monotonic_now() >= route.creation_deadline)) {
         route.creation = Creation::none;
-        client->metadata().forget(name);  // otherwise it would ask for the topic again and again
-        const char* why = is_forbidden ? "this user may not create it" : "the cluster does not create topics by itself";
+        client->metadata().forget(name);  // otherwise every metadata request would include the topic
+        const char* why = is_forbidden ? "this user may not create it" : "the cluster does not auto-create topics";
         return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                    "there is no topic " + name + ", and " + why + "; create it first"});
       }
       if (route.creation == Creation::none) create(client, name);
     }
-    client->notice_time(monotonic_now());  // a refusal may be too old by now
+    client->notice_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).meaning)});
     }
     client->metadata().want(name);
     if (!client.await_turn(deadline.deadline())) {
-      return Failure(queue_full_error("the cluster has not told yet who leads topic " + name));
+      return Failure(queue_full_error("there is no metadata yet for topic " + name));
     }
   }
 }
 
-// Asks a broker for the topic in the way that creates it, if the cluster allows that.
+// Sends a Metadata request that auto-creates the topic, if the cluster allows that.
 void RecordWriter::create(SharedClient::Locked& client, const std::string& topic) {
   Route& route = routes_.find(topic)->second;
   route.creation = Creation::requested;
@@ -292,7 +291,8 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
   if (!brokers.empty()) request_auto_create_setting(client->admin(), brokers.begin()->first, topic);
 }
 
-// Kafka answers that there is no such topic both while it creates one and when it will not. Its setting tells which.
+// Kafka returns UNKNOWN_TOPIC_OR_PARTITION both while it creates a topic and when it will not.
+// auto.create.topics.enable distinguishes the two.
 void RecordWriter::request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic) {
   using Request = wire::DescribeConfigsRequest;
   using Response = wire::DescribeConfigsResponse;

@@ -1,4 +1,4 @@
-// Writes records for the threads of a program. It chooses their partitions, and their results go to a queue.
+// A thread-safe producer for applications. It partitions the records, and their delivery reports go to a queue.
 #pragma once
 
 #include <map>
@@ -22,12 +22,13 @@ class RecordWriter final : SharedClient::Observer {
   // With a transactional id it sends records only in transactions.
   RecordWriter(std::shared_ptr<SharedClient> client, const ClientSettings& settings, std::shared_ptr<EventQueue> queue,
                std::string transactional_id = {});
-  // Records without a result get `closed`. They may be stored all the same.
+  // Records without a delivery report get `closed`. They may have been written all the same.
   ~RecordWriter() override;
 
-  // Copies the records, and sets `taken` to how many it took: all, or those before the one that the error is about.
-  // Their results come as events with the tags `first_tag`, `first_tag` + 1 and so on. Without a partition the key
-  // chooses one. If there is no room for a record, or its topic is not known yet, this waits and returns queue_full.
+  // Copies the records, and sets `taken` to how many it accepted: all, or those before the one that failed. Their
+  // delivery reports come as events with the tags `first_tag`, `first_tag` + 1 and so on. Without a partition the key
+  // chooses one. If the buffer is full, or the topic's metadata is missing, this blocks for up to `wait` and then
+  // returns queue_full.
   Result<void, ClientError> send(std::string_view topic, std::optional<PartitionIndex> partition,
                                  std::span<const RecordToAppend> records, uint64_t first_tag, Duration wait,
                                  size_t& taken);
@@ -36,22 +37,22 @@ class RecordWriter final : SharedClient::Observer {
     size_t taken = 0;
     return send(topic, partition, {&record, 1}, tag, wait, taken);
   }
-  // An event tells when it is worth sending again what was refused with queue_full.
+  // Adds an event when a send that failed with queue_full is worth a retry.
   void notify_writable(Waiter waiter);
   // Sends everything without waiting for linger.ms.
   void flush();
 
-  // An event with the tag tells when older producers of the same transactional id are fenced.
+  // Adds an event with the tag when InitProducerId has fenced older producers of the same transactional id.
   Result<void, ClientError> notify_initialized(uint64_t tag);
   Result<void, ClientError> begin_transaction();
-  // Adds an offset to the open transaction: the group is done with everything below `next`.
+  // Adds the group's offset `next` to the open transaction.
   Result<void, ClientError> add_offset(const GroupReader& reader, const TopicPartition& partition, Offset next);
-  // Commits what was sent and added, or drops all that. An event with the tag tells how it went. After a commit that
-  // failed, the transaction must be aborted.
+  // Commits or aborts the open transaction. An event with the tag reports the result. After a failed commit, the
+  // transaction must be aborted.
   Result<void, ClientError> end_transaction(bool commit, uint64_t tag);
 
  private:
-  // How a topic that the cluster does not have yet is being created.
+  // The progress of a topic's auto-creation.
   enum class Creation : uint8_t { none, requested, responded, forbidden };
   struct Route {
     std::vector<TopicPartition> partitions{};  // as many as were written to
@@ -81,7 +82,7 @@ class RecordWriter final : SharedClient::Observer {
   Result<const TopicPartition*, ClientError> choose(Routes::value_type& topic, const ClientTopic& known,
                                                     std::optional<PartitionIndex> wanted, const RecordToAppend& record,
                                                     size_t record_size);
-  // Waits until the topic's partitions are known. The result is valid until the lock is opened.
+  // Waits until the topic's partitions are known. The result is valid until the lock is released.
   Result<const ClientTopic*, ClientError> find_partitions(SharedClient::Locked& client, Routes::value_type& topic,
                                                           LazyDeadline& deadline);
   void create(SharedClient::Locked& client, const std::string& topic);
@@ -90,17 +91,17 @@ class RecordWriter final : SharedClient::Observer {
   const std::shared_ptr<SharedClient> client_;
   const std::shared_ptr<EventQueue> queue_;
   const ProducerOptions options_;
-  const Duration block_max_;  // with the end of a transaction
+  const Duration block_max_;  // max.block.ms: limits the end of a transaction
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
   const ClientMetadata* metadata_ = nullptr;
   Routes routes_;
-  std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for answers that come later
+  std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;
   std::string refused_;               // the topic of the last record that was refused with queue_full
-  std::vector<Waiter> waiters_;       // for the moment in which it may go on
+  std::vector<Waiter> waiters_;       // for notify_writable()
   TransactionOffsets offsets_;        // that the open transaction commits
-  std::optional<uint64_t> init_tag_;  // the tag of the event that is still to come
+  std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
   Prng prng_;
 };
 

@@ -58,7 +58,7 @@ SharedClient::~SharedClient() {
 }
 
 void SharedClient::run() {
-  const std::lock_guard lock(mutex_);  // which sleep() opens
+  const std::lock_guard lock(mutex_);  // sleep() releases it
   host_->run_until(
       [this] {
         for (Observer* observer : observers_) observer->on_turn();
@@ -133,10 +133,10 @@ void SharedClient::notify_waiters_if_connected() {
 std::string SharedClient::why_not_connected() {
   const auto last_error = [&](const ClientEndpoint& endpoint) -> std::string {
     const auto found = host_->connect_errors().find(endpoint);
-    return found == host_->connect_errors().end() ? std::string("does not answer") : found->second;
+    return found == host_->connect_errors().end() ? std::string("does not respond") : found->second;
   };
   if (const std::string& refusal = client_->network().refusal(); !refusal.empty())
-    return "the broker refuses the login: " + refusal;
+    return "cannot authenticate with the broker: " + refusal;
   std::string text;
   const auto& brokers = client_->metadata().brokers();
   if (brokers.empty()) {
@@ -150,14 +150,14 @@ std::string SharedClient::why_not_connected() {
               (is_controller ? "is a port for nodes and administrators; the node's log names the one for clients"
                              : last_error(endpoint));
     }
-    if (client_->network().malformed_count() > 0) text += "; what answers there does not speak Kafka's protocol";
+    if (client_->network().malformed_count() > 0) text += "; the server there does not speak Kafka's protocol";
     if (host_->connect_errors().empty() && !client_->network().encryption())
-      text += "; a secure cluster answers only with TLS and a login (security.protocol)";
+      text += "; a secure cluster requires TLS and SASL authentication (security.protocol)";
     return text;
   }
-  text = text_of(bootstrap_.front()) + " answers, but the cluster's own addresses cannot be reached";
+  text = text_of(bootstrap_.front()) + " responds, but the advertised addresses cannot be reached";
   for (const auto& [broker, endpoint] : brokers) {
-    text += "; broker " + std::to_string(broker.value()) + " calls itself " + text_of(endpoint) + " (" +
+    text += "; broker " + std::to_string(broker.value()) + " advertises " + text_of(endpoint) + " (" +
             last_error(endpoint) + ")";
   }
   return text + "; the brokers' setting advertised.listeners must name addresses that work here";

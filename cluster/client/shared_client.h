@@ -1,6 +1,6 @@
-// A client on a thread of its own, which the threads of a program use together. One lock guards the client. Its thread
-// holds the lock, except while it sleeps, sends and receives. So the others add records and take answers without a
-// queue between them.
+// A client on a thread of its own, shared by the application's threads. One lock guards the client. Its thread holds
+// the lock, except while it sleeps, sends and receives. So the others append records and take results without a queue
+// between them.
 //
 //   OTTLA_TRY(const std::shared_ptr<SharedClient> shared, SharedClient::start(settings.client()));
 //   SharedClient::Locked client = shared->lock();
@@ -33,13 +33,13 @@ struct ClientError {
 
 class SharedClient final : ClientHost::Sharing {
  public:
-  // Something that looks at the client after each of its turns, while the lock is held.
+  // Is called after each turn of the client, while the lock is held.
   class Observer {
    public:
     virtual ~Observer() = default;
     virtual void on_turn() = 0;
   };
-  // For a member in on_turn(): has the client's thread make a call soon, without the lock. So the call may wait for
+  // For an observer in on_turn(): has the client's thread make a call soon, without the lock. So the call may wait for
   // other threads that need the client.
   void call_later(std::function<void()> call) { calls_.push_back(std::move(call)); }
 
@@ -67,10 +67,9 @@ class SharedClient final : ClientHost::Sharing {
   };
   [[nodiscard]] Locked lock() { return Locked(*this); }
 
-  // Waits until the client has a connection to a broker at an address that the cluster itself has told. An error names
-  // the step that failed.
+  // Waits until the client is connected to a broker at its advertised address. An error names the step that failed.
   Result<void, ClientError> connect(Instant deadline);
-  // An event tells when it has one.
+  // Adds an event when it is connected.
   void notify_connected(Waiter waiter);
 
  private:
@@ -86,7 +85,7 @@ class SharedClient final : ClientHost::Sharing {
   [[nodiscard]] std::string why_not_connected();
 
   const std::vector<ClientEndpoint> bootstrap_;
-  const FileDescriptor wakeup_;  // wakes the thread from its sleep
+  const FileDescriptor wakeup_;  // an eventfd that interrupts poll()
   std::mutex mutex_;             // guards everything below
   std::optional<Client> client_;
   std::optional<ClientHost> host_;
@@ -97,13 +96,12 @@ class SharedClient final : ClientHost::Sharing {
   uint64_t turns_ = 0;
   int waiting_ = 0;  // for a turn
   bool asleep_ = false;
-  bool turn_requested_ = false;  // a turn is wanted
+  bool turn_requested_ = false;
   bool stopping_ = false;
   std::thread thread_;
 };
 
-// Looks up the offset for a time, and waits for the answer. For the latest time it is the stable end, where the first
-// open transaction begins.
+// Looks up the offset for a timestamp, and waits for the response. For `latest` it is the last stable offset.
 Result<Offset, ClientError> find_offset(SharedClient& client, const TopicPartition& partition, Timestamp at,
                                         Instant deadline);
 

@@ -21,7 +21,7 @@ constexpr Duration kAdminRetryBackoff = Duration::from_ms(50);
 
 int32_t ms_of(Duration duration) { return static_cast<int32_t>(std::clamp<int64_t>(duration.ms(), 0, INT32_MAX)); }
 
-// Requests that change nothing, and that every broker answers from the metadata.
+// Read-only requests that every broker serves from its metadata.
 bool is_served_by_any_broker(const wire::Message& message) {
   constexpr int16_t kReadOnlyApis[] = {wire::MetadataRequest::kApi.key, wire::FindCoordinatorRequest::kApi.key,
                                        wire::DescribeConfigsRequest::kApi.key, wire::DescribeClusterRequest::kApi.key,
@@ -29,7 +29,7 @@ bool is_served_by_any_broker(const wire::Message& message) {
   return std::ranges::find(kReadOnlyApis, message.key) != std::end(kReadOnlyApis);
 }
 
-// Why no broker will be found for a request; `none` if one may be.
+// The non-retriable error of looking up the request's leader or coordinator; `none` if there is none.
 ErrorCode refusal_of(const ClientTarget& to, ClientMetadata& metadata,
                      const std::map<CoordinatorKey, ErrorCode>& refusals) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.refusal(partition->topic);
@@ -39,7 +39,7 @@ ErrorCode refusal_of(const ClientTarget& to, ClientMetadata& metadata,
   return found == refusals.end() ? ErrorCode::none : found->second;
 }
 
-// The only partition of a request, or of its answer.
+// The only partition of a request, or of its response.
 template <class Request>
 typename Request::Partition& only_partition(Request& request, wire::Arena& arena, const TopicPartition& partition) {
   const auto topics = arena.array<typename Request::Topic>(1);
@@ -96,8 +96,8 @@ void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Dur
   tasks_.push_back({std::move(to), network_.now() + timeout, repeatable, std::move(send), std::move(fail)});
 }
 
-// Repeats the request if the error allows it and there is time. Creating or deleting a topic is not repeated after two
-// errors: a request that timed out may have been done, and "unknown topic" is a final answer.
+// Retries the request if the error is retriable and there is time. CreateTopics and DeleteTopics are not retried after
+// two errors: a request that timed out may have been applied, and "unknown topic" is final.
 bool ClientAdmin::retry(TaskAt task, ErrorCode error) {
   if (!is_retriable(error) || is_local(error)) return false;
   const bool may_be_done = error == ErrorCode::request_timed_out || error == ErrorCode::unknown_topic_or_partition;
@@ -161,7 +161,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBu
       task->in_flight_count += sent ? 1 : 0;
       return sent;
     }
-    if (task->in_flight_count > 0) return true;  // another broker, which knows a newer version, may still answer
+    if (task->in_flight_count > 0) return true;  // another broker, which supports a newer version, may still respond
     const ResponseHandler refused = done;        // a copy, because the task owns it
     tasks_.erase(task);
     refused(ErrorCode::invalid_argument, {.error = ErrorCode::invalid_argument, .frame = {}, .body = {}});
@@ -171,7 +171,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBu
   tasks_.push_back({std::move(to), network_.now() + timeout, false, std::move(send), std::move(fail)});
 }
 
-// The first answer counts. Those that come later find the task still there.
+// Sends the request to a second broker. The first response wins, and later ones find the task still there.
 void ClientAdmin::send_hedged_request(TaskAt task) {
   const BrokerId broker = network_.any();
   if (broker == kNoBroker || network_.is_unresponsive(broker)) return;

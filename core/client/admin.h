@@ -1,8 +1,8 @@
-// Creates and deletes topics, and looks up offsets. A request is repeated until it is done or refused, or its time is
-// up. It is not repeated if the connection was lost after sending it, because it may have been done. The error is
+// Creates and deletes topics, and looks up offsets. A request is retried until it succeeds, fails for good or times
+// out. It is not retried if the connection was lost after sending it, because it may have been applied. The error is
 // `transport` then.
 //
-// call() sends any other request of the protocol, once, and gives back the answer as it came.
+// call() sends any other request of the protocol, once, and returns the response unchanged.
 //
 //   admin.call<wire::EndTxnRequest, wire::EndTxnResponse>(
 //       Duration::from_s(10),
@@ -36,7 +36,7 @@ struct TopicOutcome {
   std::string message;
   TopicId id;
   int32_t partition_count = -1;
-  uint32_t attempts = 1;  // answered ones; an earlier attempt may have done it although its answer was an error
+  uint32_t attempts = 1;  // with a response; an earlier attempt may have taken effect despite its error
 };
 
 struct OffsetOutcome {
@@ -68,9 +68,9 @@ class ClientAdmin {
   void delete_topic(std::string name, Duration timeout, TopicDone done);
   // Deletes the records below `offset`; -1 means the high watermark. The outcome has the new log start.
   void delete_records(TopicPartition partition, Offset offset, Duration timeout, OffsetDone done);
-  // With `committed`, the latest offset is that of the first open transaction.
+  // With `committed`, the latest offset is the last stable offset.
   void list_offset(TopicPartition partition, Timestamp at, Duration timeout, OffsetDone done, bool committed = false);
-  // Looks up where the epoch ends in the leader's log, or the newest epoch before it that the log has.
+  // OffsetForLeaderEpoch: the end offset of the epoch in the leader's log, or of the latest earlier epoch.
   void end_of_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done);
 
   // Sends one request to a broker that can be reached within `timeout`. build(request, arena, version) fills it in, for
@@ -89,8 +89,7 @@ class ClientAdmin {
   using ResponseHandler = std::function<void(ErrorCode, const ClientResponse&)>;
   void call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,
             wire::Version highest = wire::kVersionLast, ClientTarget to = {});
-  // An answer to call() had an error for which it may be worth to ask another broker. Looks for leaders and
-  // coordinators again.
+  // Looks up leaders and coordinators again. Call it when a response to call() has an error such as NOT_COORDINATOR.
   void refresh_metadata() {
     metadata_.refresh();
     coordinators_.forget();
@@ -106,19 +105,19 @@ class ClientAdmin {
   struct Task {
     ClientTarget to;
     Instant deadline;
-    bool repeatable;                             // may be done twice
-    std::function<bool(BrokerId, TaskAt)> send;  // returns false if the broker does not know the request
+    bool repeatable;                             // idempotent
+    std::function<bool(BrokerId, TaskAt)> send;  // returns false if the broker does not support the request
     std::function<void(ErrorCode)> fail;
     Instant not_before{};
     bool sent = false;
     uint32_t attempts = 0;
-    // For what any broker can answer: when another one is asked, how many were, and whether one has answered.
+    // For hedged requests: when the next broker gets one, how many are in flight, and whether one got a response.
     Instant response_deadline = Instant::never();
     uint32_t in_flight_count = 0;
     bool has_response = false;
   };
 
-  // build(request, arena, version) fills in the request; read(response, outcome) makes an outcome of the answer.
+  // build(request, arena, version) fills in the request; read(response, outcome) makes an outcome of the response.
   template <class Request, class Response, class Outcome, class Build, class Read>
   void send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
                          std::function<void(const Outcome&)> done);

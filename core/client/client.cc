@@ -29,7 +29,7 @@ void Client::tick(Instant now) {
   std::erase_if(ended_producers_, [](const auto& one) { return !one->awaits_response(); });
   std::erase_if(ended_fetchers_, [](const auto& one) { return !one->awaits_response(); });
   std::erase_if(ended_consumers_, [](const auto& one) { return !one->awaits_response(); });
-  metadata_.tick();  // last, so that it asks in this turn for what the others lack
+  metadata_.tick();  // last, so that this turn's request includes the topics that the others need
 }
 
 Instant Client::next_deadline() const {

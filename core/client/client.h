@@ -1,5 +1,5 @@
-// A complete client of one cluster: connections, metadata, admin calls, and any number of producers, fetchers and
-// members of groups.
+// A complete client of one cluster: connections, metadata, admin calls, and any number of producers, fetchers and group
+// consumers.
 //
 //   Client client({.network = {.bootstrap = {{"127.0.0.1", 9092}}}});
 //   Producer& producer = client.add_producer({});
@@ -41,7 +41,7 @@ class Client {
   GroupConsumer& add_consumer(GroupConsumerOptions options) {
     return *consumers_.emplace_back(std::make_unique<GroupConsumer>(network_, metadata_, admin_, std::move(options)));
   }
-  // Ends one of them, which the caller must not use any more. It goes when its last request is answered.
+  // Closes one of them, which the caller must not use any more. It is destroyed when its last request has a response.
   void remove(Producer& producer);
   void remove(Fetcher& fetcher);
   void remove(GroupConsumer& consumer);
@@ -50,8 +50,8 @@ class Client {
   ClientAdmin& admin() { return admin_; }
 
   void tick(Instant now);
-  // Only notes the time. A caller's thread may wake from a long sleep before the client's, and then asks whether the
-  // records that it gets are still its own.
+  // Only updates the time. After a long pause an application thread may wake before the client's, and must then see
+  // that its group session has expired.
   void notice_time(Instant now) { network_.notice_time(now); }
   [[nodiscard]] Instant next_deadline() const;
   void take_effects(ClientEffects& effects) { network_.take_effects(effects); }

@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-// What people write who come from librdkafka, and Kafka's name for it.
+// librdkafka's names of settings, with the Java client's name for each.
 constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
     {"metadata.broker.list", "bootstrap.servers"},
     {"request.required.acks", "acks"},
@@ -105,7 +105,7 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
     return Failure(SettingError{ErrorCode::unknown_setting,
                                 "Kafka's name for " + std::string(name) + " is " + std::string(kafkas)});
   }
-  // A warning is not enough for a security setting. Kafka's default asks for nothing, so it passes.
+  // A warning is not enough for a security setting. Kafka's default value has no effect, so it passes.
   const Setting* row = find_setting(SettingScope::producer, name);
   if (row != nullptr && row->support == SettingSupport::not_yet && is_about_security(name)) {
     Setting refused = *row;
@@ -153,9 +153,10 @@ Result<void, SettingError> ClientSettings::check() const {
     return Failure(SettingError{ErrorCode::bad_setting, "sasl.jaas.config must have the token: token=\"...\";"});
   }
   if (!read_jaas(jaas, "username") || !read_jaas(jaas, "password")) {
-    return Failure(SettingError{ErrorCode::bad_setting,
-                                "sasl.jaas.config must say who logs in: org.apache.kafka.common.security.scram."
-                                "ScramLoginModule required username=\"alice\" password=\"...\";"});
+    return Failure(
+        SettingError{ErrorCode::bad_setting,
+                     "sasl.jaas.config must have a username and a password: org.apache.kafka.common.security.scram."
+                     "ScramLoginModule required username=\"alice\" password=\"...\";"});
   }
   return {};
 }

@@ -1,5 +1,5 @@
-// The settings of a client, by Kafka's names. A program has one connection for everything, so it sets those of
-// producers and consumers together.
+// The settings of a client, by Kafka's names. One client serves producers and consumers, so it takes the settings of
+// both.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@ namespace ottla {
 
 class ClientSettings {
  public:
-  // Fails if no client has this setting, or the value is wrong. librdkafka's names are answered with Kafka's.
+  // Fails if no client has this setting, or the value is invalid. For a librdkafka name the error gives Kafka's.
   Result<void, SettingError> set(std::string_view name, std::string_view value);
   // Fails if settings contradict each other, or one that is needed is missing.
   [[nodiscard]] Result<void, SettingError> check() const;
@@ -26,10 +26,9 @@ class ClientSettings {
   [[nodiscard]] Client::Options client() const;
   [[nodiscard]] ProducerOptions producer() const;
   [[nodiscard]] FetcherOptions fetcher() const;
-  // What the settings say of a member of a group and of what it reads. The group, the topics, the member's id and the
-  // clock are still to be set.
+  // The consumer's settings. The group, the topics, the member id and the clock are still to be set.
   [[nodiscard]] GroupConsumerOptions group_consumer() const;
-  // How long a send may wait for room and for the topic.
+  // max.block.ms: how long a send may wait for buffer space and metadata.
   [[nodiscard]] Duration block_max() const;
   [[nodiscard]] Duration transaction_timeout() const;
   // How many records a consumer returns at once.

@@ -9,17 +9,15 @@ namespace ottla {
 namespace {
 
 constexpr Duration kResetTimeout = Duration::from_s(10);
-constexpr Duration kPreferredReplicaLease =
-    Duration::from_s(5);  // for which a copy is read before the leader is asked again
+constexpr Duration kPreferredReplicaLease = Duration::from_s(5);  // then it fetches from the leader again
 
-// The broker has lost the session. The next fetch begins a new one, and no records are lost.
+// The broker has evicted the fetch session. The next fetch begins a new one, and no records are lost.
 bool is_session_error(ErrorCode error) {
   return error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch ||
          error == ErrorCode::fetch_session_topic_id_error || error == ErrorCode::inconsistent_topic_id;
 }
 
-// Leaves out a batch that is cut off at the end: Kafka fills its answer up to the size limit. The next fetch begins
-// there.
+// Leaves out a partial batch at the end: Kafka fills its response up to the size limit. The next fetch begins there.
 BytesView whole_batches(BytesView bytes) {
   BytesView rest = bytes;
   while (!rest.empty()) {
@@ -268,7 +266,7 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
       }
       const bool is_preferred_replica = cursor != cursors_.end() && cursor->second.preferred_replica == broker;
       if (is_preferred_replica && fetched.error != ErrorCode::none) {
-        cursor->second.preferred_replica = kNoBroker;  // the leader knows better whether this is an error
+        cursor->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
         continue;
       }
       fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
@@ -284,7 +282,7 @@ void Fetcher::on_partition_data(const TopicPartition& partition, Fetched&& fetch
   if (cursor_at == cursors_.end() || requested_at == requested.end()) return;
   Cursor& cursor = cursor_at->second;
   if (cursor.generation != requested_at->second.generation) return;  // the caller has assigned it again meanwhile
-  // When the leader changes, both brokers may answer for the same offset.
+  // When the leader changes, both brokers may return the same offset.
   if (cursor.position != requested_at->second.position) return;
   fetched.position = requested_at->second.position;
   if (fetched.error == ErrorCode::none) {

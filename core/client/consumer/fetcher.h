@@ -1,14 +1,15 @@
-// Reads the partitions that the caller assigns. It has a cursor for each partition, and one fetch in flight at each
-// broker; records wait in an inbox until the caller takes them. It knows nothing of groups.
+// Fetches the partitions that the caller assigns. It has a position for each partition, and one fetch in flight for
+// each broker. Records wait in a buffer until the caller takes them. It knows nothing of groups.
 //
 //   fetcher.assign(partition, Offset(0));
 //   ...
 //   while (fetcher.take(fetched)) ...          // batches as the broker sent them, in order
 //
-// With a rack it reads from a copy there, if the leader names one. It goes back to the leader when that copy has
-// trouble, and after a while in any case, so that the leader can name another one.
+// With a rack it fetches from the preferred read replica, if the leader names one (KIP-392). It returns to the leader
+// after an error of that replica, and after a while in any case, so that the leader can name another one.
 //
-// The cursor moves when bytes come in, not when they are taken. It uses fetch sessions if the broker offers them.
+// The position advances when a response arrives, not when it is taken. It uses fetch sessions if the broker supports
+// them.
 #pragma once
 
 #include <deque>
@@ -36,7 +37,7 @@ struct FetcherOptions {
   size_t buffer_size_max = size_t{64} * 1024 * 1024;
   Duration retry_backoff = Duration::from_ms(50);  // after a failure
   std::string rack{};
-  // Where a cursor outside of the log goes. Without this it stays, and the caller gets offset_out_of_range.
+  // Where a position that is out of range is reset to. Without this the caller gets offset_out_of_range.
   std::optional<Timestamp> reset = kOffsetEarliest;
 };
 
@@ -49,16 +50,16 @@ struct FetchedAbort {
 // The result of a fetch from one partition. With an error there are no records.
 struct Fetched {
   TopicPartition partition;
-  ErrorCode error = ErrorCode::none;  // offset_out_of_range, or another error that a retry does not help
-  Offset position{0};                 // the offset that was asked for; the first batch may begin below it
+  ErrorCode error = ErrorCode::none;  // offset_out_of_range, or another non-retriable error
+  Offset position{0};                 // the fetch offset; the first batch may begin below it
   Offset high_watermark{-1};
   Offset log_start{-1};
   std::vector<FetchedAbort> aborted{};  // only with read_committed
-  bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the answer short
+  bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the response short
   Bytes records;
-  bool checks_crcs = true;  // for_each_record() does
+  bool checks_crcs = true;  // in for_each_record()
 
-  // The offset behind everything that was fetched, markers of transactions and aborted records included.
+  // The offset after everything that was fetched, transaction markers and aborted records included.
   [[nodiscard]] Offset next() const;
 };
 
@@ -95,23 +96,23 @@ class Fetcher {
   // The next take() returns this.
   void put_back(Fetched fetched);
   [[nodiscard]] bool has_buffered() const { return !buffer_.empty(); }
-  // Whether a broker's answer will still come here.
+  // Whether a request is still in flight.
   [[nodiscard]] bool awaits_response() const;
-  // The number of errors in answers, of partitions and of whole requests.
+  // The number of errors in responses, of partitions and of whole requests.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
   struct Cursor {
-    std::optional<Offset> position;  // none while it is looked up
+    std::optional<Offset> position;  // none while it is being reset
     std::optional<Offset> end;
     bool resetting = false;
     bool refused = false;  // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
-    BrokerId preferred_replica = kNoBroker;  // that the leader has named
+    BrokerId preferred_replica = kNoBroker;  // as named by the leader
     Instant preferred_replica_until;
   };
-  // What the broker's session knows of a partition. Later requests contain only changes.
+  // A partition as the broker's fetch session has it. Incremental requests contain only changes.
   struct SessionPartition {
     Offset position;
     LeaderEpoch epoch = kNoLeaderEpoch;
@@ -148,7 +149,7 @@ class Fetcher {
   std::deque<Fetched> buffer_;
   size_t buffer_size_ = 0;
   uint64_t next_generation_ = 1;
-  size_t pending_resets_ = 0;  // that were not answered
+  size_t pending_resets_ = 0;  // ListOffsets requests in flight
   uint64_t failures_ = 0;
 };
 

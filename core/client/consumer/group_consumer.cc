@@ -7,15 +7,15 @@ namespace ottla {
 namespace {
 
 constexpr Duration kCommitTimeout = Duration::from_s(5);
-constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between commits of a caller that has nothing else to do
+constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between auto-commits of an idle consumer
 
 FetcherOptions for_groups(FetcherOptions options, bool follows) {
-  options.reset.reset();       // reset() looks for another offset
-  options.sessions = follows;  // without an end, nobody asks whether a partition has no more records
+  options.reset.reset();       // the consumer applies auto.offset.reset itself
+  options.sessions = follows;  // a bounded read needs empty partitions in the response too
   return options;
 }
 
-// The group has gone on without the member, so others will read again what was not committed.
+// The member was fenced or its generation is over, so others will read again what was not committed.
 bool is_membership_error(ErrorCode error) {
   return error == ErrorCode::unknown_member_id || error == ErrorCode::illegal_generation ||
          error == ErrorCode::stale_member_epoch || error == ErrorCode::fenced_member_epoch ||
@@ -34,7 +34,7 @@ GroupConsumer::GroupConsumer(ClientNetwork& network, ClientMetadata& metadata, C
       fetcher_(network, metadata, admin, for_groups(options_.fetcher, options_.follows)) {}
 
 void GroupConsumer::tick() {
-  if (!last_poll_) {  // time has only begun
+  if (!last_poll_) {  // the first tick
     last_poll_ = network_.now();
     next_commit_ = network_.now() + options_.commit_interval;
   }
@@ -62,7 +62,7 @@ bool GroupConsumer::awaits_response() const {
   return pending_list_offsets_ > 0 || member_.awaits_response() || fetcher_.awaits_response();
 }
 
-// A classic group gives no partitions of a topic that the member may not describe, and no error either.
+// A classic group assigns no partitions of a topic that the member is not authorized to describe, and returns no error.
 void GroupConsumer::check_topics() {
   if (is_refused_ || member_state_ != MemberState::joined) return;
   for (const std::string& topic : member_.topics()) {
@@ -83,7 +83,7 @@ void GroupConsumer::fail(ErrorCode error, const std::string& what) {
     error_ = {error, (group.empty() ? "this consumer" : "group " + group) + " " + what};
 }
 
-// --- The caller
+// --- Polling and acknowledging
 
 bool GroupConsumer::poll(Taken& taken) {
   last_poll_ = network_.now();
@@ -91,7 +91,7 @@ bool GroupConsumer::poll(Taken& taken) {
   if (is_closing_) return false;
   resume_requests();
   if (member_.refusal() != ErrorCode::none) {
-    fail(member_.refusal(), "does not take this member: " + std::string(error_info(member_.refusal()).meaning));
+    fail(member_.refusal(), "rejects this member: " + std::string(error_info(member_.refusal()).meaning));
     return false;
   }
   if (member_state_ == MemberState::committing_before_leave) member_state_ = MemberState::joined;
@@ -118,7 +118,7 @@ bool GroupConsumer::poll(Taken& taken) {
     is_taking_ = true;
     return true;
   }
-  // Whoever waits until the group has caught up should not have to wait for the next regular commit.
+  // The consumer has caught up. It commits soon, so that the group's lag reaches zero before the next auto-commit.
   if (options_.auto_commit && !uncommitted().empty()) {
     next_commit_ = std::min(next_commit_, std::max(network_.now(), committed_at_ + kCommitBackoff));
   }
@@ -146,11 +146,11 @@ bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
   TopicPartitionState* state = find(taken_.partition, taken_.assignment_id);
   if (!is_taking_ || state == nullptr) return is_taking_ = false;
   if (!member_.is_session_valid()) {
-    rewind();  // the caller has slept since it took them
+    rewind();  // the session may have expired since the poll
     return false;
   }
   is_taking_ = false;
-  has_lost_work_ = false;  // from here on it is about these records
+  has_lost_work_ = false;  // only these records matter from here on
   times_fenced_at_delivery_ = times_fenced_;
   if (!all) {
     state->unacked.add(offsets, Offset(offsets.back()) + 1);
@@ -213,12 +213,13 @@ void GroupConsumer::leave() {
   if (member_state_ == MemberState::joined) member_state_ = MemberState::committing_before_leave;
 }
 
-// A caller that stays away for too long holds up the whole group. So the member leaves, until the caller comes back.
+// A caller that exceeds max.poll.interval.ms blocks the whole group. So the member leaves, and rejoins at the next
+// poll.
 void GroupConsumer::check_poll_timeout() {
   if (member_state_ == MemberState::joined) {
     if (is_caller_waiting_) last_poll_ = network_.now();
     if (manual_assignment() || *last_poll_ + options_.poll_interval_max > network_.now())
-      return;  // without a group it holds up nobody
+      return;  // without a group it blocks nobody
     record_poll_timeout();
     member_state_ = MemberState::committing_before_leave;
     if (options_.auto_commit && !committing_) commit_next();
@@ -234,15 +235,15 @@ void GroupConsumer::check_poll_timeout() {
 void GroupConsumer::record_poll_timeout() {
   poll_timeout_ = PollTimeout{};
   const auto has_unacked = [](const auto& one) { return !one.second.unacked.empty(); };
-  auto at = partitions_.find(taken_.partition);  // it came last, so the caller is likely to be there
+  auto at = partitions_.find(taken_.partition);  // it was polled last, so the caller is probably stuck there
   if (at == partitions_.end() || !has_unacked(*at)) at = std::ranges::find_if(partitions_, has_unacked);
   if (at != partitions_.end()) poll_timeout_ = {at->first, at->second.unacked.committable()};
 }
 
 // --- Commits
 
-// Whether everything that is done in these partitions is committed. If that fails for long, the next member reads some
-// records again.
+// Whether all acknowledged offsets of these partitions are committed. If commits keep failing, the partitions are
+// revoked anyway, and their next owner reads some records again.
 bool GroupConsumer::ready_to_revoke(const MemberPartitions& lost) {
   const MemberOffsets left = uncommitted();
   const bool is_clean = std::ranges::none_of(lost, [&](const auto& one) { return left.contains(one); });
@@ -282,9 +283,9 @@ void GroupConsumer::commit_next() {
   for (const CommitRequest& request : in_flight_commits_)
     timeout = std::max(timeout, request.deadline - network_.now());
   MemberOffsets offsets = uncommitted();
-  // A new group also commits where it begins. But a transaction may commit the first records as soon as the caller has
-  // them, and this must not put the group back behind it. So the caller gets none while that is under way, and it is
-  // not sent afterwards.
+  // A new group also commits its initial position. But a transaction may commit the first records as soon as the caller
+  // has them, and this commit must not rewind that. So no records are delivered while it is in flight, and it is not
+  // sent after a delivery.
   const auto is_start = [&](const auto& one) {
     const TopicPartitionState& state = partitions_.at(one.first);
     return state.committed < Offset(0) && one.second == state.start;
@@ -335,7 +336,7 @@ GroupConsumer::TopicPartitionState* GroupConsumer::find(const TopicPartition& pa
   return at == partitions_.end() || at->second.assignment_id != assignment_id ? nullptr : &at->second;
 }
 
-// The member has lost everything, and gets its partitions anew if it is in the group again.
+// The member has lost all its partitions. It gets a new assignment when it has rejoined.
 void GroupConsumer::lose_all_partitions() {
   ++times_fenced_;
   unconfirmed_changes_.clear();
@@ -343,7 +344,7 @@ void GroupConsumer::lose_all_partitions() {
   forget(own());
 }
 
-// If the group has gone on without this member, nothing of it can be committed any more.
+// A member that was fenced cannot commit its offsets any more.
 void GroupConsumer::check_lost() {
   if (std::exchange(times_lost_, member_.times_lost()) == member_.times_lost()) return;
   has_lost_work_ |= !uncommitted().empty();
@@ -380,7 +381,7 @@ void GroupConsumer::forget(const MemberPartitions& partitions) {
   }
 }
 
-// Finds out where the group has read up to in its new partitions.
+// Fetches the committed offsets of newly assigned partitions.
 void GroupConsumer::fetch_committed_offsets() {
   if (is_refused_) return;
   std::map<TopicPartition, uint64_t> requested;
@@ -422,10 +423,10 @@ void GroupConsumer::reset(const TopicPartition& partition, TopicPartitionState& 
   if (!reset.at && !reset.back) {
     state.step = Step::initializing;
     return fail(ErrorCode::offset_out_of_range,
-                "has no offset for " + partition.text() + ", and auto.offset.reset=none names no other");
+                "has no offset for " + partition.text() + ", and auto.offset.reset is none");
   }
-  // The end of a partition moves, and so does "an hour ago". If this member died before its first commit, the next one
-  // would begin behind the records that it had in hand.
+  // The latest offset moves, and so does "an hour ago". If this member died before its first commit, the next one would
+  // skip the records that this one had not acknowledged.
   state.must_commit_start = options_.auto_commit && !manual_assignment() && (reset.back || reset.at == kOffsetLatest);
   begin_at(
       partition, state,
@@ -471,7 +472,7 @@ void GroupConsumer::read(const TopicPartition& partition, TopicPartitionState& s
   state.step = Step::fetching;
   state.unacked.seek(from);
   state.start = from;
-  if (from < state.committed) state.committed = Offset(-1);  // the caller has gone back, and the group goes with it
+  if (from < state.committed) state.committed = Offset(-1);  // after a seek backwards the next commit rewinds the group
   if (state.must_commit_start) next_commit_ = network_.now();
   update_fetcher(partition, state);
 }
@@ -483,7 +484,7 @@ void GroupConsumer::update_fetcher(const TopicPartition& partition, const TopicP
   fetcher_.assign(partition, state.unacked.next(), state.end);
 }
 
-// --- What the caller hears
+// --- Rebalance events
 
 void GroupConsumer::report_change(const TopicPartition& partition, Change change) {
   TopicPartitionState& state = partitions_.at(partition);
@@ -500,7 +501,7 @@ void GroupConsumer::report_change(const TopicPartition& partition, Change change
   }
   const bool was_released = state.was_revoked && !unreported;
   state.was_revoked = true;
-  if (unreported == Change::assigned) state.is_released = true;  // it never knew that it had the partition
+  if (unreported == Change::assigned) state.is_released = true;  // the caller never saw the assignment
   if (unreported != Change::assigned && !was_released) changes_.push_back({partition, change});
 }
 
@@ -518,13 +519,13 @@ void GroupConsumer::confirm_changes(const std::vector<PartitionChange>& changes)
     if (change == Change::assigned && state.step == Step::awaiting_callback) state.step = Step::initializing;
     if (change != Change::revoked) continue;
     state.is_released = true;
-    state.unacked.seek(state.unacked.committable());  // what it is not done with comes again, to the next member
+    state.unacked.seek(state.unacked.committable());  // the next owner reads the unacknowledged records
   }
 }
 
-// --- Where it reads
+// --- Manual assignment, seek and pause
 
-// The client's time must have begun.
+// The client must have had its first tick().
 void GroupConsumer::assign(MemberPartitions partitions) {
   for (auto& [partition, state] : partitions_) {
     if (!partitions.contains(partition)) state.unacked.seek(state.unacked.committable());
@@ -534,7 +535,7 @@ void GroupConsumer::assign(MemberPartitions partitions) {
   reconcile_assignment();
 }
 
-// Records that were fetched, or are on their way to the caller, do not count any more.
+// Drops the records that were fetched and not delivered yet.
 GroupConsumer::TopicPartitionState* GroupConsumer::invalidate_fetches(const TopicPartition& partition) {
   const auto at = partitions_.find(partition);
   if (at == partitions_.end()) return nullptr;
@@ -567,7 +568,7 @@ bool GroupConsumer::pause(const TopicPartition& partition, bool pauses) {
 std::optional<Offset> GroupConsumer::position(const TopicPartition& partition) {
   const auto at = partitions_.find(partition);
   if (at == partitions_.end()) return std::nullopt;
-  // The caller cannot come back before it knows this.
+  // The caller may need the position inside its rebalance callback.
   if (at->second.step == Step::awaiting_callback) at->second.step = Step::initializing;
   if (at->second.step == Step::initializing) {
     resume_requests();
@@ -576,7 +577,7 @@ std::optional<Offset> GroupConsumer::position(const TopicPartition& partition) {
   return at->second.step == Step::fetching ? std::optional(at->second.unacked.next()) : std::nullopt;
 }
 
-// --- What it commits
+// --- Commits of explicit offsets
 
 void GroupConsumer::commit(const MemberOffsets& offsets, Duration timeout, std::function<void(ErrorCode)> done) {
   last_poll_ = network_.now();

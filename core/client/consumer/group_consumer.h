@@ -1,17 +1,18 @@
-// Reads topics as a member of a consumer group. The caller takes records and says which ones it is done with. Only that
-// is committed: now and then, before a partition goes to another member, and at the end.
+// Reads topics as a member of a consumer group. The caller polls records and acknowledges them. Only acknowledged
+// offsets are committed: at intervals, before a partition is revoked, and on close.
 //
-//   while (consumer.take(taken)) {
+//   while (consumer.poll(taken)) {
 //     ... decodes taken.fetched ...
 //     if (consumer.deliver(offsets)) ...    the records are the caller's now
-//     consumer.done(partition, next);
+//     consumer.store_offset(partition, next);
 //   }
 //
-// A partition is given up when the caller is done with all that it has got of it. So it never loses a record that it
-// works on, unless it stays away for too long: then the member leaves, and joins again when the caller comes back.
+// A partition is revoked only when the caller has acknowledged all its delivered records. So the caller never loses a
+// partition while it processes a record, unless it exceeds max.poll.interval.ms. Then the member leaves the group, and
+// rejoins at the next poll.
 //
-// A caller that steers hears which partitions come and go (GroupConsumerOptions::reports_rebalances), or chooses them
-// itself. It can go to other offsets and pause partitions. group_consumer_steering.cc has that part.
+// The caller may also handle rebalances (GroupConsumerOptions::reports_rebalances), assign partitions manually, seek,
+// and pause partitions.
 #pragma once
 
 #include <functional>
@@ -22,27 +23,27 @@
 #include <vector>
 
 #include "core/client/consumer/fetcher.h"
-#include "core/client/membership/group_member.h"
 #include "core/client/consumer/unacked_records.h"
+#include "core/client/membership/group_member.h"
 #include "core/client/producer/transaction_manager.h"
 
 namespace ottla {
 
-// Where a group begins in a partition for which it has committed nothing, or an offset that is gone.
+// auto.offset.reset: the position in a partition without a committed offset, or whose offset is out of range.
 struct OffsetReset {
-  std::optional<Timestamp> at = kOffsetEarliest;  // nothing: it must not begin there
-  std::optional<Duration> back{};                 // so long before now, whatever `at` says
+  std::optional<Timestamp> at = kOffsetEarliest;  // nothing: no reset, but an error
+  std::optional<Duration> back{};                 // by_duration: so long before now; overrides `at`
 };
 
 struct GroupConsumerOptions {
   MemberOptions member;
   FetcherOptions fetcher{};
   OffsetReset reset{};
-  bool follows = true;              // goes on for ever; otherwise it ends where its partitions ended when it got them
-  bool auto_commit = true;          // what the caller is done with
-  bool reports_rebalances = false;  // a partition comes and goes only when the caller has heard of it
+  bool follows = true;      // false: it stops at the end offsets that its partitions had when they were assigned
+  bool auto_commit = true;  // of acknowledged offsets
+  bool reports_rebalances = false;  // assignments and revocations wait for poll_rebalance()
   Duration commit_interval = Duration::from_s(5);
-  Duration poll_interval_max = Duration::from_s(300);  // how long the caller may stay away
+  Duration poll_interval_max = Duration::from_s(300);  // max.poll.interval.ms
   std::function<Timestamp()> wall_clock = [] { return Timestamp(); };
 };
 
@@ -59,51 +60,51 @@ class GroupConsumer {
 
   struct Taken {
     Fetched fetched;
-    std::optional<Offset> end;  // records from here on are none of the caller's
-    // Another number each time that the member gets the partition. Then records may come again that were not committed.
+    std::optional<Offset> end;  // of a bounded read; records from here on are not to be delivered
+    // Changes with each assignment of the partition, and with a seek. Uncommitted records may then be delivered again.
     uint64_t assignment_id = 0;
   };
-  // The caller comes for more. False: there is nothing yet.
+  // Takes the next fetched records of one partition. False: there are none yet.
   bool poll(Taken& taken);
-  // The caller has got the records at these offsets, out of what it took last. False: the partition was lost meanwhile,
-  // so they are not the caller's. Unless these are `all` of it, the rest comes again.
+  // Marks the records at these offsets, out of the last poll(), as delivered to the caller. False: the partition was
+  // lost meanwhile, so the caller must drop them. Unless these are `all` of them, the rest is fetched again.
   bool deliver(std::span<const int64_t> offsets, bool all = true);
-  // The same for the first few of them. The next take() has the rest, which is not fetched again.
+  // The same for the first few of them. The next poll() returns the rest without another fetch.
   bool deliver_first(std::span<const int64_t> offsets, Fetched fetched);
-  // The caller could not read what it took last, so that comes again.
+  // The caller could not decode the last poll(), so those records are fetched again.
   void rewind();
-  // The caller waits until is_readable(), or does not any more. As long as it waits, it does not stay away.
+  // While the caller waits for is_readable(), max.poll.interval.ms does not expire.
   void set_waiting(bool waits);
-  // Whether take() would give something, or tell of trouble. Unlike take() this is no sign of life.
+  // Whether poll() would return records or an error. Unlike poll() this does not reset the poll timer.
   [[nodiscard]] bool is_readable() const;
-  // Whether the member has had the partition ever since.
+  // Whether the member has owned the partition ever since that assignment.
   [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
   // Without `follows`: everything is read.
   [[nodiscard]] bool has_read_all() const;
-  // Why it does not go on, once; with `none` it does.
+  // Returns the error that stopped the consumer, once. Its code is `none` if there is no error.
   ConsumerError take_error() { return std::exchange(error_, {}); }
-  // The caller has been away for too long, so the group goes on without it. Told once each time.
+  // max.poll.interval.ms has expired, so the member leaves the group. Reported once each time.
   struct PollTimeout {
-    std::optional<TopicPartition> partition;  // of the first record that it has in hand, if there is one
+    std::optional<TopicPartition> partition;  // of the first unacknowledged record, if there is one
     Offset offset{-1};
   };
   std::optional<PollTimeout> take_poll_timeout() { return std::exchange(poll_timeout_, std::nullopt); }
 
-  // The caller is done with all records below `next`, or with a single one. Both are signs of life.
+  // Acknowledge all records below `next`, or a single one. Both reset the poll timer.
   void store_offset(const TopicPartition& partition, Offset next);
   void ack(const TopicPartition& partition, Offset one);
-  // Whether the group has kept this member since the caller took records last. If not, others get what it has in hand.
+  // False if the member was fenced since the last delivery. Other members then get its unacknowledged records.
   [[nodiscard]] bool is_assignment_valid() const { return times_fenced_at_delivery_ == times_fenced_; }
-  // The stay in the group in which the caller last took records, counted from 1. Records of earlier stays belong to
-  // others now.
+  // The member's incarnation at the last delivery, counted from 1. It rises each time the member is fenced. Records of
+  // earlier incarnations belong to other members now.
   [[nodiscard]] int64_t member_incarnation() const { return static_cast<int64_t>(times_fenced_at_delivery_) + 1; }
-  // For a transaction that commits where the group has read up to: tells who this member is. Once the group has gone on
-  // without it, this tells who it was, so that the coordinator refuses the transaction.
+  // For TxnOffsetCommit: returns a getter for the member's id and epoch. After the member was fenced it returns the old
+  // ones, so that the coordinator rejects the commit.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
-  // A transaction has committed the offset `next` for the group, so the caller is done with everything below it.
+  // A transaction has committed the offset `next` for the group. This acknowledges everything below it.
   void mark_committed(const TopicPartition& partition, Offset next);
-  // Commits what is done. Fails once with unknown_member_id if the member had lost some of these records before they
-  // were committed. Others get them again.
+  // Commits the acknowledged offsets. Fails once with unknown_member_id if the member lost a partition before its
+  // acknowledged records were committed. Other members read them again.
   void commit(Duration timeout, std::function<void(ErrorCode)> done);
   // Leaves the group for good, without a commit.
   void leave();
@@ -111,34 +112,34 @@ class GroupConsumer {
   [[nodiscard]] bool has_left() const { return member_state_ == MemberState::left; }
   [[nodiscard]] bool awaits_response() const;
 
-  // --- For callers that steer
+  // --- Manual control
 
   enum class Change : uint8_t { assigned, revoked, lost };
   struct PartitionChange {
     TopicPartition partition;
     Change change;
   };
-  // What the caller has not heard yet, with `reports_rebalances`. No records come before that, and the next take() says
-  // that the caller has dealt with it: it has committed what it wants to of `revoked` partitions, and chosen where to
-  // begin in those that were `assigned`. What is `lost` belongs to others already.
+  // The pending rebalance events, with `reports_rebalances`. No records are returned until they are taken. The next
+  // poll() confirms that the caller has handled them: it has committed what it wants to in `revoked` partitions, and
+  // has set its positions in `assigned` ones. `lost` partitions belong to other members already.
   std::vector<PartitionChange> poll_rebalance();
   [[nodiscard]] bool has_changes() const { return !changes_.empty(); }
-  // Reads these topics from now on, or all whose names match.
+  // Subscribes to these topics, or to all whose names match.
   void subscribe(std::vector<std::string> topics) { member_.subscribe(std::move(topics)); }
   void subscribe(Pattern pattern) { member_.subscribe(std::move(pattern)); }
-  // Reads these partitions, and belongs to no group (MemberOptions::manual_assignment). It goes on in those that it
-  // has.
+  // Assigns these partitions without joining a group (MemberOptions::manual_assignment). Partitions that stay keep
+  // their positions.
   void assign(MemberPartitions partitions);
   [[nodiscard]] bool manual_assignment() const { return member_.manual_assignment(); }
-  // The next record comes from there. False: the member does not have the partition.
+  // Sets the position. False: the partition is not assigned to the member.
   bool seek(const TopicPartition& partition, Offset to);
   bool seek(const TopicPartition& partition, Timestamp to);
-  // No records of it come until it is resumed.
+  // A paused partition returns no records.
   bool pause(const TopicPartition& partition, bool pauses);
   [[nodiscard]] bool owns(const TopicPartition& partition) const { return partitions_.contains(partition); }
-  // Where the next record comes from; nothing while that is looked up.
+  // The offset of the next record; nothing while it is being looked up.
   std::optional<Offset> position(const TopicPartition& partition);
-  // Commits these offsets, whatever the caller is done with.
+  // Commits these offsets, whatever was acknowledged.
   void commit(const MemberOffsets& offsets, Duration timeout, std::function<void(ErrorCode)> done);
 
   void tick();
@@ -146,26 +147,20 @@ class GroupConsumer {
 
  private:
   enum class MemberState : uint8_t { joined, committing_before_leave, leaving, left };
-  enum class Step : uint8_t {
-    awaiting_callback,
-    initializing,
-    fetching_committed,
-    listing_offsets,
-    fetching
-  };  // waits until the caller has heard of it
+  enum class Step : uint8_t { awaiting_callback, initializing, fetching_committed, listing_offsets, fetching };
   struct TopicPartitionState {
-    uint64_t assignment_id = 0;  // answers for earlier ones are ignored
+    uint64_t assignment_id = 0;  // responses for earlier ones are ignored
     Step step = Step::initializing;
     UnackedRecords unacked{};
-    Offset start{-1};  // where it began
+    Offset start{-1};  // the initial position
     Offset committed{-1};
     std::optional<Offset> end{};
     bool is_read = false;      // up to its end
-    bool is_revoking = false;  // the group wants it back, and gets it when nothing of it is in hand
+    bool is_revoking = false;  // it is revoked once all its records are acknowledged
     bool is_paused = false;
-    bool must_commit_start = false;  // no records come until the group knows where it begins
-    bool was_revoked = false;        // the caller hears of that, or has heard it
-    bool is_released = false;        // the caller has dealt with that
+    bool must_commit_start = false;  // no records are returned until the initial position is committed
+    bool was_revoked = false;        // the revocation was queued for poll_rebalance()
+    bool is_released = false;        // the caller has handled the revocation
   };
   using PartitionStates = std::map<TopicPartition, TopicPartitionState>;
 
@@ -210,8 +205,8 @@ class GroupConsumer {
   uint64_t next_assignment_id_ = 1;
   uint64_t times_lost_ = 0;
   uint64_t times_fenced_ = 0;              // how often it has lost all partitions at once
-  uint64_t times_fenced_at_delivery_ = 0;  // the same when the caller got records last
-  // What the caller took last.
+  uint64_t times_fenced_at_delivery_ = 0;  // the same at the last delivery
+  // What the last poll() returned.
   struct TakenPart {
     TopicPartition partition;
     uint64_t assignment_id = 0;
@@ -221,31 +216,30 @@ class GroupConsumer {
   TakenPart taken_;
   bool is_taking_ = false;  // deliver() is still to come
 
-  std::vector<PartitionChange> changes_;              // that the caller has not heard
-  std::vector<PartitionChange> unconfirmed_changes_;  // and those that it deals with
+  std::vector<PartitionChange> changes_;              // for the next poll_rebalance()
+  std::vector<PartitionChange> unconfirmed_changes_;  // that the caller is handling
 
   MemberState member_state_ = MemberState::joined;
   bool is_closing_ = false;
-  bool is_caller_waiting_ = false;          // the caller waits for something to take
-  std::optional<Instant> last_poll_;        // when the caller last gave a sign of life
-  std::optional<Instant> revoke_deadline_;  // partitions that have to go wait for a commit, at most until then
+  bool is_caller_waiting_ = false;          // see set_waiting()
+  std::optional<Instant> last_poll_;        // or the last acknowledgement or commit
+  std::optional<Instant> revoke_deadline_;  // a revocation waits for its commit at most until then
 
   struct CommitRequest {
     Instant deadline;
     std::function<void(ErrorCode)> done;
   };
   std::vector<CommitRequest> queued_commits_;     // for the next commit
-  std::vector<CommitRequest> in_flight_commits_;  // by the one under way
+  std::vector<CommitRequest> in_flight_commits_;  // that the commit in flight completes
   bool committing_ = false;
-  bool committing_start_ = false;  // where the group begins
-  bool has_lost_work_ = false;     // the caller was done with something that could not be committed any more
+  bool committing_start_ = false;  // the commit in flight has an initial position
+  bool has_lost_work_ = false;     // acknowledged offsets were lost before they were committed
   Instant next_commit_;
   Instant committed_at_;  // when the last commit began
   size_t pending_list_offsets_ = 0;
   ConsumerError error_;
-  bool is_refused_ =
-      false;  // a request has failed for good; it is repeated when the caller has the error and comes back
-  std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for questions that come later
+  bool is_refused_ = false;  // a non-retriable error; requests resume at the poll after take_error()
+  std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for group_metadata() getters that outlive it
   std::optional<PollTimeout> poll_timeout_;
 };
 

@@ -1,5 +1,5 @@
-// The records of one partition that the caller has got, and which of them it is done with. It may finish them in any
-// order; what may be committed never passes the first one that is not done.
+// The delivered records of one partition that are not acknowledged yet. The caller may acknowledge them in any order.
+// The offset to commit never passes the first unacknowledged one.
 #pragma once
 
 #include <deque>
@@ -15,24 +15,24 @@ class UnackedRecords {
  public:
   explicit UnackedRecords(Offset from = Offset(0)) : next_(from) {}
 
-  // The caller gets records at these offsets. No other ones lie below `next`.
+  // Records at these offsets were delivered. No other ones lie below `next`.
   void add(std::span<const int64_t> offsets, Offset next);
-  // Offsets that are not in hand are ignored: another member may have the partition by now.
+  // Offsets that were not delivered are ignored: another member may own the partition by now.
   void ack(Offset one);
   void ack_below(Offset end);
-  // The caller goes on at another place. It still works on what it has got from before that.
+  // Sets the position. Delivered records below it still need their acknowledgement.
   void seek(Offset next);
 
   [[nodiscard]] bool empty() const { return delivered_.empty(); }
-  // Where the records begin that the caller has not got yet.
+  // The position: the offset of the next record to deliver.
   [[nodiscard]] Offset next() const { return next_; }
-  // Everything below it is done.
+  // Everything below it is acknowledged.
   [[nodiscard]] Offset committable() const { return delivered_.empty() ? next_ : Offset(delivered_.front()); }
 
  private:
   void drop_acked_prefix();
 
-  std::deque<int64_t> delivered_;  // from the first one on that is not done
+  std::deque<int64_t> delivered_;  // from the first unacknowledged one on
   std::set<int64_t> acked_;        // of these
   Offset next_;
 };

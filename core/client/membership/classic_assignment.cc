@@ -107,7 +107,7 @@ std::optional<MemberSubscription> read_subscription(std::string_view bytes) {
                             subscription.topics.end());
   subscription.owned = partitions_of(message.owned_partitions);
   subscription.generation = message.generation_id;
-  // Older members of cooperative-sticky have the generation in the assignor's own data.
+  // Older cooperative-sticky members have the generation in the assignor's user data.
   const BytesView own = message.user_data.or_empty().view();
   if (*version < kGenerationSince && own.size() == sizeof(int32_t))
     subscription.generation = load_be<int32_t>(own.data());
@@ -123,7 +123,7 @@ std::string write_assignment(const MemberPartitions& partitions) {
 }
 
 std::optional<MemberPartitions> read_assignment(std::string_view bytes) {
-  if (bytes.empty()) return MemberPartitions();  // the leader has given nothing to this member
+  if (bytes.empty()) return MemberPartitions();  // the leader assigned nothing to this member
   wire::Arena arena;
   wire::ConsumerProtocolAssignment message;
   if (!read_front(bytes, arena, message)) return std::nullopt;

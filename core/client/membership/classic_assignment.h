@@ -1,6 +1,6 @@
-// What members of a classic group tell each other through its coordinator, and how their leader shares out the
-// partitions. The assignors themselves are in core/assignor; Kafka's own clients use the same ones, under the same
-// names.
+// The subscriptions and assignments that members of a classic group exchange through its coordinator, and the
+// assignment that their leader computes. The assignors are in core/assignor. Kafka's own clients use the same ones,
+// under the same names.
 #pragma once
 
 #include <map>
@@ -20,8 +20,8 @@ struct MemberSubscription {
   std::string id;
   std::optional<std::string> instance{};
   std::vector<std::string> topics;  // ascending, each once
-  MemberPartitions owned{};         // that it would like to keep
-  int32_t generation = -1;          // in which it got them
+  MemberPartitions owned{};         // that it owns when it joins
+  int32_t generation = -1;          // in which they were assigned
   std::optional<std::string> rack{};
 };
 
@@ -32,7 +32,7 @@ struct MemberSubscription {
 [[nodiscard]] std::string write_assignment(const MemberPartitions& partitions);
 [[nodiscard]] std::optional<MemberPartitions> read_assignment(std::string_view bytes);
 
-// The partitions of each member, in the order of `members`. `partition_counts` has every topic that a member wants.
+// The partitions of each member, in the order of `members`. `partition_counts` has every subscribed topic.
 [[nodiscard]] std::vector<MemberPartitions> assign_partitions(ClassicAssignor assignor,
                                                               const std::vector<MemberSubscription>& members,
                                                               const std::map<std::string, int32_t>& partition_counts);

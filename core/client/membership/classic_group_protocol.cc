@@ -36,8 +36,8 @@ void ClassicGroupProtocol::begin(bool keeps_id) {
 }
 
 void ClassicGroupProtocol::tick() {
-  // The session stands still while the coordinator lets a member that joins wait for the others. One that is over stays
-  // over: the member may have slept.
+  // The session does not expire while the coordinator holds the member's JoinGroup. But an expired session stays
+  // expired: the process may have been paused.
   const bool is_joining = in_flight_ && waits_for_others_ && step_ == Step::joining;
   if (is_joining && coordinator_.now() < membership_.session_valid_until)
     membership_.session_valid_until = coordinator_.now() + coordinator_.options.session_timeout;
@@ -72,9 +72,9 @@ void ClassicGroupProtocol::resubscribed() {
 
 void ClassicGroupProtocol::leave() {
   if (step_ == Step::leaving || step_ == Step::left) return;
-  ++request_count_;  // a JoinGroup may wait for long; its answer does not matter any more
+  ++request_count_;  // a JoinGroup may wait for long; its response does not matter any more
   in_flight_ = false;
-  // The place of a static member is kept until its session is over.
+  // A static member sends no LeaveGroup. It stays in the group until its session times out.
   step_ = membership_.id.empty() || coordinator_.options.instance ? Step::left : Step::leaving;
   next_ = coordinator_.now();
 }
@@ -192,7 +192,7 @@ void ClassicGroupProtocol::compute_assignment() {
   for (const MemberSubscription& member : members_) {
     for (const std::string& topic : member.topics) {
       const ClientTopic* known = coordinator_.metadata.find(topic);
-      if (known == nullptr) {  // somebody else's topic, which this client has never used
+      if (known == nullptr) {  // another member's topic, whose metadata this client lacks
         coordinator_.metadata.refresh();
         next_ = coordinator_.now() + CoordinatorClient::kRetryBackoff;
         return;
@@ -209,7 +209,7 @@ void ClassicGroupProtocol::compute_assignment() {
   step_ = Step::syncing;
 }
 
-// The leader notices that topics have got partitions. Then it joins again, and the whole group with it.
+// The leader notices when a topic's partition count changes. It then rejoins, which starts a rebalance.
 bool ClassicGroupProtocol::topics_have_changed() const {
   return std::ranges::any_of(partition_counts_, [&](const auto& one) {
     const ClientTopic* known = coordinator_.metadata.find(one.first);
@@ -234,7 +234,7 @@ void ClassicGroupProtocol::sync() {
 }
 
 void ClassicGroupProtocol::on_sync_response(ErrorCode error, const wire::SyncGroupResponse& response) {
-  // The group has changed its protocol since the member joined, and knows it by another assignor now.
+  // The group has changed its protocol since the member joined, and has another assignor for it now.
   if (error == ErrorCode::inconsistent_group_protocol) return request_rejoin();
   if (handle_error(error)) return;
   auto assigned = read_assignment(response.assignment.view().text());
@@ -244,21 +244,21 @@ void ClassicGroupProtocol::on_sync_response(ErrorCode error, const wire::SyncGro
   }
   membership_.assigned = std::move(*assigned);
   membership_.has_assignment = true;
-  // Partitions that this member claimed, and did not get again, are nobody's yet. It gives them up and joins again, so
-  // that others can have them.
+  // Owned partitions that are missing from the new assignment have no new owner yet. The member revokes them and
+  // rejoins, so that the next rebalance assigns them.
   must_rejoin_ = !std::ranges::includes(membership_.assigned, claimed_partitions_);
   step_ = Step::stable;
   next_ = coordinator_.now() + coordinator_.options.heartbeat_interval;
   changed();
 }
 
-// --- Staying and leaving
+// --- Heartbeat and LeaveGroup
 
 void ClassicGroupProtocol::send_heartbeat() {
   send<wire::HeartbeatRequest, wire::HeartbeatResponse>(
       [this](wire::HeartbeatRequest& request, wire::Arena&) { request.generation_id = membership_.epoch; },
       [this](ErrorCode error, const wire::HeartbeatResponse&) {
-        // It knows that it has to join again, but may have to wait until the caller has given up its partitions.
+        // It must rejoin, but may have to wait until the caller's partitions are revoked.
         if (step_ == Step::joining && error == ErrorCode::rebalance_in_progress) error = ErrorCode::none;
         if (handle_error(error)) return;
         if (step_ == Step::stable || !may_join()) next_ = coordinator_.now() + coordinator_.options.heartbeat_interval;

@@ -1,9 +1,9 @@
-// The classic protocol of groups. All members join; one of them, the leader, learns who the others are and shares out
-// the partitions. When members come or go, the answers to heartbeats say so, and everybody joins again.
+// The classic group protocol. All members send JoinGroup. One of them, the leader, gets all subscriptions and computes
+// the assignment. When members join or leave, heartbeats return REBALANCE_IN_PROGRESS, and everybody rejoins.
 //
-// With cooperative-sticky alone, members keep their partitions meanwhile, and join once more when one has had to give
-// some up. If any other assignor may be chosen, a member first gives up everything, because others may get its
-// partitions at once.
+// With cooperative-sticky alone the rebalance is cooperative: members keep their partitions, and rejoin once more after
+// they have revoked some. With any other assignor it is eager: a member first revokes everything, because others may
+// get its partitions at once.
 #pragma once
 
 #include "core/client/membership/classic_assignment.h"
@@ -44,7 +44,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   void on_sync_response(ErrorCode error, const wire::SyncGroupResponse& response);
   void send_heartbeat();
   void send_leave_group();
-  // Does what an answer with an error asks for. Returns false if there is none.
+  // Reacts to the error of a response. Returns false if there is none.
   bool handle_error(ErrorCode error);
   template <class Request, class Response>
   void send(std::function<void(Request&, wire::Arena&)> build, std::function<void(ErrorCode, const Response&)> done,
@@ -54,18 +54,18 @@ class ClassicGroupProtocol final : public GroupProtocol {
   CoordinatorClient& coordinator_;
   Membership& membership_;
   const bool cooperative_;
-  const ClientChannel channel_;  // for requests that wait until all members have sent them
+  const ClientChannel channel_;  // for JoinGroup and SyncGroup, which the coordinator holds
   Step step_ = Step::joining;
   bool in_flight_ = false;
-  bool waits_for_others_ = false;  // the request under way is a JoinGroup or a SyncGroup
-  uint64_t request_count_ = 0;     // numbers the requests: a late answer to an earlier one is ignored
+  bool waits_for_others_ = false;  // the request in flight is a JoinGroup or a SyncGroup
+  uint64_t request_count_ = 0;     // numbers the requests: a late response to an earlier one is ignored
   Instant next_;
-  MemberPartitions claimed_partitions_;     // what it said it had when it joined
-  std::vector<std::string> joined_topics_;  // the topics that it asked for then
-  bool must_rejoin_ = false;                // others wait for some of that: it joins again when it has given them up
-  int32_t owned_generation_ = -1;           // the generation of its partitions
+  MemberPartitions claimed_partitions_;     // the owned partitions in its last JoinGroup
+  std::vector<std::string> joined_topics_;  // the subscription in its last JoinGroup
+  bool must_rejoin_ = false;                // once it has revoked the partitions that others wait for
+  int32_t owned_generation_ = -1;           // in which its partitions were assigned
   std::string assignor_;                    // that the group has chosen
-  // Of the leader: who is in the group, what each gets, and how many partitions the topics had then.
+  // For the leader: the members, their assignments, and the partition counts that these are based on.
   std::vector<MemberSubscription> members_;
   std::vector<MemberPartitions> assignments_;
   std::map<std::string, int32_t> partition_counts_;

@@ -10,7 +10,7 @@ namespace {
 
 constexpr int32_t kJoinGroupEpoch = 0;
 constexpr int32_t kLeaveGroupEpoch = -1;
-constexpr int32_t kStaticLeaveGroupEpoch = -2;  // a static member that will come back
+constexpr int32_t kStaticLeaveGroupEpoch = -2;  // a static member that will rejoin
 constexpr Duration kAssignmentPollInterval = Duration::from_ms(200);
 
 }  // namespace
@@ -69,7 +69,7 @@ void ConsumerGroupProtocol::send_heartbeat() {
           return;
         }
         if (error == ErrorCode::none) error = error_from_wire(response.error_code);
-        // Only the coordinator knows how long a session is, but it is always longer than the time between heartbeats.
+        // Only the coordinator knows the session timeout, but it is always longer than the heartbeat interval.
         if (error == ErrorCode::none)
           membership_.session_valid_until = sent + Duration::from_ms(response.heartbeat_interval_ms);
         on_response(error, response);
@@ -104,7 +104,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
   switch (error) {
     case ErrorCode::none: break;
     case ErrorCode::group_id_not_found:
-      // A member that joins hears this if the group is one of the classic protocol and has to stay so.
+      // A joining member gets this if the group is a classic group that cannot be upgraded.
       if (membership_.epoch == kJoinGroupEpoch) {
         is_unsupported_ = true;
         return;
@@ -113,7 +113,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
     case ErrorCode::unknown_member_id:
     case ErrorCode::fenced_member_epoch: return join(membership_.epoch > kJoinGroupEpoch);
     case ErrorCode::unsupported_version: is_unsupported_ = true; return;
-    case ErrorCode::unreleased_instance_id:  // the coordinator still takes the last process of this member for alive
+    case ErrorCode::unreleased_instance_id:  // the session of this member's last incarnation has not expired yet
       return again(Duration::from_ms(500));
     default:
       if (coordinator_.should_retry(error)) return again(CoordinatorClient::kRetryBackoff);
@@ -122,7 +122,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
   }
   membership_.epoch = response.member_epoch;
   membership_.is_joined = true;
-  // A little early, so that the answer comes while the member is still sure of its partitions.
+  // A little early, so that the response arrives while the session is known to be valid.
   next_heartbeat_ = membership_.session_valid_until - Duration::from_ms(response.heartbeat_interval_ms) / 4;
   if (response.assignment && !apply_assignment(response)) {
     coordinator_.metadata.refresh();  // it does not know the topic's name yet
@@ -144,7 +144,7 @@ bool ConsumerGroupProtocol::apply_assignment(const wire::ConsumerGroupHeartbeatR
   return true;
 }
 
-// Whether this member, which has no partitions, need not wait for any.
+// Whether this member's empty assignment is final.
 bool ConsumerGroupProtocol::is_settled(const wire::ConsumerGroupDescribeResponse::Group& group) const {
   if (group.assignment_epoch != group.group_epoch) return false;
   bool others_have_some = false;
@@ -160,8 +160,8 @@ bool ConsumerGroupProtocol::is_settled(const wire::ConsumerGroupDescribeResponse
          });
 }
 
-// A member without partitions may be one too many. Or the coordinator shares them out later: Kafka does that once a
-// second. Then the next heartbeat brings them, so it should not wait for its time.
+// An empty assignment may mean that there are more members than partitions. Or the coordinator computes the assignment
+// later: Kafka does that once a second. Then the member sends its next heartbeat early to get it.
 void ConsumerGroupProtocol::check_empty_assignment() {
   if (membership_.has_assignment || std::exchange(describe_in_flight_, true)) return;
   using Response = wire::ConsumerGroupDescribeResponse;

@@ -1,4 +1,5 @@
-// The protocol of KIP-848: heartbeats only. The coordinator shares out the partitions and tells each member its own.
+// The consumer group protocol (KIP-848). The coordinator computes the assignment, and members get theirs in heartbeat
+// responses.
 #pragma once
 
 #include "core/client/membership/membership.h"
@@ -33,10 +34,10 @@ class ConsumerGroupProtocol final : public GroupProtocol {
 
   CoordinatorClient& coordinator_;
   Membership& membership_;
-  bool needs_full_request_ = true;  // the next heartbeat says everything, because an earlier one may have been lost
-  bool owned_changed_ = false;      // its partitions are others than it said last
+  bool needs_full_request_ = true;  // the next heartbeat has all fields, because an earlier one may have been lost
+  bool owned_changed_ = false;      // since the last heartbeat
   bool in_flight_ = false;
-  bool describe_in_flight_ = false;  // whether that is all
+  bool describe_in_flight_ = false;  // see check_empty_assignment()
   bool leaving_ = false;
   bool has_left_ = false;
   bool is_unsupported_ = false;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/client/membership/manual_assignment.h"
 #include "core/client/membership/classic_group_protocol.h"
 #include "core/client/membership/consumer_group_protocol.h"
+#include "core/client/membership/manual_assignment.h"
 
 namespace ottla {
 
@@ -33,7 +33,7 @@ void GroupMember::set_owned(MemberPartitions partitions) {
   protocol_->changed();
 }
 
-// --- What it reads
+// --- Subscription and manual assignment
 
 void GroupMember::assign(MemberPartitions partitions) {
   OTTLA_ASSERT(options_.manual_assignment);
@@ -81,7 +81,7 @@ void GroupMember::on_topics(const wire::MetadataResponse& response) {
   }
   std::ranges::sort(topics);
   for (const std::string& topic : options_.topics) {
-    if (!std::ranges::binary_search(topics, topic)) coordinator_.metadata.forget(topic);  // it is gone
+    if (!std::ranges::binary_search(topics, topic)) coordinator_.metadata.forget(topic);  // it was deleted
   }
   std::optional<Pattern> pattern = std::move(pattern_);
   subscribe(std::move(topics));

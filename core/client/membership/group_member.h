@@ -1,15 +1,15 @@
-// A member of a consumer group. It tells which partitions the group gives it, and reads no records: the caller compares
-// assigned() with what it has, gives up the rest, takes what is new, and says so with set_owned(). Only then does the
-// group give others what was given up.
+// A member of a consumer group. It tracks the assignment, and reads no records. The caller compares assigned() with
+// what it owns, revokes the rest, adds what is new, and calls set_owned(). Only then does the group assign revoked
+// partitions to other members.
 //
-//   if (member.assigned() != mine) { ...; member.has(mine); }
+//   if (member.assigned() != mine) { ...; member.set_owned(mine); }
 //   member.offsets().commit(offsets, timeout, [&](ErrorCode error) { ... });
 //   member.leave();
 //
-// A caller that chooses its partitions itself (MemberOptions::manual_assignment) says so with assign(), and joins no
-// group.
+// With MemberOptions::manual_assignment the caller calls assign(), and joins no group.
 //
-// It speaks the consumer protocol (KIP-848), and the classic one with brokers and groups that know no other.
+// It uses the consumer protocol (KIP-848), and falls back to the classic one for brokers and groups that do not support
+// it.
 #pragma once
 
 #include <memory>
@@ -31,31 +31,31 @@ class GroupMember {
   GroupMember& operator=(const GroupMember&) = delete;
 
   [[nodiscard]] const MemberPartitions& assigned() const { return membership_.assigned; }
-  // Whether assigned() is what the group has decided, and not empty because that is still to come.
+  // False while assigned() is empty only because the assignment is still to come.
   [[nodiscard]] bool has_assignment() const { return membership_.has_assignment; }
   void set_owned(MemberPartitions partitions);
-  // Reads these topics from now on, or all whose names match the pattern, also those that come later.
+  // Subscribes to these topics, or to all whose names match the pattern, also those that are created later.
   void subscribe(std::vector<std::string> topics);
   void subscribe(Pattern pattern);
   [[nodiscard]] const std::vector<std::string>& topics() const { return options_.topics; }
   [[nodiscard]] bool manual_assignment() const { return options_.manual_assignment; }
   void assign(MemberPartitions partitions);
-  // How often the group has gone on without this member, which then joined again. Its partitions belong to others.
+  // How often this member was fenced or removed from the group. Each time it lost its partitions and rejoined.
   [[nodiscard]] uint64_t times_lost() const { return membership_.times_lost; }
-  // Whether the group cannot have gone on without this member. After a long sleep, or when it was cut off, that is open
-  // until the group has answered again.
+  // Whether the session cannot have timed out yet. After a long pause or a network partition this is false until the
+  // coordinator responds again.
   [[nodiscard]] bool is_session_valid() const { return coordinator_.now() < membership_.session_valid_until; }
-  // Why the group does not take it; `none` while it does.
+  // The fatal error with which the coordinator rejected the member, or `none`.
   [[nodiscard]] ErrorCode refusal() const { return membership_.refusal; }
   [[nodiscard]] const Membership& membership() const { return membership_; }
   GroupOffsets& offsets() { return offsets_; }
 
-  // Leaves the group; has_left() tells when that is done, or in vain.
+  // Leaves the group. has_left() becomes true when the request has succeeded or failed.
   void leave();
   [[nodiscard]] bool has_left() const { return membership_.refusal != ErrorCode::none || protocol_->has_left(); }
   // Joins again after it has left.
   void join();
-  // Whether a broker's answer will still come here.
+  // Whether a request is still in flight.
   [[nodiscard]] bool awaits_response() const { return coordinator_.pending_responses > 0; }
 
   void tick();
@@ -73,7 +73,7 @@ class GroupMember {
   Instant next_pattern_refresh_ = Instant::never();  // for topics that match it
   bool classic_;
   std::unique_ptr<GroupProtocol> protocol_;
-  std::vector<std::unique_ptr<GroupProtocol>> ended_;  // answers may still come to them
+  std::vector<std::unique_ptr<GroupProtocol>> ended_;  // responses may still arrive for them
 };
 
 }  // namespace ottla

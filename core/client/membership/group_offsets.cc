@@ -12,8 +12,7 @@ namespace {
 
 constexpr wire::Version kOffsetsByName = 9;  // the last version that names topics instead of their ids
 
-// Whether the commit had an old epoch or generation. The member's next answer brings the current one, and the commit is
-// repeated with it.
+// Whether the commit had a stale epoch or generation. The member soon gets the current one, and retries with it.
 bool is_stale_epoch_error(ErrorCode error) {
   return error == ErrorCode::stale_member_epoch || error == ErrorCode::illegal_generation ||
          error == ErrorCode::rebalance_in_progress;
@@ -56,7 +55,7 @@ void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const 
       [this, offsets, lost, epoch = membership_.epoch](Commit& request, wire::Arena& arena) {
         request.group_id = std::string_view(coordinator_.options.group);
         request.member_id = std::string_view(membership_.id);
-        // If it was lost meanwhile, the old epoch has the coordinator refuse the commit.
+        // If the member was fenced meanwhile, the old epoch makes the coordinator reject the commit.
         request.generation_id_or_member_epoch = lost == membership_.times_lost ? membership_.epoch : epoch;
         if (coordinator_.options.instance) request.group_instance_id = std::string_view(*coordinator_.options.instance);
         request.topics = topics_to_commit<Commit::Topic, Commit::Partition>(offsets, arena);
@@ -71,7 +70,7 @@ void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const 
         const auto again = [this, offsets, deadline, done, lost] {
           MemberOffsets still = offsets;
           if (lost != membership_.times_lost) return done(ErrorCode::unknown_member_id);
-          // Others may have read further in those that it has given up.
+          // Other members may have committed later offsets in revoked partitions.
           std::erase_if(still, [this](const auto& one) { return !membership_.owned.contains(one.first); });
           if (still.empty()) return done(ErrorCode::unknown_member_id);
           commit(still, deadline - coordinator_.now(), done);

@@ -1,4 +1,4 @@
-// The offsets up to which a group has read, as its coordinator knows them.
+// Commits and fetches a group's offsets: OffsetCommit and OffsetFetch.
 #pragma once
 
 #include <functional>
@@ -15,10 +15,10 @@ class GroupOffsets {
   GroupOffsets(const GroupOffsets&) = delete;
   GroupOffsets& operator=(const GroupOffsets&) = delete;
 
-  // Writes offsets down in the member's name. Repeats that until it is done, refused, or `timeout` is over. It ends
-  // when the group has gone on without the member: the partitions may belong to others, who have committed more.
+  // Commits offsets as the member. Retries until success, a non-retriable error, or `timeout`. It stops when the member
+  // is fenced: the partitions may belong to others, who have committed later offsets.
   void commit(const MemberOffsets& offsets, Duration timeout, const std::function<void(ErrorCode)>& done);
-  // Partitions for which nothing is committed are missing in the answer.
+  // Partitions for which nothing is committed are missing in the response.
   void fetch(const MemberPartitions& partitions, Duration timeout,
              const std::function<void(ErrorCode, const MemberOffsets&)>& done);
 

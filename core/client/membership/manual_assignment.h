@@ -1,5 +1,5 @@
-// For a caller that chooses its partitions itself. There is nobody to talk with, and nobody can take them away. A group
-// only keeps the offsets, as long as it has no members.
+// Manual assignment, as with the Java consumer's assign(): no heartbeats and no rebalances. The group only stores the
+// offsets, as long as it has no members.
 #pragma once
 
 #include "core/client/membership/membership.h"

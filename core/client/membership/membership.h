@@ -1,5 +1,5 @@
-// What a member of a consumer group is, and the interface of the two protocols in which it talks with the group's
-// coordinator. GroupMember chooses one of them; nobody else needs to know which.
+// The state of a consumer group member, and the interface of the two group protocols. GroupMember chooses one of them;
+// nobody else needs to know which.
 #pragma once
 
 #include <cstdint>
@@ -17,20 +17,20 @@ namespace ottla {
 using MemberPartitions = std::set<TopicPartition>;
 using MemberOffsets = std::map<TopicPartition, Offset>;
 
-// How the members of a classic group share out the partitions. They use the first one of their lists that all know.
+// The client-side assignors. A classic group uses the first one in its members' lists that all support.
 enum class ClassicAssignor : uint8_t { range, round_robin, cooperative_sticky };
 
 struct MemberOptions {
   std::string group;
-  std::string id;  // a new one for each process; in the classic protocol the coordinator gives another one
+  std::string id;  // new for each process; in the classic protocol the coordinator assigns another one
   std::vector<std::string> topics;
-  bool manual_assignment = false;  // the caller chooses its partitions itself, until it subscribes
-  Duration pattern_refresh_interval = Duration::from_s(300);  // between looks for topics that match a pattern
-  std::optional<std::string> instance{};                      // a static member
+  bool manual_assignment = false;  // the caller assigns partitions itself, until it subscribes
+  Duration pattern_refresh_interval = Duration::from_s(300);  // between lookups of matching topics
+  std::optional<std::string> instance{};                      // group.instance.id of a static member
   std::optional<std::string> rack{};
-  Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to give up a partition
+  Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to revoke a partition
 
-  // The classic protocol is used when this says so, and when the coordinator or the group know no other one.
+  // Uses the classic protocol. That is also the fallback when the coordinator or the group supports no other.
   bool classic = false;
   std::vector<ClassicAssignor> assignors{ClassicAssignor::range, ClassicAssignor::cooperative_sticky};
   Duration session_timeout = Duration::from_s(45);
@@ -40,15 +40,15 @@ struct MemberOptions {
 struct Membership {
   std::string id;
   int32_t epoch = -1;      // the member's epoch, or the group's generation
-  bool is_joined = false;  // the group has answered since it joined
+  bool is_joined = false;  // the coordinator has accepted its join
   MemberPartitions assigned{};
-  bool has_assignment = false;  // `assigned` is what the group has decided, and not empty because that is still to come
-  MemberPartitions owned{};     // what the caller really has
-  uint64_t times_lost = 0;      // how often the group has gone on without it
-  Instant session_valid_until{};  // the group cannot have gone on without it before
+  bool has_assignment = false;    // false while `assigned` is empty only because the assignment is still to come
+  MemberPartitions owned{};       // what the caller really owns
+  uint64_t times_lost = 0;        // how often it was fenced or removed from the group
+  Instant session_valid_until{};  // the session cannot time out before then
   ErrorCode refusal = ErrorCode::none;
 
-  // The group has gone on without this member, or the member begins anew.
+  // Resets the state before a join: the first one, or one after the member was fenced.
   void begin(bool was_lost) {
     if (was_lost) ++times_lost;
     is_joined = has_assignment = false;
@@ -57,7 +57,7 @@ struct Membership {
   }
 };
 
-// Asks the coordinator of a group, and counts the answers that are still to come.
+// Sends requests to a group's coordinator, and counts those in flight.
 class CoordinatorClient {
  public:
   static constexpr Duration kRetryBackoff = Duration::from_ms(50);  // after a failure
@@ -81,7 +81,7 @@ class CoordinatorClient {
         },
         highest, CoordinatorChannel{CoordinatorKey::of_group(options.group), channel, extra_timeout});
   }
-  // Whether the same request may succeed later. Looks for the coordinator again then.
+  // Whether the error is retriable. If so, the coordinator is looked up again.
   bool should_retry(ErrorCode error) const {
     if (is_local(error) ? error == ErrorCode::unsupported_version : !is_retriable(error)) return false;
     admin.refresh_metadata();
@@ -106,13 +106,13 @@ class GroupProtocol {
   // Sends the next request, if one is due.
   virtual void tick() = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // The member has other partitions than before.
+  // The owned partitions have changed.
   virtual void changed() = 0;
-  // It wants other topics than before.
+  // The subscription has changed.
   virtual void resubscribed() = 0;
   virtual void leave() = 0;
   [[nodiscard]] virtual bool has_left() const = 0;
-  // The coordinator cannot talk like this, or not about this group.
+  // The coordinator does not support this protocol, or not for this group.
   [[nodiscard]] virtual bool is_unsupported() const { return false; }
 };
 

@@ -89,7 +89,7 @@ void ClientConnection::on_frame(Bytes frame, Instant now) {
   }
 }
 
-// A broker that does not know our version of ApiVersions answers in version 0, and says which versions it knows.
+// A broker that does not support our version of ApiVersions responds in version 0, with the versions that it supports.
 void ClientConnection::on_api_versions(const ClientResponse& raw_response, Instant now) {
   if (raw_response.body.size() < sizeof(int16_t)) return fail(ErrorCode::malformed, ErrorCode::transport);
   const auto error = load_be<int16_t>(raw_response.body.data());
@@ -120,7 +120,7 @@ void ClientConnection::on_api_versions(const ClientResponse& raw_response, Insta
   send_internal(request, now);
 }
 
-// --- The login
+// --- SASL authentication
 
 void ClientConnection::on_internal_response(const ClientResponse& raw_response, Instant now) {
   if (raw_response.api_key == wire::SaslHandshakeRequest::kApi.key) return on_sasl_handshake(raw_response, now);
@@ -131,7 +131,7 @@ void ClientConnection::on_internal_response(const ClientResponse& raw_response, 
 template <class Request>
 void ClientConnection::send_internal(const Request& request, Instant now) {
   const auto version = version_for(wire::message_of<Request>());
-  if (!version) return refuse("it knows no logins of this kind");
+  if (!version) return refuse("it does not support SASL authentication");
   if (send(request, *version, now)) in_flight_.back().is_internal = true;
 }
 
@@ -142,7 +142,7 @@ void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Ins
   if (response.error_code != 0) {
     std::string offered;
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
-    return refuse(offered.empty() ? "its listener asks for no login"
+    return refuse(offered.empty() ? "its listener does not use SASL"
                                   : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
   }
   OTTLA_ASSERT(options_.entropy != nullptr);

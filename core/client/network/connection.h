@@ -1,17 +1,17 @@
-// One connection of a client. Requests go out one behind the other, and answers come back in the same order. It has no
-// socket: the owner gives it the bytes that came in, and sends those of take_output().
+// One connection of a client. Requests are pipelined, and responses come back in the same order. It has no socket: the
+// owner passes in the received bytes, and sends those of take_output().
 //
-//   connection.opened(now);                                          // sends ApiVersions and logs in by itself
+//   connection.opened(now);                                // sends ApiVersions and authenticates
 //   ...
 //   if (connection.ready()) {
 //     const auto version = connection.version_for(wire::message_of<wire::MetadataRequest>());
 //     connection.send(request, *version, now);
 //   }
 //   connection.received(bytes, now);
-//   while (connection.take_response(answer)) ...                       // one for each request, in the order of sending
+//   while (connection.take_response(response)) ...         // one for each request, in the order of sending
 //
-// Every request gets an answer, if only an error. An answer that is late or malformed breaks the connection, because
-// later answers could not be matched with their requests. Then broken() is true, the other requests in flight get the
+// Every request gets a response, if only an error. A response that is late or malformed breaks the connection, because
+// later responses could not be matched with their requests. Then broken() is true, the other requests in flight get the
 // error `transport`, and the owner must close the connection.
 #pragma once
 
@@ -33,8 +33,8 @@
 
 namespace ottla {
 
-// A broker whose answer is overdue for so long is taken for silent: its process may be stopped, or its machine lost.
-// What any broker can answer is then asked of another one, long before the connection is given up.
+// A broker whose response is overdue for so long counts as unresponsive: its process may be paused, or its machine
+// down. Requests that any broker can serve then go to another one, long before the request timeout.
 inline constexpr Duration kUnresponsiveAfter = Duration::from_s(1);
 
 struct ClientResponse {
@@ -51,7 +51,7 @@ struct ClientResponse {
   }
 };
 
-// A client logs in with these.
+// For SASL authentication.
 struct ClientCredentials {
   std::string mechanism;
   std::string user;
@@ -75,14 +75,14 @@ class ClientConnection {
   void opened(Instant now);
   void received(BytesView bytes, Instant now);
   void closed();  // the other side closed it, or it was lost
-  // Ends the connection when an answer is overdue.
+  // Ends the connection when a response is overdue.
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  // Requests may be sent: the broker's versions are known, and the login is done.
+  // Requests may be sent: the broker's versions are known, and the client is authenticated.
   [[nodiscard]] bool ready() const { return ready_ && !broken_; }
   [[nodiscard]] bool broken() const { return broken_; }
-  // Why the broker does not let this client in; empty if it does, or has not said so.
+  // Why authentication failed; empty if it has not.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   // The highest version that both sides know, but at most `highest`; none if there is no such version.
   [[nodiscard]] std::optional<wire::Version> version_for(const wire::Message& request,
@@ -108,7 +108,7 @@ class ClientConnection {
   [[nodiscard]] Bytes take_output() { return output_.empty() ? Bytes() : output_.freeze(); }
   bool take_response(ClientResponse& raw_response);
   [[nodiscard]] size_t in_flight_count() const { return in_flight_.size(); }
-  // When the broker is taken for silent; never if it owes no answer.
+  // When the broker will count as unresponsive; never if no request is in flight.
   [[nodiscard]] Instant unresponsive_at() const {
     return in_flight_.empty() ? Instant::never()
                               : in_flight_.front().deadline - options_.request_timeout + kUnresponsiveAfter;
@@ -120,7 +120,7 @@ class ClientConnection {
     int16_t api_key;
     wire::Version version;
     Instant deadline;
-    bool is_internal;  // ApiVersions and the login, whose answers are not handed out
+    bool is_internal;  // ApiVersions and SASL, whose responses the owner does not get
   };
 
   void send_api_versions(wire::Version version, Instant now);
@@ -140,7 +140,7 @@ class ClientConnection {
   BytesBuffer output_;
   std::deque<InFlight> in_flight_;
   std::deque<ClientResponse> responses_;
-  std::map<int16_t, wire::Versions> versions_;  // that the broker knows
+  std::map<int16_t, wire::Versions> versions_;  // that the broker supports
   std::map<std::string, int16_t, std::less<>> features_;
   std::unique_ptr<SaslClient> sasl_;
   std::string refusal_;

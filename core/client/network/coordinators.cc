@@ -6,8 +6,8 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a question that was in vain
-constexpr wire::Version kOneKey = 3;                                 // the last version that asks for one key
+constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a failed request
+constexpr wire::Version kOneKey = 3;                                 // the last version with a single key
 
 }  // namespace
 
@@ -43,7 +43,7 @@ void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
     }
     const BrokerId found(response.node_id);
     network_.add_broker(found, {std::string(response.host.view()), static_cast<uint16_t>(response.port)});
-    known_.try_emplace(key, found);  // a silent broker that wakes up may tell what was true before
+    known_.try_emplace(key, found);  // a late response of an unresponsive broker may be stale
   });
   response_deadline_ = sent ? network_.now() + kUnresponsiveAfter : Instant();
 }

@@ -1,6 +1,6 @@
-// Knows which brokers coordinate the groups and the transactional ids that a client uses. It asks when one is needed,
-// when a connection has failed, and after forget(): an answer says that another broker coordinates a name by now, and
-// only the caller reads it.
+// Caches the coordinators of the groups and transactional ids that a client uses. It sends FindCoordinator when one is
+// needed, when a connection has failed, and after forget(). The caller calls that after NOT_COORDINATOR, because only
+// it reads the responses.
 #pragma once
 
 #include <map>
@@ -19,7 +19,7 @@ struct CoordinatorKey {
   friend auto operator<=>(const CoordinatorKey&, const CoordinatorKey&) = default;
 };
 
-// A coordinator, on a connection of a lane. It may take so much longer than others to answer.
+// A coordinator, on a given channel. Its response may take `extra_timeout` longer than the request timeout.
 struct CoordinatorChannel {
   CoordinatorKey key;
   ClientChannel channel;
@@ -32,10 +32,10 @@ class ClientCoordinators {
   ClientCoordinators(const ClientCoordinators&) = delete;
   ClientCoordinators& operator=(const ClientCoordinators&) = delete;
 
-  // kNoBroker if it is not known yet. Then this call asks for it.
+  // kNoBroker if it is not known yet. Then this call sends FindCoordinator.
   BrokerId find(const CoordinatorKey& key);
   void forget() { known_.clear(); }
-  // The keys that brokers have refused for good since the last call, with their errors.
+  // The keys whose lookup failed with a non-retriable error since the last call.
   std::map<CoordinatorKey, ErrorCode> take_refusals() { return std::exchange(refusals_, {}); }
   [[nodiscard]] Instant next_deadline() const;
 
@@ -46,7 +46,7 @@ class ClientCoordinators {
   std::map<CoordinatorKey, BrokerId> known_;
   std::map<CoordinatorKey, ErrorCode> refusals_;
   uint64_t failed_seen_ = 0;   // connections that had failed when it last looked
-  Instant response_deadline_;  // one question at a time, until then
+  Instant response_deadline_;  // one request at a time, until then
   Instant not_before_;
 };
 

@@ -15,7 +15,7 @@ constexpr Duration kRefusalAgeMax = Duration::from_s(1);
 void ClientMetadata::want(std::string_view topic) {
   if (!wanted_.emplace(topic).second) return;
   stale_ = true;
-  not_before_ = std::min(not_before_, network_.now());  // the pause is for questions that are repeated
+  not_before_ = std::min(not_before_, network_.now());  // the backoff is only for retries
 }
 
 void ClientMetadata::forget(std::string_view topic) {
@@ -51,11 +51,12 @@ ErrorCode ClientMetadata::refusal(std::string_view topic) {
 }
 
 void ClientMetadata::tick() {
-  // A leader that cannot be reached may have been replaced. The answer right after its death may not know it yet, but
-  // then the next attempt to reach the old leader comes here again.
+  // An unreachable leader may have been replaced. Metadata from right after its failure may still name it, but then the
+  // next failed connection causes another refresh.
   if (std::exchange(failed_seen_, network_.failed_count()) != network_.failed_count()) stale_ = true;
   if (expires_ <= network_.now()) stale_ = true;
-  // The cluster soon replaces a silent leader. So it is asked every second, and need not wait for the old one's answer.
+  // The controller soon replaces an unresponsive leader. So metadata is refreshed every second, without waiting for the
+  // old leader's request to time out.
   if (not_before_ + kUnresponsiveAfter <= network_.now() && network_.any_unresponsive()) stale_ = true;
   if (response_deadline_ > network_.now()) return;
   if (std::exchange(response_deadline_, Instant()) != Instant()) stale_ = true;
@@ -112,7 +113,7 @@ void ClientMetadata::on_response(const ClientResponse& raw_response) {
     if (!same) names_.erase(topic.id);
     topic.id = received.topic_id;
     topic.error = error_from_wire(received.error_code);
-    // The topic may be created later, so it asks again.
+    // The topic may be created later, so the request is retried.
     if (topic.error != ErrorCode::none) {
       ++failures_;
       stale_ |= is_retriable(topic.error);
@@ -122,7 +123,7 @@ void ClientMetadata::on_response(const ClientResponse& raw_response) {
       const auto index = static_cast<size_t>(partition.partition_index);
       if (index >= partitions.size()) continue;
       partitions[index] = {BrokerId(partition.leader_id), LeaderEpoch(partition.leader_epoch)};
-      // The broker may be behind; then its leader epoch is lower than the one that is known.
+      // The broker's metadata may be stale; then its leader epoch is lower than the cached one.
       if (same && index < topic.partitions.size() &&
           topic.partitions[index].leader_epoch > partitions[index].leader_epoch)
         partitions[index] = topic.partitions[index];

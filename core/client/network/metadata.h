@@ -1,5 +1,5 @@
-// What a client knows of the cluster: its brokers, and the partitions and leaders of the topics that the client wants.
-// It asks again when a new topic is wanted, when its knowledge was found to be wrong (refresh()), and after some time.
+// The client's metadata cache: the brokers, and the partitions and leaders of the topics that the client uses. It is
+// refreshed when a topic is added, when it was found to be stale (refresh()), and after metadata.max.age.ms.
 #pragma once
 
 #include <map>
@@ -42,7 +42,7 @@ class ClientMetadata {
 
   void want(std::string_view topic);
   void forget(std::string_view topic);
-  // Asks again soon, because some of this was found to be wrong.
+  // Marks the cache as stale, so that it is refreshed soon.
   void refresh() { stale_ = true; }
 
   // Null if the topic is not known yet.
@@ -50,13 +50,13 @@ class ClientMetadata {
   [[nodiscard]] const std::string* name_of(const TopicId& id) const;  // null if no wanted topic has this id
   // Null if the partition is not known or does not exist.
   [[nodiscard]] const ClientPartition* find(const TopicPartition& partition) const;
-  // The error of a topic that waiting does not end, such as topic_authorization_failed; otherwise `none`. ACLs change,
-  // so an old answer does not count: then this asks again, and returns `none`.
+  // The topic's non-retriable error, such as topic_authorization_failed; otherwise `none`. ACLs change, so an old error
+  // does not count: then this requests a refresh, and returns `none`.
   ErrorCode refusal(std::string_view topic);
   [[nodiscard]] const std::map<BrokerId, ClientEndpoint>& brokers() const { return brokers_; }
   [[nodiscard]] BrokerId controller() const { return controller_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
-  // The number of errors in answers, partitions without a leader included.
+  // The number of errors in responses, partitions without a leader included.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
@@ -72,7 +72,7 @@ class ClientMetadata {
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;
   wire::Arena arena_;
-  Instant response_deadline_;  // afterwards, another broker is asked; in the past if nobody was asked
+  Instant response_deadline_;  // afterwards another broker gets the request; in the past if none is in flight
   bool stale_ = true;
   uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
   Instant not_before_;

@@ -183,7 +183,7 @@ BrokerId ClientNetwork::any() {
   }
   if (first) return last_any_ = *first;
   if (under_way) return kNoBroker;
-  // It goes on behind the broker that it tried last. Otherwise it might try one that has gone for ever.
+  // It continues after the broker that it tried last. Otherwise it might retry a dead broker for ever.
   const auto next = last_tried_ ? nodes_.upper_bound(*last_tried_) : nodes_.begin();
   for (auto at = next; at != end; ++at) {
     if (at->second.state != State::idle || at->second.retry_at > now_) continue;

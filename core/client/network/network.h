@@ -1,11 +1,10 @@
-// A client's connections to the brokers of one cluster. A connection is made when it is needed, and made again after a
-// failure, with growing pauses. There are no sockets here: the host does what take_effects() asks for, and reports what
-// happened.
+// A client's connections to the brokers of one cluster. It connects on demand, and reconnects after a failure with
+// exponential backoff. There are no sockets here: the host carries out take_effects(), and reports what happened.
 //
 // Brokers are named by their ids. The addresses of the bootstrap list have negative ids, because their real ones are
 // not known yet.
 //
-//   if (network.ready(broker)) network.send(broker, request, version, [&](const ClientResponse& answer) { ... });
+//   if (network.ready(broker)) network.send(broker, request, version, [&](const ClientResponse& response) { ... });
 //
 // A handler is called exactly once, from inside received(), disconnected() or tick(). It may send requests.
 #pragma once
@@ -28,8 +27,8 @@ namespace ottla {
 // Names one connection, from the attempt to connect on. Ids are never used twice.
 using ClientConnectionId = StrongId<struct ClientConnectionIdTag, uint64_t>;
 
-// A client may have several connections to a broker, each in a lane of its own. A broker answers the requests of a
-// connection one after the other, so one that it lets wait holds up all that follow.
+// A client may have several connections to a broker, one for each channel. A broker handles the requests of a
+// connection in order, so a delayed request blocks all that follow.
 using ClientChannel = StrongId<struct ClientChannelTag, int32_t>;
 inline constexpr ClientChannel kDefaultChannel{0};
 inline constexpr ClientChannel kGroupChannel{1};  // for heartbeats and commits, which must not wait for a fetch
@@ -42,7 +41,7 @@ struct ClientEndpoint {
 
 // What a client asks its host to do.
 struct ClientEffects {
-  std::vector<std::pair<ClientConnectionId, ClientEndpoint>> connect;  // the host answers connected() or disconnected()
+  std::vector<std::pair<ClientConnectionId, ClientEndpoint>> connect;  // the host calls connected() or disconnected()
   std::vector<std::pair<ClientConnectionId, Bytes>> outputs;
   std::vector<ClientConnectionId> close;  // the host does not call disconnected() for these
 
@@ -65,13 +64,13 @@ class ClientNetwork {
       std::string file{};
       std::string password{};
     };
-    Store trusted{};  // empty: those that the system trusts
-    Store own{};      // for brokers that ask who the client is
+    Store trusted{};  // the truststore; empty: the system's
+    Store own{};      // the keystore, for mutual TLS
     std::optional<std::string> key_password{};
-    bool checks_name = true;  // the certificate must be for the host that was called
+    bool checks_name = true;  // hostname verification
     bool knows_1_2 = true;    // the versions of TLS
     bool knows_1_3 = true;
-    std::vector<std::string> cipher_suites{};  // empty: the usual ones
+    std::vector<std::string> cipher_suites{};  // empty: the defaults
   };
   struct Options {
     std::vector<ClientEndpoint> bootstrap;
@@ -80,7 +79,7 @@ class ClientNetwork {
     Duration connect_timeout = Duration::from_s(10);
     Duration backoff_min = Duration::from_ms(50);
     Duration backoff_max = Duration::from_s(1);
-    // For people who want to see what is said.
+    // For tracing.
     std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request{};
     std::function<void(BrokerId, const ClientResponse&)> on_response{};
   };
@@ -101,19 +100,19 @@ class ClientNetwork {
 
   // Takes the brokers' addresses from the metadata. Connections to brokers that moved or have gone are closed.
   void set_brokers(const std::map<BrokerId, ClientEndpoint>& brokers);
-  // Takes the address of one broker, which some other answer has named.
+  // Takes the address of one broker, which some other response has named.
   void add_broker(BrokerId broker, const ClientEndpoint& endpoint);
 
-  // Names the broker's connection of this lane, wherever a broker is asked for.
+  // The id of the broker's connection on this channel. It can be used in place of the broker's id.
   [[nodiscard]] static BrokerId on_channel(BrokerId broker, ClientChannel channel);
-  // A lane that nobody else uses. Closing it ends its connections; requests under way get the error `transport`.
+  // A private channel. Closing it ends its connections; requests in flight get the error `transport`.
   ClientChannel open_channel();
   void close_channel(ClientChannel channel);
 
   // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect.
   bool ready(BrokerId broker);
-  // Any broker that is ready, each in its turn, but a silent one only if no other can be reached. If none is ready, it
-  // connects to one and returns kNoBroker.
+  // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
+  // ready, it connects to one and returns kNoBroker.
   BrokerId any();
   [[nodiscard]] bool is_unresponsive(BrokerId broker) const;
   [[nodiscard]] bool any_unresponsive() const;
@@ -126,20 +125,20 @@ class ClientNetwork {
     return version_for(broker, wire::message_of<M>(), highest);
   }
 
-  // The level at which the cluster has finalized a feature, as far as a connected broker has told; otherwise 0.
+  // The finalized level of a feature, as reported by the connected brokers; otherwise 0.
   [[nodiscard]] int16_t finalized(std::string_view feature) const;
 
   [[nodiscard]] const std::optional<Encryption>& encryption() const { return options_.encryption; }
-  // Why a broker did not let this client in; empty if none has refused it.
+  // Why authentication with a broker failed; empty if it has not.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
-  // How many connections have failed. Whoever was asked there may not lead any more.
+  // How many connections have failed. After a failure, cached leaders and coordinators may be stale.
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
-  // The number of malformed answers.
+  // The number of malformed responses.
   [[nodiscard]] uint64_t malformed_count() const { return malformed_; }
 
   // Sends a request to a broker that is ready. Returns false, and does not call the handler, if the request cannot be
-  // encoded in this version. Without a handler no answer is expected. `extra_timeout` is how much longer than usual the
-  // answer may take.
+  // encoded in this version. Without a handler no response is expected. `extra_timeout` is how much longer than usual
+  // the response may take.
   template <wire::WireMessage M>
   bool send(BrokerId broker, const M& request, wire::Version version, Handler handler, Duration extra_timeout = {}) {
     return send(broker, wire::message_of<M>(), &request, version, std::move(handler), extra_timeout);
@@ -165,14 +164,14 @@ class ClientNetwork {
   [[nodiscard]] static Instant unresponsive_at(const Node& node);
   void begin(Node& node);
   void dispatch_responses(Node& node);
-  void drop(Node& node);   // ends the connection, with a pause before the next attempt
-  void fail(Node& node);   // the same, for one that nobody wanted to end
+  void drop(Node& node);   // ends the connection, with a backoff before the next attempt
+  void fail(Node& node);   // the same, and counts a failure
   void leave(Node& node);  // closes it, if there is one
   void sweep();
 
   Options options_;
   Instant now_;
-  std::map<BrokerId, Node> nodes_;  // those of lanes have ids above all brokers
+  std::map<BrokerId, Node> nodes_;  // connections of other channels have ids above all brokers
   std::set<ClientChannel> channels_{kDefaultChannel, kGroupChannel};
   ClientEffects effects_;
   uint64_t next_id_ = 1;

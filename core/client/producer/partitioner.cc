@@ -40,7 +40,7 @@ PartitionIndex Partitioner::choose(std::span<const ClientPartition> partitions, 
   if (sticky_ >= count || taken_ >= batch_size_ || in_turn) {
     size_t next = in_turn && sticky_ < count ? (sticky_ + 1) % count : prng.below(count);
     for (size_t i = 0; i < count && (next == sticky_ || !has_leader(next)); ++i) next = (next + 1) % count;
-    const bool stays = sticky_ < count && has_leader(sticky_) && !has_leader(next);  // nobody leads another one
+    const bool stays = sticky_ < count && has_leader(sticky_) && !has_leader(next);  // no other has a leader
     if (!stays) sticky_ = next;
     taken_ = 0;
   }

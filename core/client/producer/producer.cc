@@ -15,7 +15,7 @@ struct Producer::Batch {
   uint64_t number = 0;
   BytesBuffer bytes;
   std::vector<uint64_t> tokens;
-  size_t counted_size = 0;  // its share of the outbox's size
+  size_t counted_size = 0;  // its part of buffered_size_
   Instant created;
   Sequence sequence = kNoSequence;
   bool sent = false;           // it is in flight
@@ -25,20 +25,20 @@ struct Producer::Batch {
 struct Producer::PartitionQueue {
   TopicPartition partition;
   BatchBuilder builder;
-  Batch open;  // gathers records; it is in use if it has tokens
+  Batch open;  // accumulates records; it is in use if it has tokens
   std::deque<Batch> batches;
   // What a waiting batch may grow to. The broker's limit is not known until it refuses one.
   size_t waiting_size_max = std::numeric_limits<size_t>::max();
-  size_t in_flight_count = 0;  // batches in flight: the first ones of the outbox
-  // Who has the batches in flight. A new leader gets none before the old one has answered: a broker remembers only so
-  // many batches of a producer, and would not know the ones that come again.
+  size_t in_flight_count = 0;  // the first ones of `batches`
+  // The broker that has the in-flight batches. A new leader gets none before the old one has responded: a broker
+  // remembers only five batches of a producer, and could not detect duplicates of earlier ones.
   BrokerId sent_to = kNoBroker;
-  ProducerIdentity identity;  // the producer id of the lane's sequences
+  ProducerIdentity identity;  // the producer id of this partition's sequences
   Sequence next_sequence{0};
-  bool first_batch_acked = false;  // the broker has stored a batch of it
-  // After a failure: to keep the order, nothing is sent before everything in flight was answered.
+  bool first_batch_acked = false;  // of this producer id
+  // After a failure: to keep the order, nothing is sent before all in-flight batches have a response.
   bool muted = false;
-  // The sequences have a gap. The lane gets a new producer id once nothing is in flight.
+  // The sequences have a gap. The partition gets a new producer id once nothing is in flight.
   bool needs_sequence_reset = false;
   bool flushing = false;
   Instant not_before;
@@ -46,7 +46,7 @@ struct Producer::PartitionQueue {
 
 namespace {
 
-constexpr size_t kSpareMax = 8;  // batches whose memory waits for the next ones
+constexpr size_t kSpareMax = 8;  // batches kept for reuse
 
 bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
@@ -65,7 +65,7 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
   if (!options_.idempotent) options_.batches_in_flight_max = 1;
   if (options_.transactions) {
     transactions_ = std::make_unique<TransactionManager>(network, admin, *options_.transactions);
-    options_.waiting_batch_size = 0;  // a batch above the broker's limit would cost the transaction
+    options_.waiting_batch_size = 0;  // a batch above the broker's limit would abort the transaction
   }
 }
 
@@ -110,7 +110,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
 }
 
 void Producer::close(PartitionQueue& queue) {
-  wants_tick_ |= !is_backlogged(queue);  // otherwise the next answer leads to a tick
+  wants_tick_ |= !is_backlogged(queue);  // otherwise the next response leads to a tick
   queue.builder.finish();
   queue.batches.push_back(std::move(queue.open));
   queue.open = Batch();
@@ -132,7 +132,7 @@ void Producer::abandon(ErrorCode error) {
   for (auto& [partition, queue] : queues_) {
     if (!queue.open.tokens.empty()) close(queue);
     while (!queue.batches.empty()) complete_batch(queue, 0, error, Offset(-1));
-    // A transaction that is given up ends with a new epoch if anything of it was sent.
+    // An aborted transaction ends with a new epoch if anything of it was sent.
     queue.muted = queue.needs_sequence_reset = options_.idempotent && transactions_ == nullptr;
   }
 }
@@ -209,7 +209,7 @@ void Producer::request_producer_id() {
       identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
     } else {
       producer_id_not_before_ = network_.now() + options_.retry_backoff;
-      // This client may write no topic at all, and waiting does not change that.
+      // This client is not authorized to write to any topic, and a retry does not change that.
       if (error_from_wire(response.error_code) == ErrorCode::cluster_authorization_failed)
         abandon(ErrorCode::cluster_authorization_failed);
     }
@@ -242,7 +242,7 @@ Producer::Batch* Producer::next_to_send(PartitionQueue& queue) {
   // broker would no longer remember it, and nobody could tell whether it was stored.
   if (queue.in_flight_count > 0 && queue.batches.front().maybe_written) return nullptr;
   Batch& batch =
-      queue.batches[queue.in_flight_count];  // the batches in flight are the first ones, unless the lane is draining
+      queue.batches[queue.in_flight_count];  // the in-flight batches are the first ones, unless the queue is muted
   if (!options_.idempotent) return &batch;
   if (queue.in_flight_count > 0 && options_.first_batch_alone && !queue.first_batch_acked) return nullptr;
   if (transactions_ != nullptr && !transactions_->ensure_partition_added(queue.partition)) return nullptr;
@@ -259,7 +259,7 @@ Producer::Batch* Producer::next_to_send(PartitionQueue& queue) {
 void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode error, Offset offset) {
   const auto at = std::find_if(queue.batches.begin(), queue.batches.end(),
                                [number](const Batch& batch) { return batch.number == number; });
-  if (at == queue.batches.end()) return;  // it was given up meanwhile
+  if (at == queue.batches.end()) return;  // it has failed meanwhile
   const auto index = static_cast<size_t>(at - queue.batches.begin());
   at->sent = false;
   --queue.in_flight_count;
@@ -269,7 +269,7 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
   }
   ++failures_;
   if (needs_metadata_refresh(error)) metadata_.refresh();
-  // Batches behind a failed one arrive too early. They are sent again after it was stored or given up.
+  // Batches after a failed one are out of sequence. They are retried after it has succeeded or failed for good.
   const bool too_early = is_sequence_error(error) && options_.idempotent && (index > 0 || queue.muted);
   if ((is_retriable(error) && options_.retries) || too_early) {
     queue.muted = true;
@@ -286,7 +286,7 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
   complete_batch(queue, index, error, offset);
 }
 
-// The broker takes no batch of this size. In halves, at least those records get through that are not too large alone.
+// The batch is too large for the broker. It is split in halves, so that only records fail that are too large alone.
 void Producer::split(PartitionQueue& queue, size_t index) {
   const Batch whole = std::move(queue.batches[index]);
   const auto batch = BatchView::first_of(whole.bytes.view());
@@ -338,9 +338,8 @@ void Producer::complete_batch(PartitionQueue& queue, size_t index, ErrorCode err
   queue.batches.erase(at);
 }
 
-// Called after a batch was given up, which leaves a gap in the sequences. The batches behind it get new sequences, of a
-// new producer id that the broker has never seen. Batches that may be stored already are given up, because they could
-// be stored twice.
+// Called after a batch has failed for good, which leaves a gap in the sequences. The later batches get new sequences,
+// of a new producer id. Batches that may be stored already fail, because they could be stored twice.
 void Producer::reset_sequences(PartitionQueue& queue) {
   queue.needs_sequence_reset = false;
   if (identity_.id == queue.identity.id) identity_ = ProducerIdentity();
@@ -355,7 +354,7 @@ void Producer::reset_sequences(PartitionQueue& queue) {
   }
 }
 
-// Gives up the batches whose time is over, and those for a topic that the brokers refuse to describe.
+// Fails the batches whose delivery timeout has expired, and those for a topic with a non-retriable metadata error.
 void Producer::expire(PartitionQueue& queue) {
   while (!queue.batches.empty() && !queue.batches.front().sent) {
     const bool is_expired = queue.batches.front().created + options_.delivery_timeout <= network_.now();
@@ -378,7 +377,7 @@ bool Producer::send_produce_request(BrokerId broker) {
     Batch* batch;
     TopicId topic_id;
   };
-  std::vector<Part> parts;  // in the order of lanes, so the partitions of a topic are together
+  std::vector<Part> parts;  // in the order of queues_, so the partitions of a topic are together
   size_t size = 0;
   for (auto& [partition, queue] : queues_) {
     const ClientPartition* known = metadata_.find(partition);
@@ -416,7 +415,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   request.acks = options_.acks;
   request.timeout_ms = static_cast<int32_t>(options_.request_timeout.ms());
   request.topic_data = topics;
-  const bool expects_response = options_.acks != 0;  // the broker does
+  const bool expects_response = options_.acks != 0;
   ClientNetwork::Handler handler;
   if (expects_response) handler = [this, sent](const ClientResponse& raw_response) { on_response(raw_response, sent); };
   if (!network_.send(broker, request, *version, std::move(handler))) return false;
@@ -432,7 +431,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   return true;
 }
 
-// Every batch of the request gets a result. If the answer lacks one, that is `malformed`.
+// Every batch of the request gets a result. If the response lacks one, that is `malformed`.
 void Producer::on_response(const ClientResponse& raw_response, const Sent& sent) {
   --pending_responses_;
   wire::Arena arena;
@@ -498,7 +497,7 @@ void Producer::end_if_possible() {
     ending_.reset();
     if (is_over) {
       in_transaction_ = false;
-      // Where the epoch has changed, sequences begin at 0 again. Otherwise they go on.
+      // Where the epoch has changed, sequences begin at 0 again. Otherwise they continue.
       for (auto& [partition, queue] : queues_)
         queue.needs_sequence_reset |= queue.identity != transactions_->identity();
     }

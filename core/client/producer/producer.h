@@ -1,14 +1,15 @@
-// Writes records. Each partition has a lane, which gathers records into batches. Batches wait in the lane's outbox, are
-// sent to the partition's leader, and stay until they are answered.
+// The producer. Each partition has a queue that accumulates records into batches, like the Java client's
+// RecordAccumulator. Batches are sent to the partition's leader, and stay in the queue until they are acknowledged or
+// have failed.
 //
 //   producer.append(partition, {.timestamp = now, .key = key, .value = value}, 17);
 //   ...
 //   producer.take_deliveries(deliveries);       // for token 17: its offset, or an error
 //
-// An idempotent producer has several batches of a lane in flight, and each is stored once and in order, whatever is
-// lost on the way. For this a batch keeps its sequence when it is sent again, and after a failure the lane waits until
-// everything in flight was answered. A producer that is not idempotent has one batch in flight, and a retry may store
-// it twice.
+// An idempotent producer has several batches of a partition in flight, and each is stored once and in order, whatever
+// is lost on the way. For this a batch keeps its sequence when it is retried, and after a failure the partition is
+// muted until nothing is in flight. A producer that is not idempotent has one batch in flight, and a retry may store it
+// twice.
 //
 // After the errors `transport` and `timed_out` nobody knows whether the record was stored.
 //
@@ -51,7 +52,7 @@ struct ProducerOptions {
   size_t batch_size = size_t{16} * 1024;
   Duration linger{};
   CompressionType compression = CompressionType::none;
-  size_t batches_in_flight_max = 5;  // for each lane; brokers remember no more
+  size_t batches_in_flight_max = 5;  // for each partition; brokers remember no more
   size_t buffer_size_max = size_t{32} * 1024 * 1024;
   size_t request_size_max = size_t{1024} * 1024;
   Duration retry_backoff = Duration::from_ms(50);   // after a failure
@@ -59,7 +60,7 @@ struct ProducerOptions {
   Duration delivery_timeout = Duration::from_s(120);
   bool retries = true;
   // Sends the first batch alone. A broker lets an unknown producer begin with any sequence. So if the first batch got a
-  // temporary error and the second was stored, the first could never be stored any more.
+  // retriable error and the second was stored, the first could never be stored any more.
   bool first_batch_alone = true;
   // The size that batches may reach while as many as possible are in flight. They must wait anyway, and a few large
   // ones cost less than many small ones.
@@ -82,16 +83,16 @@ class Producer {
   struct Run {
     std::span<const RecordToAppend> records;
     size_t size_max = 0;    // the sum of their BatchBuilder::record_size_max()
-    bool has_more = false;  // the caller has more at hand, so the batch may grow as one that waits does
+    bool has_more = false;  // the caller has more records, so the batch may grow to waiting_batch_size
   };
   ErrorCode append(const TopicPartition& partition, const Run& run, uint64_t first_token);
   // Sends all records without waiting for `linger`.
   void flush();
-  // Gives up all records: each gets a delivery with `error`. Records that were sent may have been stored.
+  // Fails all records: each gets a delivery with `error`. Records that were sent may have been stored.
   void abandon(ErrorCode error);
 
-  // Only with transactions:
-  // Whether older producers of this name are fenced, so that a transaction can begin; or why that is refused.
+  // --- Only with transactions
+  // Whether InitProducerId has fenced older producers, so that a transaction can begin; and the fatal error, if any.
   [[nodiscard]] bool is_ready() const { return transactions_->identity().id != kNoProducer; }
   [[nodiscard]] ErrorCode refusal() const { return transactions_->refusal(); }
   // Returns invalid_state if a transaction is open.
@@ -100,14 +101,14 @@ class Producer {
   // still open, and must be aborted.
   void end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done);
 
-  // Does not wait for the end of the transaction any longer: it gets this error, and may happen all the same.
+  // Stops waiting for the end of the transaction: its callback gets this error, and it may still complete.
   void forget_ending(ErrorCode error);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
   // Whether a record or a flush since the last tick() has moved the next deadline. A host that sleeps must wake then.
   [[nodiscard]] bool wants_tick() const { return wants_tick_; }
-  // Whether a broker's answer will still come here.
+  // Whether a request is still in flight.
   [[nodiscard]] bool awaits_response() const {
     return pending_responses_ > 0 || (transactions_ != nullptr && transactions_->awaits_response());
   }
@@ -117,7 +118,7 @@ class Producer {
   [[nodiscard]] bool idle() const { return buffered_size_ == 0; }
   // Without it, append() returns queue_full.
   [[nodiscard]] bool has_room() const { return buffered_size_ < options_.buffer_size_max; }
-  // The number of errors in answers to batches, those included that were followed by a retry.
+  // The number of errors in responses to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
@@ -130,7 +131,7 @@ class Producer {
     TransactionManager::Done done;
     bool is_in_flight = false;
   };
-  // A batch in a request. The topic's id is kept because the name may mean another topic when the answer comes.
+  // A batch in a request. The topic's id is kept because the name may mean another topic when the response comes.
   struct SentBatch {
     PartitionQueue* queue;
     uint64_t number;
@@ -139,7 +140,7 @@ class Producer {
   using Sent = std::vector<SentBatch>;
 
   void close(PartitionQueue& queue);
-  // Whether the lane's batches wait for others that are in flight.
+  // Whether the partition has as many batches as may be in flight, so that new ones must wait.
   [[nodiscard]] bool is_backlogged(const PartitionQueue& queue) const;
   [[nodiscard]] Batch* next_to_send(PartitionQueue& queue);
   bool send_produce_request(BrokerId broker);
@@ -163,14 +164,14 @@ class Producer {
   ProducerIdentity identity_;
   bool producer_id_in_flight_ = false;
   Instant producer_id_not_before_;
-  std::map<TopicPartition, PartitionQueue> queues_;  // no lane ever goes
-  PartitionQueue* recent_ = nullptr;                 // the lane of the last record
+  std::map<TopicPartition, PartitionQueue> queues_;  // never erased
+  PartitionQueue* recent_ = nullptr;                 // the queue of the last record
   std::vector<Batch> spare_;                         // their memory is used again
   std::vector<Delivery> deliveries_;
   size_t buffered_size_ = 0;
   uint64_t next_number_ = 1;
   uint64_t failures_ = 0;
-  size_t pending_responses_ = 0;  // requests without an answer
+  size_t pending_responses_ = 0;  // requests without a response
   std::unique_ptr<TransactionManager> transactions_;
   bool in_transaction_ = false;
   std::optional<Ending> ending_;

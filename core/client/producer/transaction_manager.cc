@@ -15,8 +15,7 @@ namespace {
 
 constexpr Duration kRequestTimeout = Duration::from_s(10);
 
-// For each request, the last version for brokers whose transactions share an epoch, and the last for those where each
-// transaction has its own.
+// For each request, the highest version for transactions v1, and for v2.
 constexpr wire::Version kProduce[] = {11, wire::kVersionLast};
 constexpr wire::Version kCommitOffsets[] = {4, 5};
 constexpr wire::Version kEnd[] = {4, 5};
@@ -69,7 +68,7 @@ Instant TransactionManager::next_deadline() const {
   return next;
 }
 
-// A producer that has an identity keeps its id and gets a higher epoch, unless a newer producer has taken over.
+// A producer that has an id keeps it and gets a bumped epoch, unless a newer producer has fenced it.
 void TransactionManager::init_producer_id(Instant deadline, Done done) {
   using Request = wire::InitProducerIdRequest;
   using Response = wire::InitProducerIdResponse;
@@ -222,7 +221,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
     is_started_ = false;
     failure_ = ErrorCode::none;
     if (commit || is_v2_) return done(error);
-    // A record of the aborted transaction may still be on its way. The new epoch keeps it out of the next one.
+    // A record of the aborted transaction may still be in flight. The new epoch keeps it out of the next one.
     init_producer_id(deadline, [this, done](ErrorCode why) {
       if (why != ErrorCode::none) refusal_ = why;
       done(why);

@@ -1,9 +1,9 @@
-// The transactions of one producer, as their coordinator sees them: who the producer is, which partitions and offsets
-// belong to the open transaction, and how it ends. Producer writes the records.
+// The transactional state of one producer, and its requests to the transaction coordinator: the producer id and epoch,
+// the partitions and offsets of the open transaction, and its end. Producer writes the records.
 //
-// Brokers with transaction.version 2 give every transaction an epoch of its own (KIP-890). Then a write adds its
-// partition by itself, and nothing of an ended transaction can get into the next one. With other brokers this adds the
-// partitions first, and asks for a new epoch after an abort.
+// Brokers with transaction.version 2 bump the epoch with every transaction (KIP-890). Then a Produce request adds its
+// partition implicitly, and nothing of an ended transaction can get into the next one. With other brokers this sends
+// AddPartitionsToTxn first, and bumps the epoch after an abort.
 #pragma once
 
 #include <functional>
@@ -29,11 +29,10 @@ struct ConsumerGroupMetadata {
   std::optional<std::string> instance{};
 };
 
-// Where a group has read up to.
+// A group's offsets that a transaction commits.
 struct TransactionOffsets {
   std::string group;
-  std::function<ConsumerGroupMetadata()>
-      group_metadata{};  // the member that says so, as it is at the time of the request
+  std::function<ConsumerGroupMetadata()> group_metadata{};  // of the consumer, as it is when the request is sent
   std::map<TopicPartition, Offset> offsets{};
 };
 
@@ -42,12 +41,12 @@ class TransactionManager {
   struct Options {
     std::string id;
     Duration timeout = Duration::from_s(60);         // after which the coordinator aborts an open transaction
-    Duration retry_backoff = Duration::from_ms(20);  // before a request is repeated
+    Duration retry_backoff = Duration::from_ms(20);  // before a retry
   };
   using Done = std::function<void(ErrorCode)>;
 
-  // Gets the producer's identity in the background. That fences an older producer of the same name, and ends the
-  // transaction that it had open.
+  // Sends InitProducerId in the background. That fences an older producer with the same transactional id, and aborts
+  // its open transaction.
   TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options);
   TransactionManager(const TransactionManager&) = delete;
   TransactionManager& operator=(const TransactionManager&) = delete;
@@ -57,19 +56,19 @@ class TransactionManager {
   [[nodiscard]] const std::string& id() const { return options_.id; }
   // The highest version of Produce that suits the brokers' transactions.
   [[nodiscard]] wire::Version produce_version() const;
-  // Why the producer is of no use any more; `none` while it is.
+  // The fatal error, or `none`.
   [[nodiscard]] ErrorCode refusal() const { return refusal_; }
 
   // Whether the partition belongs to the open transaction. If it does not, this adds it soon.
   bool ensure_partition_added(const TopicPartition& partition);
-  // Why the open transaction can only be aborted; `none` while it can be committed.
+  // The abortable error of the open transaction; `none` while it can be committed.
   [[nodiscard]] ErrorCode failure() const { return failure_; }
   void fail(ErrorCode error);
-  // Whether an abort must wait until all batches in flight are answered. Otherwise it could overtake one of them.
+  // Whether an abort must wait until no batch is in flight. Otherwise it could overtake one of them.
   [[nodiscard]] bool aborts_wait() const { return !is_v2_; }
   [[nodiscard]] bool is_adding() const { return is_adding_; }
-  // Ends the transaction, and commits the offsets with it. Repeats what is refused for now until the deadline. After
-  // `timed_out` and `transport` nobody knows how it ended.
+  // Ends the transaction, and commits the offsets with it. Retries retriable errors until the deadline. After
+  // `timed_out` and `transport` the outcome is unknown.
   void end(bool commit, TransactionOffsets offsets, Instant deadline, Done done);
 
   void tick();
@@ -98,7 +97,7 @@ class TransactionManager {
   std::set<TopicPartition> partitions_;
   std::set<TopicPartition> pending_partitions_;  // that are not added yet
   bool is_adding_ = false;
-  bool is_started_ = false;  // the coordinator may have heard of it
+  bool is_started_ = false;  // the coordinator may know of it
   ErrorCode failure_ = ErrorCode::none;
 
   struct Retry {
@@ -106,7 +105,7 @@ class TransactionManager {
     std::function<void()> run;
   };
   std::vector<Retry> retries_;
-  size_t pending_responses_ = 0;  // requests that are not answered, or wait to be repeated
+  size_t pending_responses_ = 0;  // in flight, or waiting for a retry
 };
 
 }  // namespace ottla

@@ -7,7 +7,7 @@ namespace {
 
 const MemberPartitions kSome = {{"a", PartitionIndex(0)}, {"a", PartitionIndex(2)}, {"b", PartitionIndex(1)}};
 
-TEST(ClassicAssignment, members_tell_each_other_what_they_want_and_have) {
+TEST(ClassicAssignment, subscriptions_round_trip) {
   const MemberSubscription sent{.id = {}, .topics = {"a", "b"}, .owned = kSome, .generation = 7, .rack = "r1"};
   const std::string bytes = write_subscription(sent);
   const auto read = read_subscription(bytes);
@@ -20,7 +20,7 @@ TEST(ClassicAssignment, members_tell_each_other_what_they_want_and_have) {
 }
 
 // Version 1 has the generation in the data of cooperative-sticky.
-TEST(ClassicAssignment, older_members_are_understood) {
+TEST(ClassicAssignment, reads_subscriptions_of_version_1) {
   using namespace std::string_view_literals;
   const auto read = read_subscription(
       "\0\1"
@@ -33,14 +33,14 @@ TEST(ClassicAssignment, older_members_are_understood) {
   EXPECT_EQ(read->generation, 5);
 }
 
-TEST(ClassicAssignment, the_leader_tells_members_their_partitions) {
+TEST(ClassicAssignment, assignments_round_trip) {
   const std::string bytes = write_assignment(kSome);
   EXPECT_EQ(read_assignment(bytes), kSome);
   EXPECT_EQ(read_assignment(""), MemberPartitions());
   for (size_t size = 1; size < bytes.size(); ++size) EXPECT_FALSE(read_assignment(bytes.substr(0, size))) << size;
 }
 
-TEST(ClassicAssignment, members_get_only_topics_that_they_want) {
+TEST(ClassicAssignment, members_get_only_topics_that_they_subscribe_to) {
   const std::vector<MemberSubscription> members = {{.id = "x", .topics = {"a", "b"}}, {.id = "y", .topics = {"a"}}};
   for (const auto assignor :
        {ClassicAssignor::range, ClassicAssignor::round_robin, ClassicAssignor::cooperative_sticky}) {

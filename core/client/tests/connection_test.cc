@@ -14,7 +14,7 @@ constexpr Instant at(int64_t ms) { return Instant() + Duration::from_ms(ms); }
 
 class Connection : public testing::Test {
  protected:
-  // Takes everything that the connection sends, and returns the broker's answers.
+  // Takes everything that the connection sends, and returns the broker's responses.
   std::string exchange() {
     sent_ += connection_.take_output().view().text();
     std::string responses;
@@ -49,7 +49,7 @@ class Connection : public testing::Test {
   std::string sent_;
 };
 
-TEST_F(Connection, asks_for_versions_first_and_keeps_the_answer_to_itself) {
+TEST_F(Connection, sends_api_versions_first_and_consumes_its_response) {
   open();
   EXPECT_EQ(connection_.version_for(wire::message_of<wire::MetadataRequest>()), wire::Version(13));
   EXPECT_EQ(connection_.version_for(wire::message_of<wire::MetadataRequest>(), 9), wire::Version(9));
@@ -62,7 +62,7 @@ TEST_F(Connection, falls_back_to_the_version_of_an_older_broker) {
   EXPECT_EQ(broker_.requests, 2U);
 }
 
-TEST_F(Connection, gives_answers_in_order_however_the_bytes_are_cut) {
+TEST_F(Connection, returns_responses_in_order_however_the_bytes_are_split) {
   open();
   for (int i = 0; i < 3; ++i) send_metadata_request();
   for (const char byte : exchange()) receive({&byte, 1});
@@ -78,7 +78,7 @@ TEST_F(Connection, fails_every_request_in_flight_when_it_is_lost) {
   EXPECT_TRUE(connection_.broken());
 }
 
-TEST_F(Connection, breaks_when_an_answer_is_overdue) {
+TEST_F(Connection, breaks_when_a_request_times_out) {
   open();
   send_metadata_request(0);
   send_metadata_request(50);
@@ -90,13 +90,13 @@ TEST_F(Connection, breaks_when_an_answer_is_overdue) {
   EXPECT_EQ(errors(), (std::vector<ErrorCode>{ErrorCode::timed_out, ErrorCode::transport}));
 }
 
-TEST_F(Connection, breaks_at_an_answer_without_a_request) {
+TEST_F(Connection, breaks_at_a_response_without_a_request) {
   open();
   receive(std::string_view("\0\0\0\4\0\0\0\7", 8));
   EXPECT_TRUE(connection_.broken());
 }
 
-TEST_F(Connection, breaks_at_an_answer_to_another_request) {
+TEST_F(Connection, breaks_at_a_wrong_correlation_id) {
   open();
   send_metadata_request();
   std::string response_frame = exchange();

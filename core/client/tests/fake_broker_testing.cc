@@ -184,7 +184,7 @@ Bytes FakeBroker::produce(const wire::RequestHeader& header, BytesView body) {
   return frame_of(response, header);
 }
 
-// Answers at once with what there is. Only the real broker waits for records.
+// Responds at once with what there is. Only the real broker waits for records.
 Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
   wire::Arena arena;
   const auto request = read_request<wire::FetchRequest>(header, body, arena);
@@ -227,7 +227,7 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
       size_t given = 0;
       for (const Bytes& batch : partition.batches) {
         if (BatchView::only(batch).value().last_offset() < offset || given == 3) continue;
-        // Kafka cuts its answer at the size limit, in the middle of a batch.
+        // Kafka cuts its response at the size limit, in the middle of a batch.
         bytes[count].append(given == 2 ? batch.view().first(batch.size() / 2) : batch.view());
         ++given;
       }

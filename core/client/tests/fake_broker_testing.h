@@ -38,12 +38,12 @@ class FakeBroker {
 
   // The response as a frame with its size in front; empty if there is none.
   Bytes handle(BytesView frame);
-  // The same with the coordinator of a group. False: it lets the request wait, and the rest of the connection with it.
+  // The same with a group coordinator. False: it holds the request, which blocks the rest of the connection.
   bool handle(BytesView frame, Bytes& response_frame);
 
   std::optional<FakeGroup> group;  // without one, the broker knows no requests about groups
   wire::Version api_versions_last = 5;
-  // The ids of its nodes, which all answer alike, and the one that leads all partitions.
+  // The ids of its nodes, which all respond alike, and the one that leads all partitions.
   std::vector<int32_t> nodes = {7};
   int32_t leader = 7;
   std::vector<std::string> hosts = {"broker"};
@@ -91,7 +91,7 @@ class FakeCluster {
   }
 
   void run(Duration duration);
-  // The client's process is stopped for so long, and has just woken up.
+  // The client's process was paused for so long, and has just resumed.
   void sleep(Duration duration);
   // Runs until `done`, at most a minute. Returns whether it was done.
   bool run_until(const std::function<bool()>& done);
@@ -101,7 +101,7 @@ class FakeCluster {
 
   uint32_t loss_per_mille = 0;    // how often a step loses a connection
   bool accepts = true;            // the broker takes new connections
-  std::string unresponsive_host;  // that takes connections and answers nothing
+  std::string unresponsive_host;  // that accepts connections and never responds
   uint64_t connects = 0;
   uint64_t losses = 0;
 

@@ -1,4 +1,4 @@
-// How the fakes read requests and write answers.
+// How the fakes read requests and write responses.
 #pragma once
 
 #include <optional>

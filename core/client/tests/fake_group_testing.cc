@@ -136,7 +136,7 @@ Bytes FakeGroup::leave(const wire::RequestHeader& header, BytesView body) {
   return frame_of(wire::LeaveGroupResponse(), header);
 }
 
-// --- The protocol of KIP-848. A partition belongs to the member whose turn it is, once nobody else owns it.
+// --- The consumer protocol (KIP-848). Partitions are assigned round-robin, once nobody else owns them.
 
 Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView body,
                                     const std::vector<Topic>& topics) {

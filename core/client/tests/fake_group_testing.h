@@ -24,18 +24,18 @@ class FakeGroup {
   };
 
   [[nodiscard]] std::vector<int16_t> apis() const;
-  // The answer, or nothing: the coordinator lets the request wait, and the caller asks again. `topics` are all that
+  // The response, or nothing: the coordinator holds the request, and the caller tries again. `topics` are all that
   // exist.
   std::optional<Bytes> handle(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
-  // Forgets a member, as if it had been silent for too long.
+  // Removes a member, as if its session had timed out.
   void fence(size_t index);
 
   bool serves_heartbeats = true;
   int32_t heartbeat_interval_ms = 20;
   std::map<TopicPartition, Offset> committed;
   std::vector<TopicPartition> commits;  // in their order
-  uint64_t joins = 0;                   // answered JoinGroups with a generation
-  uint64_t heartbeats = 0;              // of the new protocol
+  uint64_t joins = 0;                   // successful JoinGroup responses
+  uint64_t heartbeats = 0;              // of the consumer protocol
   [[nodiscard]] size_t member_count() const { return members_.size(); }
   [[nodiscard]] const std::string& assignor() const { return assignor_; }
 
@@ -47,7 +47,7 @@ class FakeGroup {
     bool joining = false;
     bool joined = false;
     std::string assigned{};
-    // The new one.
+    // The consumer protocol.
     int32_t epoch = 0;
     std::map<TopicId, std::vector<int32_t>> owned{};
   };

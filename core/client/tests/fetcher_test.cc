@@ -85,8 +85,8 @@ TEST(Fetcher, reads_everything_in_order_though_connections_are_lost) {
   }
 }
 
-// The old leader may still answer when the new one is asked for the same offset.
-TEST(Fetcher, gives_out_each_record_once_though_two_brokers_answer_for_it) {
+// The old leader may still respond while the same offset is fetched from the new one.
+TEST(Fetcher, returns_each_record_once_though_two_brokers_serve_it) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     FakeCluster cluster(seed);
     cluster.broker().nodes = {7, 8};
@@ -134,7 +134,7 @@ TEST(Fetcher, starts_at_any_offset_and_moves_when_assigned_again) {
   EXPECT_EQ(reader.fetcher().position({"t", PartitionIndex(0)}), Offset(20));
 }
 
-TEST(Fetcher, goes_where_reset_says_when_its_offset_was_deleted) {
+TEST(Fetcher, resets_a_position_that_is_out_of_range) {
   FakeCluster cluster(3);
   cluster.broker().create_topic("t", 1);
   Producer& producer = cluster.client().add_producer({});
@@ -278,7 +278,7 @@ void request_producer_id(FakeCluster& cluster, std::vector<Identity>& results) {
       4);
 }
 
-TEST(Admin, sends_any_request_and_reports_its_answer_or_an_error) {
+TEST(Admin, sends_any_request_and_reports_its_response_or_an_error) {
   FakeCluster cluster(9);
   std::vector<Identity> results;
   request_producer_id(cluster, results);
@@ -286,7 +286,7 @@ TEST(Admin, sends_any_request_and_reports_its_answer_or_an_error) {
   ASSERT_TRUE(cluster.run_until([&] { return results.size() == 2; }));
   EXPECT_EQ(results, (std::vector<Identity>{{ErrorCode::none, 100}, {ErrorCode::none, 101}}));
   const int64_t none = wire::InitProducerIdResponse().producer_id;
-  cluster.loss_per_mille = 1000;  // the request is sent, but its answer never comes
+  cluster.loss_per_mille = 1000;  // the request is sent, but its response never comes
   request_producer_id(cluster, results);
   ASSERT_TRUE(cluster.run_until([&] { return results.size() == 3; }));
   EXPECT_EQ(results.back(), (Identity{ErrorCode::transport, none}));
@@ -297,7 +297,7 @@ TEST(Admin, sends_any_request_and_reports_its_answer_or_an_error) {
   EXPECT_TRUE(cluster.client().admin().idle());
 }
 
-TEST(Admin, reports_a_request_that_the_broker_does_not_know) {
+TEST(Admin, reports_a_request_that_the_broker_does_not_support) {
   FakeCluster cluster(10);
   std::optional<ErrorCode> results;
   cluster.client().admin().call<wire::JoinGroupRequest, wire::JoinGroupResponse>(

@@ -12,7 +12,7 @@ using client_testing::FakeGroup;
 
 constexpr int kPartitions = 4;
 
-// What members of a group may speak.
+// A group protocol with its assignors.
 struct ProtocolCase {
   const char* name;
   bool classic;
@@ -24,7 +24,7 @@ const ProtocolCase kProtocols[] = {
     {"classic_eager", true, {ClassicAssignor::range, ClassicAssignor::cooperative_sticky}},
     {"classic_cooperative", true, {ClassicAssignor::cooperative_sticky}}};
 
-// A program that reads as a member of the group. It is done with each record at once, unless `holds_acks` is set.
+// An application that reads as a member of the group. It acknowledges each record at once, unless `holds_acks` is set.
 class Member {
  public:
   Member(FakeCluster& cluster, GroupConsumerOptions options)
@@ -45,7 +45,7 @@ class Member {
       if (!holds_acks && !offsets.empty()) consumer_->store_offset(partition, Offset(offsets.back() + 1));
     }
   }
-  // Takes until it has got so many records.
+  // Polls until it has got so many records.
   bool takes(size_t wanted) {
     return cluster_.run_until([&] {
       take();
@@ -101,9 +101,9 @@ class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
     options.commit_interval = Duration::from_ms(100);
     return options;
   }
-  // Of a member that trusts its group for a second.
+  // For a member whose session is valid for one second.
   GroupConsumerOptions brief_options() {
-    group().heartbeat_interval_ms = 1000;  // in the new protocol a member knows only how often it has to be heard
+    group().heartbeat_interval_ms = 1000;  // in the consumer protocol a member knows only the interval
     GroupConsumerOptions brief = options();
     brief.member.session_timeout = GetParam().classic ? Duration::from_s(1) : Duration::from_s(45);
     return brief;
@@ -132,7 +132,7 @@ class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
 INSTANTIATE_TEST_SUITE_P(Protocols, GroupConsumers, testing::ValuesIn(kProtocols),
                          [](const auto& one) { return std::string(one.param.name); });
 
-TEST_P(GroupConsumers, read_each_record_once_and_commit_what_is_done) {
+TEST_P(GroupConsumers, read_each_record_once_and_commit_what_is_acknowledged) {
   Member member(cluster_, options());
   ASSERT_TRUE(cluster_.run_until([&] {
     member.take();
@@ -154,14 +154,14 @@ TEST_P(GroupConsumers, read_each_record_once_and_commit_what_is_done) {
   EXPECT_EQ(next.seen[2].front(), 10);
 }
 
-TEST_P(GroupConsumers, share_the_partitions_and_lose_none_in_hand) {
+TEST_P(GroupConsumers, revoke_no_partition_with_unacknowledged_records) {
   Member first(cluster_, options());
   first.holds_acks = true;
   ASSERT_TRUE(first.takes(40));
   Member second(cluster_, options());
   cluster_.run(Duration::from_ms(300));
   second.take();
-  first.take();  // it may ask for more while it works, to fill a batch
+  first.take();  // it may poll for more while it works, to fill a batch
   cluster_.run(Duration::from_ms(300));
   second.take();
   EXPECT_EQ(second.count(), 0U) << "the first member still works on its records";
@@ -174,7 +174,7 @@ TEST_P(GroupConsumers, share_the_partitions_and_lose_none_in_hand) {
     second.take();
     return second.count() > 0;
   }));
-  EXPECT_EQ(second.seen.begin()->second.front(), 10) << "the first member has committed what it had done";
+  EXPECT_EQ(second.seen.begin()->second.front(), 10) << "the first member has committed what it had acknowledged";
   first.leave();
   ASSERT_TRUE(cluster_.run_until([&] {
     second.take();
@@ -182,8 +182,8 @@ TEST_P(GroupConsumers, share_the_partitions_and_lose_none_in_hand) {
   }));
 }
 
-// What it gives up was still its own when it joined, so the group has given that to nobody.
-TEST_P(GroupConsumers, leave_no_partition_without_a_reader_when_they_give_it_up_while_they_join) {
+// It still owned the revoked partitions when it joined, so the group has assigned them to nobody.
+TEST_P(GroupConsumers, leave_no_partition_unassigned_when_they_revoke_it_while_they_join) {
   Member first(cluster_, options());
   first.holds_acks = true;
   ASSERT_TRUE(first.takes(40));
@@ -212,7 +212,7 @@ TEST_P(GroupConsumers, leave_no_partition_without_a_reader_when_they_give_it_up_
   }));
 }
 
-TEST_P(GroupConsumers, commit_nothing_behind_a_record_that_is_not_done) {
+TEST_P(GroupConsumers, commit_nothing_past_an_unacknowledged_record) {
   Member member(cluster_, options());
   member.holds_acks = true;
   ASSERT_TRUE(member.takes(40));
@@ -231,7 +231,7 @@ TEST_P(GroupConsumers, commit_nothing_behind_a_record_that_is_not_done) {
   EXPECT_EQ(group().committed.at(partition), Offset(10));
 }
 
-TEST_P(GroupConsumers, leave_when_the_caller_stays_away_and_come_back_with_it) {
+TEST_P(GroupConsumers, leave_after_the_max_poll_interval_and_rejoin_at_the_next_poll) {
   GroupConsumerOptions short_poll_interval = options();
   short_poll_interval.poll_interval_max = Duration::from_s(1);
   Member member(cluster_, short_poll_interval);
@@ -247,7 +247,7 @@ TEST_P(GroupConsumers, leave_when_the_caller_stays_away_and_come_back_with_it) {
   EXPECT_EQ(poll_timeout->partition, (TopicPartition{"t", PartitionIndex(2)}));
   EXPECT_EQ(poll_timeout->offset, Offset(7));
   cluster_.run(Duration::from_s(5));
-  EXPECT_FALSE(member.consumer().take_poll_timeout()) << "it is told once";
+  EXPECT_FALSE(member.consumer().take_poll_timeout()) << "it is reported once";
 
   member.seen.clear();
   ASSERT_TRUE(cluster_.run_until([&] {
@@ -273,7 +273,7 @@ TEST_P(GroupConsumers, stay_as_long_as_the_caller_waits_for_records) {
   EXPECT_TRUE(member.consumer().take_poll_timeout());
 }
 
-TEST_P(GroupConsumers, begin_anew_when_the_group_has_gone_on_without_them) {
+TEST_P(GroupConsumers, rejoin_after_they_were_fenced) {
   Member member(cluster_, options());
   member.holds_acks = true;
   ASSERT_TRUE(member.takes(40));
@@ -287,14 +287,14 @@ TEST_P(GroupConsumers, begin_anew_when_the_group_has_gone_on_without_them) {
   member.consumer().commit(Duration::from_s(5), on_commit);
   member.consumer().commit(Duration::from_s(5), on_commit);
   ASSERT_TRUE(cluster_.run_until([&] { return responses.size() == 2; }));
-  EXPECT_EQ(responses, (std::vector{ErrorCode::unknown_member_id, ErrorCode::none})) << "the caller hears of it once";
+  EXPECT_EQ(responses, (std::vector{ErrorCode::unknown_member_id, ErrorCode::none})) << "it is reported once";
   ASSERT_TRUE(member.takes(80));
   for (const auto& [partition, offset] : group().committed) {
     EXPECT_EQ(offset, Offset(0)) << "others may have had " << partition.text();
   }
 }
 
-TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_until_the_group_has_answered) {
+TEST_P(GroupConsumers, deliver_nothing_after_a_long_pause_until_the_coordinator_responds) {
   Member member(cluster_, brief_options());
   leave_records_waiting(member);
   EXPECT_TRUE(member.consumer().is_readable());
@@ -306,8 +306,8 @@ TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_until_the_group_has_a
   ASSERT_TRUE(member.takes(44));
 }
 
-// A member of a classic group trusts its partitions while it waits in JoinGroup, but only if it did so before.
-TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_while_they_join_again) {
+// A classic member's session stays valid while it waits in JoinGroup, but only if it was valid before.
+TEST_P(GroupConsumers, deliver_nothing_after_a_long_pause_while_they_rejoin) {
   Member member(cluster_, brief_options());
   leave_records_waiting(member);
   cluster_.unresponsive_host = "broker";
@@ -319,20 +319,20 @@ TEST_P(GroupConsumers, hand_out_nothing_after_a_long_sleep_while_they_join_again
   EXPECT_EQ(member.count(), 40U) << "another member may have had these records meanwhile";
 }
 
-// The computer was asleep, and the caller's thread wakes first.
-TEST_P(GroupConsumers, hand_out_nothing_to_a_caller_who_wakes_before_the_client) {
+// The computer was suspended, and the application's thread wakes first.
+TEST_P(GroupConsumers, deliver_nothing_to_a_caller_who_wakes_before_the_client) {
   Member member(cluster_, brief_options());
   leave_records_waiting(member);
   GroupConsumer::Taken taken;
   ASSERT_TRUE(member.consumer().poll(taken));
   cluster_.client().notice_time(cluster_.now() + Duration::from_ms(1100));
   const std::vector<int64_t> offsets{taken.fetched.position.value()};
-  EXPECT_FALSE(member.consumer().deliver(offsets)) << "they were taken before the sleep";
+  EXPECT_FALSE(member.consumer().deliver(offsets)) << "they were polled before the pause";
   EXPECT_FALSE(member.consumer().poll(taken));
 }
 
 // A transaction would otherwise commit what another member has read and committed meanwhile.
-TEST_P(GroupConsumers, do_not_speak_for_records_of_an_earlier_stay) {
+TEST_P(GroupConsumers, keep_the_old_group_metadata_for_records_of_an_earlier_incarnation) {
   Member member(cluster_, options());
   member.holds_acks = true;
   ASSERT_TRUE(member.takes(40));
@@ -348,7 +348,7 @@ TEST_P(GroupConsumers, do_not_speak_for_records_of_an_earlier_stay) {
   EXPECT_EQ(std::pair(group_metadata().member, group_metadata().epoch), std::pair(before.member, before.epoch));
 }
 
-TEST_P(GroupConsumers, begin_where_the_settings_say) {
+TEST_P(GroupConsumers, begin_where_auto_offset_reset_says) {
   GroupConsumerOptions recent = options();
   recent.reset = {.at = std::nullopt, .back = Duration::from_ms(3)};
   recent.wall_clock = [] { return Timestamp::from_ms(10); };
@@ -362,7 +362,7 @@ TEST_P(GroupConsumers, begin_where_the_settings_say) {
   EXPECT_EQ(member.count(), 12U);
 }
 
-TEST_P(GroupConsumers, that_begin_at_the_end_lose_nothing_with_their_first_member) {
+TEST_P(GroupConsumers, that_begin_at_latest_lose_nothing_when_their_first_member_crashes) {
   const auto late = [this] {
     GroupConsumerOptions at_end = options();
     at_end.reset.at = kOffsetLatest;
@@ -376,13 +376,13 @@ TEST_P(GroupConsumers, that_begin_at_the_end_lose_nothing_with_their_first_membe
   cluster_.run(Duration::from_s(1));
   ASSERT_TRUE(first.takes(kPartitions));
   EXPECT_TRUE(has_committed(Offset(10)));
-  first.leave();  // without a commit, like one that dies
+  first.leave();  // without a commit, like one that crashes
   Member next(cluster_, late());
   ASSERT_TRUE(next.takes(kPartitions));
   EXPECT_EQ(next.seen, first.seen);
 }
 
-TEST_P(GroupConsumers, go_on_where_the_log_begins_when_their_offset_is_gone) {
+TEST_P(GroupConsumers, reset_to_the_log_start_when_their_offset_is_out_of_range) {
   const TopicPartition partition{"t", PartitionIndex(3)};
   group().committed[partition] = Offset(2);
   cluster_.broker().partition("t", 3).start = Offset(6);
@@ -391,7 +391,7 @@ TEST_P(GroupConsumers, go_on_where_the_log_begins_when_their_offset_is_gone) {
   EXPECT_EQ(member.seen[3].front(), 6);
 }
 
-TEST_P(GroupConsumers, do_not_begin_where_they_must_not) {
+TEST_P(GroupConsumers, fail_without_a_committed_offset_if_auto_offset_reset_is_none) {
   GroupConsumerOptions strict = options();
   strict.reset.at.reset();
   Member refused(cluster_, strict);
@@ -404,8 +404,8 @@ TEST_P(GroupConsumers, do_not_begin_where_they_must_not) {
   EXPECT_THAT(error.text, testing::HasSubstr("group g has no offset for t-"));
 }
 
-// A broker lets a JoinGroup wait until all members have sent theirs, and everything behind it on the connection too.
-TEST_P(GroupConsumers, hold_up_nothing_else_while_they_join) {
+// A broker holds a JoinGroup until all members have sent theirs, which blocks later requests on the connection.
+TEST_P(GroupConsumers, block_no_other_request_while_they_join) {
   Member first(cluster_, options());
   first.holds_acks = true;
   ASSERT_TRUE(first.takes(40));
@@ -421,7 +421,7 @@ TEST_P(GroupConsumers, hold_up_nothing_else_while_they_join) {
   EXPECT_LT(cluster_.now() - begun, Duration::from_s(1));
 }
 
-TEST(GroupMember, speaks_the_classic_protocol_where_no_other_is_known) {
+TEST(GroupMember, falls_back_to_the_classic_protocol) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 2);
   cluster.broker().group.emplace().serves_heartbeats = false;

@@ -1,4 +1,4 @@
-// Callers that steer: they hear of partitions, choose them, and go to other offsets.
+// Manual control of a consumer: rebalance events, manual assignment, seek and pause.
 #include <gmock/gmock.h>
 
 #include "core/client/consumer/group_consumer.h"
@@ -38,7 +38,7 @@ class ManualConsumer : public testing::Test {
     cluster_.run(Duration::from_ms(1));
     return consumer;
   }
-  // The offsets that come within some time. The caller is done with them at once.
+  // The offsets that come within some time. The caller acknowledges them at once.
   std::map<TopicPartition, std::vector<int64_t>> take(GroupConsumer& consumer) {
     std::map<TopicPartition, std::vector<int64_t>> seen;
     for (int i = 0; i < 300; ++i, cluster_.run(Duration::from_ms(1))) {
@@ -72,11 +72,11 @@ class ManualConsumer : public testing::Test {
   FakeCluster cluster_{1};
 };
 
-TEST_F(ManualConsumer, callers_hear_of_partitions_before_their_first_record_and_may_begin_elsewhere) {
+TEST_F(ManualConsumer, reports_an_assignment_before_its_first_record_so_the_caller_can_seek) {
   GroupConsumer& consumer = add("a");
   consumer.subscribe(std::vector<std::string>{"t"});
   ASSERT_TRUE(cluster_.run_until([&] { return consumer.has_changes(); }));
-  EXPECT_THAT(take(consumer), testing::IsEmpty()) << "the caller has not heard of the partitions";
+  EXPECT_THAT(take(consumer), testing::IsEmpty()) << "the caller has not taken the rebalance events";
   EXPECT_THAT(await_changes(consumer),
               ElementsAre(std::pair(kFirst, Change::assigned), std::pair(kSecond, Change::assigned)));
   EXPECT_TRUE(consumer.seek(kFirst, Offset(8)));
@@ -87,7 +87,7 @@ TEST_F(ManualConsumer, callers_hear_of_partitions_before_their_first_record_and_
   EXPECT_THAT(seen[kSecond], ElementsAre(7, 8, 9));
 }
 
-TEST_F(ManualConsumer, a_partition_goes_when_the_caller_has_dealt_with_that) {
+TEST_F(ManualConsumer, revokes_a_partition_when_the_caller_has_handled_the_event) {
   GroupConsumer& first = add("a");
   first.subscribe(std::vector<std::string>{"t"});
   await_changes(first);
@@ -98,13 +98,13 @@ TEST_F(ManualConsumer, a_partition_goes_when_the_caller_has_dealt_with_that) {
   ASSERT_THAT(going, ElementsAre(std::pair(kSecond, Change::revoked)));
   EXPECT_EQ(commit(first, kSecond, Offset(6)), ErrorCode::none);
   cluster_.run(Duration::from_ms(300));
-  EXPECT_FALSE(second.has_changes()) << "the first caller still deals with it";
+  EXPECT_FALSE(second.has_changes()) << "the first caller still handles the revocation";
   take(first);
   EXPECT_THAT(await_changes(second), ElementsAre(std::pair(kSecond, Change::assigned)));
   EXPECT_THAT(take(second)[kSecond], ElementsAre(6, 7, 8, 9));
 }
 
-TEST_F(ManualConsumer, callers_hear_what_was_lost_and_get_it_anew) {
+TEST_F(ManualConsumer, reports_lost_partitions_and_gets_them_assigned_again) {
   GroupConsumer& consumer = add("a");
   consumer.subscribe(std::vector<std::string>{"t"});
   await_changes(consumer);
@@ -116,13 +116,13 @@ TEST_F(ManualConsumer, callers_hear_what_was_lost_and_get_it_anew) {
   EXPECT_EQ(take(consumer).size(), 2U);
 }
 
-TEST_F(ManualConsumer, callers_choose_partitions_and_go_on_in_those_that_remain) {
+TEST_F(ManualConsumer, assign_keeps_the_positions_of_partitions_that_remain) {
   GroupConsumer& consumer = add("a");
   consumer.assign({kFirst});
   EXPECT_THAT(take(consumer)[kFirst], testing::SizeIs(10));
   EXPECT_EQ(consumer.position(kFirst), Offset(10));
   consumer.assign({kFirst, kSecond});
-  EXPECT_FALSE(consumer.has_changes()) << "the caller knows what it has chosen";
+  EXPECT_FALSE(consumer.has_changes()) << "a manual assignment has no rebalance events";
   auto seen = take(consumer);
   EXPECT_EQ(seen.size(), 1U);
   EXPECT_EQ(seen[kSecond].size(), 10U);
@@ -147,7 +147,7 @@ TEST_F(ManualConsumer, a_paused_partition_gives_no_records_and_misses_none) {
   EXPECT_THAT(take(consumer)[taken.fetched.partition], testing::SizeIs(10));
 }
 
-TEST_F(ManualConsumer, whoever_goes_back_commits_that) {
+TEST_F(ManualConsumer, commits_the_earlier_offset_after_a_seek_backwards) {
   GroupConsumer& consumer = add("a");
   consumer.assign({kFirst});
   take(consumer);
@@ -162,7 +162,7 @@ TEST_F(ManualConsumer, whoever_goes_back_commits_that) {
   EXPECT_EQ(commit_all(), Offset(3));
 }
 
-TEST_F(ManualConsumer, a_pattern_finds_topics_that_come_later) {
+TEST_F(ManualConsumer, a_pattern_matches_topics_that_are_created_later) {
   GroupConsumerOptions options;
   options.member = {.group = "g",
                     .id = "a",

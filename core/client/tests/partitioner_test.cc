@@ -52,7 +52,7 @@ TEST(Partitioner, avoids_partitions_without_a_leader_but_not_with_a_key) {
   EXPECT_EQ(partitioner.choose(partitions, key, 50, prng), partition_of_key(key, 4));
 }
 
-TEST(Partitioner, takes_partitions_in_turn_whatever_the_key) {
+TEST(Partitioner, round_robin_ignores_the_key) {
   Prng prng(1);
   Partitioner partitioner(Partitioning::round_robin, 1000);
   std::vector<ClientPartition> partitions(4, {.leader = BrokerId(1)});

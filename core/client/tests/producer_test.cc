@@ -63,7 +63,7 @@ TEST(Producer, reports_the_offsets_of_written_records) {
   }
 }
 
-TEST(Producer, gathers_records_in_larger_batches_while_others_are_in_flight) {
+TEST(Producer, accumulates_larger_batches_while_others_are_in_flight) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 1);
   Writer writer(cluster, {.batch_size = 200, .waiting_batch_size = 4000});
@@ -155,7 +155,7 @@ TEST(Producer, gives_up_after_the_delivery_timeout) {
   EXPECT_EQ(writer.count_of(ErrorCode::timed_out), 2U);
 }
 
-TEST(Producer, limits_its_outbox) {
+TEST(Producer, limits_its_buffer) {
   FakeCluster cluster(5);
   cluster.accepts = false;
   Producer& producer = cluster.client().add_producer({.buffer_size_max = 1000});
@@ -170,7 +170,7 @@ TEST(Producer, limits_its_outbox) {
   EXPECT_EQ(error, ErrorCode::queue_full);
 }
 
-TEST(Producer, needs_no_answer_with_acks_0) {
+TEST(Producer, needs_no_response_with_acks_0) {
   FakeCluster cluster(6);
   cluster.broker().create_topic("t", 1);
   Writer writer(cluster, {.idempotent = false, .acks = 0});
@@ -181,7 +181,7 @@ TEST(Producer, needs_no_answer_with_acks_0) {
   EXPECT_EQ(cluster.broker().values("t", 0).size(), 3U);
 }
 
-TEST(Network, connects_again_with_growing_pauses) {
+TEST(Network, reconnects_with_exponential_backoff) {
   FakeCluster cluster(7);
   cluster.accepts = false;
   cluster.client().metadata().want("t");
@@ -197,7 +197,7 @@ Client::Options with_two_addresses() {
   return options;
 }
 
-TEST(Network, asks_another_broker_when_the_first_one_is_silent_from_the_start) {
+TEST(Network, tries_another_bootstrap_broker_when_the_first_is_unresponsive) {
   for (const char* unresponsive : {"broker", "other"}) {
     FakeCluster cluster(7, with_two_addresses());
     cluster.broker().create_topic("t", 1);
@@ -208,7 +208,7 @@ TEST(Network, asks_another_broker_when_the_first_one_is_silent_from_the_start) {
   }
 }
 
-TEST(Network, asks_another_broker_when_one_falls_silent) {
+TEST(Network, hedges_requests_when_a_broker_becomes_unresponsive) {
   for (const char* unresponsive : {"broker", "other"}) {
     FakeCluster cluster(7, with_two_addresses());
     cluster.broker().nodes = {7, 8};
@@ -231,14 +231,15 @@ TEST(Network, asks_another_broker_when_one_falls_silent) {
     cluster.run(Duration::from_ms(1200));
     EXPECT_EQ(responses, 4U) << unresponsive;
     EXPECT_NE(cluster.client().metadata().find("u"), nullptr) << unresponsive;
-    cluster.run(Duration::from_s(40));  // the silent connection is given up, which tells nobody a second time
+    cluster.run(Duration::from_s(40));  // the hedged requests time out, and no callback runs twice
     EXPECT_EQ(responses, 4U) << unresponsive;
     EXPECT_TRUE(cluster.client().admin().idle()) << unresponsive;
   }
 }
 
-// The silent leader's connection is closed as soon as the cluster has removed it, long before the request's time is up.
-TEST(Producer, goes_on_at_the_new_leader_when_the_old_one_falls_silent) {
+// The unresponsive leader's connection is closed as soon as the cluster has removed it, long before the request
+// timeout.
+TEST(Producer, fails_over_to_the_new_leader_when_the_old_one_is_unresponsive) {
   FakeCluster cluster(7, with_two_addresses());
   cluster.broker().nodes = {7, 8};
   cluster.broker().hosts = {"broker", "other"};
