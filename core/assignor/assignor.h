@@ -4,12 +4,12 @@
 //   coordinator_range, coordinator_uniform           the consumer protocol (KIP-848); the coordinator calls them
 //
 // A function takes the whole group and returns the whole assignment. It keeps no state and depends on no hash order, so
-// the same group gives the same answer on every machine, in whatever order its members stand. Every partition whose
+// the same group gives the same assignment on every machine, in whatever order its members stand. Every partition whose
 // topic has subscribers goes to exactly one of them. Only cooperative_sticky holds some partitions back for a round.
 //
-// The answers equal Kafka's. Where Kafka's answer depends on the order of a Java hash map, ours is the one that Kafka
-// gives when the map happens to be in ascending order. testdata/README.md lists these places, and the few where Kafka's
-// answer is wrong and ours differs on purpose.
+// The assignments equal Kafka's. Where Kafka's assignment depends on the order of a Java hash map, ours is the one that
+// Kafka gives when the map happens to be in ascending order. testdata/README.md lists these places, and the few where
+// Kafka's assignment is wrong and ours differs on purpose.
 //
 // Assignors don't know the names or ids of topics. They know topics and members by their places in the caller's arrays.
 #pragma once
@@ -41,7 +41,7 @@ struct Partition {
 };
 
 // A topic that some member subscribes to. A topic that does not exist stands here too, without partitions, because it
-// still matters for the question whether all members have the same subscription.
+// still matters for whether all members have the same subscription.
 struct Topic {
   int32_t partition_count = 0;
   // For each partition, the racks of its replicas. Empty when racks are not known.
@@ -88,23 +88,24 @@ Assignment round_robin(const Group& group);
 
 // Balances first, and then moves as few partitions as possible. With equal subscriptions, the members' counts differ by
 // at most one. With unequal subscriptions, no single move of a partition would make two members more even. The search
-// ends at limits::kAssignorWorkMax steps: the answer is then complete and valid, but may be less even than it could be.
+// ends at limits::kAssignorWorkMax steps: the assignment is then complete and valid, but may be less even than it could
+// be.
 //
 // Racks matter in the same cases as for range. They count less than balance, and more than leaving partitions where
 // they are.
 Assignment sticky(const Group& group);
 
-// Gives sticky's answer in rounds. A partition that is to change hands goes to no member while its old owner still has
-// it. The old owner sees that the partition is gone from its assignment, gives it up and joins again, and the next
-// round gives it away. With equal subscriptions the second round gives everything. With unequal ones, freed partitions
-// may cause further moves.
+// Gives sticky's assignment in rounds. A partition that is to move goes to no member while its old owner still has it.
+// The old owner sees that the partition is gone from its assignment, revokes it and rejoins, and the next rebalance
+// assigns it. With equal subscriptions the second round assigns everything. With unequal ones, freed partitions may
+// cause further moves.
 Assignment cooperative_sticky(const Group& group);
 
 // The same as range, but without racks: Kafka's coordinator ignores them.
 Assignment coordinator_range(const Group& group);
 
 // The coordinator's counterpart of sticky, which is cheaper. With equal subscriptions, counts differ by at most one,
-// and a member keeps as much as its share allows. With unequal ones, topics are balanced one after the other, in at
+// and a member keeps as much as its quota allows. With unequal ones, topics are balanced one after the other, in at
 // most limits::kUniformRoundsMax rounds over all topics.
 Assignment coordinator_uniform(const Group& group);
 

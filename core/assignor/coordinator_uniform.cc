@@ -22,8 +22,8 @@ std::vector<int32_t> owners_before(const GroupView& view) {
   return owner;
 }
 
-// For equal subscriptions. Each member keeps as much as its share allows, and some may have one more than the share.
-// Then the free partitions fill up the members below their shares, one member after the other.
+// For equal subscriptions. Each member keeps as much as its quota allows, and some may have one extra partition. Then
+// the unassigned partitions fill up the members below their quotas, one member after the other.
 void assign_homogeneous(const GroupView& view, std::vector<int32_t>& owner) {
   const int32_t min_quota = view.subscribed_slot_count() / view.member_count();
   int32_t extra_left = view.subscribed_slot_count() % view.member_count();
@@ -41,8 +41,8 @@ void assign_homogeneous(const GroupView& view, std::vector<int32_t>& owner) {
   std::vector<int32_t> capacity(view.member_count());
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
     const auto had = static_cast<int32_t>(held[rank].size());
-    // Some members get one more than the share. A member that does not have one more already leaves the place to a
-    // later member that may have it, as long as enough members follow.
+    // Some members get an extra partition. A member that does not have one already leaves it to a later member that may
+    // have one, as long as enough members follow.
     const bool gets_extra = extra_left > 0 && (had > min_quota || view.member_count() - rank <= extra_left);
     const int32_t quota = min_quota + (gets_extra ? 1 : 0);
     if (gets_extra) --extra_left;

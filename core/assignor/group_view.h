@@ -46,7 +46,7 @@ class GroupView {
   // The slot of a partition that a member claims, or -1 when there is no such partition.
   [[nodiscard]] int32_t slot_of(const Partition& partition) const;
 
-  // Turns the owners of all slots into the answer, with the members in the caller's order.
+  // Turns the owners of all slots into the assignment, with the members in the caller's order.
   [[nodiscard]] Assignment to_assignment(std::span<const int32_t> owner_of_slot) const;
 
  private:

@@ -1,5 +1,5 @@
-// Whether racks matter for an assignment, and which partitions have a replica on a member's rack. range asks this topic
-// by topic, sticky for the whole group.
+// Whether racks matter for an assignment, and which partitions have a replica on a member's rack. range checks this
+// topic by topic, sticky for the whole group.
 #pragma once
 
 #include <cstdint>

@@ -37,8 +37,8 @@ class TopicRanges {
     if (++taken_[place] == min_quota_ + 1) --extra_left_;
   }
 
-  // Gives each subscriber in turn the first free partitions, up to its room. `rack_local_only`: only those with a
-  // replica on its rack.
+  // Gives each subscriber in turn the first unassigned partitions, up to its capacity. `rack_local_only`: only those
+  // with a replica on its rack.
   void fill(bool rack_local_only, std::vector<int32_t>& owner) {
     std::vector<int32_t> free;
     for (int32_t partition = 0; partition < partition_count(); ++partition) {
@@ -64,13 +64,13 @@ class TopicRanges {
   const GroupView& view_;
   int32_t topic_;
   int32_t min_quota_;
-  int32_t extra_left_;          // subscribers that may still get one more than the share
+  int32_t extra_left_;          // subscribers that may still get an extra partition
   std::vector<int32_t> taken_;  // by place among the subscribers
 };
 
-// Gives partition p of all these topics to the first subscriber that has room and is near all of them. Without such a
-// subscriber they stay free. The topics have the same subscribers and equally many partitions, so the counts of one
-// hold for all.
+// Gives partition p of all these topics to the first subscriber that has capacity and is on a rack of each. Without
+// such a subscriber they stay unassigned. The topics have the same subscribers and equally many partitions, so the
+// counts of one hold for all.
 void match_together(std::span<TopicRanges*> ranges, std::vector<int32_t>& owner) {
   TopicRanges& any = *ranges.front();
   std::vector<size_t> open(any.subscribers().size());
@@ -88,7 +88,7 @@ void match_together(std::span<TopicRanges*> ranges, std::vector<int32_t>& owner)
 }
 
 void match_racks(std::vector<TopicRanges>& ranges, const std::vector<bool>& wants_racks, std::vector<int32_t>& owner) {
-  // Topics with the same subscribers and equally many partitions have to be cut alike.
+  // Topics with the same subscribers and equally many partitions have to be co-partitioned.
   const auto less = [&](size_t a, size_t b) {
     if (ranges[a].partition_count() != ranges[b].partition_count()) {
       return ranges[a].partition_count() < ranges[b].partition_count();

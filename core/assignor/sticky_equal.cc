@@ -9,7 +9,8 @@
 namespace ottla::assignor {
 namespace {
 
-// With P partitions and M members, each member gets P / M partitions, its share, and P % M members get one more.
+// With P partitions and M members, each member gets P / M partitions, the minimum quota, and P % M members get one
+// extra.
 class ConstrainedAssignmentBuilder {
  public:
   ConstrainedAssignmentBuilder(const GroupView& view, const Claims& claims, bool by_rack)
@@ -31,9 +32,9 @@ class ConstrainedAssignmentBuilder {
   }
 
  private:
-  // Every member keeps what it has, up to its share. If the division leaves a remainder, the first members that have
-  // more keep one more. A member keeps the partitions with the lowest numbers, so a member that has to give some up
-  // keeps an even mix of topics.
+  // Every member keeps what it owns, up to the minimum quota. If the division leaves a remainder, the first members
+  // that have more keep one extra. A member keeps the partitions with the lowest numbers, so a member that has to
+  // revoke some keeps an even mix of topics.
   void keep_what_fits() {
     std::vector<std::vector<int32_t>> held(view_.member_count());
     for (int32_t slot = 0; slot < view_.slot_count(); ++slot) {
@@ -108,8 +109,8 @@ class ConstrainedAssignmentBuilder {
     return rest;
   }
 
-  // Gives the remaining partitions in turn to members below their share, and then one more each to members that have
-  // it.
+  // Assigns the remaining partitions round-robin to members below the minimum quota, and then one extra each to members
+  // that have reached it.
   void assign_round_robin(const std::vector<int32_t>& free) {
     size_t turn = 0;
     size_t next_at_min_quota = 0;
@@ -138,7 +139,7 @@ class ConstrainedAssignmentBuilder {
     ++count_[rank];
   }
 
-  // Another member has got one more than the share. When no such place is left, no member can get more than its share.
+  // Another member has got an extra partition. When none is left, no member can exceed the minimum quota.
   void count_extra() {
     if (--extra_left_ == 0) at_min_quota_.clear();
   }
@@ -173,11 +174,11 @@ class ConstrainedAssignmentBuilder {
   const Claims& claims_;
   const bool by_rack_;
   const int32_t min_quota_;
-  int32_t extra_left_;                 // members that may still get one more than the share
+  int32_t extra_left_;                 // members that may still get an extra partition
   std::vector<int32_t> count_;         // by rank
   std::vector<int32_t> revoked_from_;  // by slot: the holder that did not keep it
-  std::vector<int32_t> unfilled_;      // ranks below the share, in turn
-  std::vector<int32_t> at_min_quota_;  // ranks that have the share and may get one more
+  std::vector<int32_t> unfilled_;      // ranks below the minimum quota, in turn
+  std::vector<int32_t> at_min_quota_;  // ranks that may get an extra partition
   StickyResult result_;
 };
 

@@ -1,4 +1,4 @@
-// What sticky's two algorithms share: the members' claims, with contradictions settled, and the answer before any
+// What sticky's two algorithms share: the members' claims, with contradictions settled, and the assignment before any
 // partition is held back for a cooperative round.
 #pragma once
 
@@ -9,11 +9,11 @@
 
 namespace ottla::assignor {
 
-// Two members may claim the same partition, for example when one of them slept through a rebalance. The claim from the
-// later generation wins. If both are from the same generation, neither wins and the partition is disputed: its new
-// owner has to wait until both have given it up.
+// Two members may claim the same partition, for example when one of them missed a rebalance. The claim from the later
+// generation wins. If both are from the same generation, neither wins and the partition is disputed: its new owner has
+// to wait until both have revoked it.
 struct Claims {
-  Claims(const GroupView& view);  // NOLINT(google-explicit-constructor): nothing converts to it by accident
+  Claims(const GroupView& view);  // NOLINT(google-explicit-constructor): no call passes a view for claims
 
   std::vector<int32_t> holder;    // by slot
   std::vector<bool> disputed;     // by slot
@@ -25,7 +25,7 @@ struct StickyResult {
   std::vector<bool> must_wait;  // by slot: another member has to give it up first
 };
 
-// For equal subscriptions. Each member's share is known beforehand and is filled.
+// For equal subscriptions. Each member's quota is known beforehand and is filled.
 StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool by_rack);
 
 // For unequal subscriptions. Free partitions go to the members with the fewest, then partitions move until no single

@@ -184,7 +184,7 @@ class GeneralAssignmentBuilder {
     ++changes_;
   }
 
-  // The first subscriber with the fewest partitions. The answer is kept until counts change.
+  // The first subscriber with the fewest partitions. The result is cached until counts change.
   int32_t lowest(int32_t topic) {
     Lowest& known = lowest_[topic];
     if (known.rank == kNobody || known.changes != changes_) {

@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-// How often a member of a consumer group sends a heartbeat, and after which silence it is removed.
+// The session timeout and the heartbeat interval of a consumer group.
 struct ConsumerTimeouts {
   Duration session_timeout;
   Duration heartbeat_interval;
@@ -19,11 +19,11 @@ struct GroupContext {
   GroupSettings settings;
   const SettingValues* node = nullptr;  // without it groups have no settings of their own
   ImagePtr image;
-  Offset topics_changed{0};  // end of the image in which topics were last created, deleted or given partitions
+  Offset topics_changed{0};  // end of the image in which topics were last created, deleted or expanded
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
 
-  // As the group's own settings say; the node's where it has none.
+  // From the group's own settings; the node's where it has none.
   [[nodiscard]] ConsumerTimeouts consumer_timeouts(std::string_view group) const;
 };
 

@@ -52,7 +52,7 @@ ErrorCode GroupCoordinator::check_commit(const Committer& by) const {
 void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply) {
   const std::string_view id = request.group_id.view();
   ErrorCode refused = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
-  // Only consumers say which topics they read. Any offset of another group may be in use.
+  // Only consumers have subscriptions that we can read. Any offset of another group may be in use.
   if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) refused = ErrorCode::non_empty_group;
   offsets_.remove(request, refused, use_of_offsets(id), std::move(reply));
 }
@@ -112,7 +112,7 @@ void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequ
   consumers_.heartbeat(request, client, is_classic, std::move(reply));
 }
 
-// --- Groups that go
+// --- Deletion and expiration of groups
 
 ErrorCode GroupCoordinator::delete_group(std::string_view id, ReplyPtr& reply) {
   if (!exists(id)) return ErrorCode::group_id_not_found;
@@ -132,7 +132,7 @@ ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
   return error;
 }
 
-// Offsets expire first. A group without members goes when it has none left. After an error the next look goes on.
+// Offsets expire first. An empty group is deleted when it has none left. After an error the next check continues.
 void GroupCoordinator::expire() {
   std::set<std::string> groups;
   hard_.offsets.for_each([&](const OffsetKey& key, const auto&) {
@@ -207,7 +207,7 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
   constexpr wire::Version kNotFoundSince = 6;
   out.group_id = id;
   if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, out);
-  // A client that commits offsets without being a member makes a group, which has only offsets.
+  // A client that commits offsets without being a member creates a simple group, which has only offsets.
   const bool has_only_offsets = !consumers_.has(id) && hard_.has_offsets(id, true);
   out.group_state = has_only_offsets ? "Empty" : "Dead";
   if (has_only_offsets || version < kNotFoundSince) return;

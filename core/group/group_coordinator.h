@@ -1,17 +1,18 @@
-// The coordinator of the groups that hash to one partition of __consumer_offsets. It is a tenant: see
+// The coordinator of the groups that hash to one partition of __consumer_offsets. It is a coordinator shard: see
 // core/state_machine/coordinator_shard.h.
 //
-// It passes each request to the part that knows the answer. The parts do not know each other:
+// It dispatches each request to one of three parts, which do not know each other:
 //
-//   committed_offsets.h   how far groups have read
-//   classic_groups.h      groups of the classic protocol
-//   consumer_groups.h     groups of the consumer protocol (KIP-848)
+//   offsets/committed_offsets.h   committed offsets
+//   classic/classic_groups.h      groups of the classic protocol
+//   consumer/consumer_groups.h    groups of the consumer protocol (KIP-848)
 //
-// A group belongs to one protocol at a time. The coordinator itself does the work that concerns several parts: a group
-// changes its protocol (migration.cc), is deleted, or expires. All parts decide by the same hard state (group_state.h).
+// A group has one protocol at a time. The coordinator itself does the work that concerns several parts: a group is
+// upgraded or downgraded (migration.cc), is deleted, or expires. All parts read the same hard state
+// (state/group_state.h).
 //
-// Requests come decoded, each with a reply that is answered once, when everything written so far is committed. Requests
-// that only read (group_reads.cc) are answered at once.
+// Requests come decoded, each with a reply that is sent once, when everything written so far is committed. Read-only
+// requests get their response at once.
 #pragma once
 
 #include <set>
@@ -20,16 +21,16 @@
 #include <vector>
 
 #include "core/group/classic/classic_groups.h"
-#include "core/group/offsets/committed_offsets.h"
 #include "core/group/consumer/consumer_groups.h"
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
+#include "core/group/offsets/committed_offsets.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/16_list_groups.h"
 
 namespace ottla {
 
-// A group in a list.
+// An entry of ListGroups.
 struct ListedGroup {
   std::string id;
   std::string protocol_type;
@@ -53,7 +54,7 @@ class GroupCoordinator final : public CoordinatorShard {
   void commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply);
   void commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply);
   void delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply);
-  // Offsets in topics that were deleted go too.
+  // Deletes the offsets of deleted topics.
   void topics_deleted(const std::set<std::string, std::less<>>& topics);
 
   // --- Members of groups
@@ -64,8 +65,8 @@ class GroupCoordinator final : public CoordinatorShard {
   void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
 
-  // --- Reads. They change nothing and answer at once, with views that are valid until the next turn. A caller that
-  // needs to know that this node still leads the partition finds that out first, and calls them then.
+  // --- Reads. They change nothing and return at once, with views that are valid until the next turn. A caller that
+  // needs to know that this node still leads the partition confirms that first, and calls them then.
   void fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
                      wire::OffsetFetchResponse::Group& out) const;
   void describe(std::string_view group, wire::Version version, wire::Arena& arena,
@@ -76,15 +77,15 @@ class GroupCoordinator final : public CoordinatorShard {
   // In the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
 
-  // The reply goes out when the group is gone. After an error the reply is still the caller's, and the group is still
-  // there, perhaps without some of its offsets.
+  // The reply is sent when the deletion is committed. After an error the reply is still the caller's, and the group is
+  // still there, perhaps without some of its offsets.
   ErrorCode delete_group(std::string_view group, ReplyPtr& reply);
 
   [[nodiscard]] const GroupState& hard() const { return hard_; }
   [[nodiscard]] const ConsumerGroups& consumers() const { return consumers_; }
   [[nodiscard]] const ClassicGroup* classic_group(std::string_view id) const { return classic_.find(id); }
 
-  // --- Tenant
+  // --- CoordinatorShard
   bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
   void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) override {
     hard_.transaction_ended(transaction, committed);
@@ -117,7 +118,7 @@ class GroupCoordinator final : public CoordinatorShard {
   CommittedOffsets offsets_;
   ClassicGroups classic_;
   ConsumerGroups consumers_;
-  Instant expire_at_;  // the next look for offsets and groups that have expired
+  Instant expire_at_;  // the next check for expired offsets and groups
   wire::Arena arena_;  // for replay
   Instant now_;
   Timestamp wall_;

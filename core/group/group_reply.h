@@ -1,5 +1,5 @@
-// The clients of a group coordinator, and how they are answered. An answer is encoded when it is made, in the version
-// of its request, and goes out later: the state that it was made of may change in between.
+// The clients of a group coordinator, and the replies to them. A response is encoded at once, in the version of its
+// request, and is sent later: the state that it came from may change in between.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,7 @@ namespace ottla {
 class GroupReply : public Reply {
  public:
   [[nodiscard]] virtual wire::Version version() const = 0;
-  // Memory for the parts of an answer. It lives as long as the reply.
+  // Memory for the parts of a response. It lives as long as the reply.
   virtual wire::Arena& arena() = 0;
   // What a client wants to do with a topic: change its offsets, subscribe to it by name, or find it by a pattern.
   enum class TopicUse : uint8_t { offsets, subscription, pattern };
@@ -28,20 +28,20 @@ class GroupReply : public Reply {
 };
 using GroupReplyPtr = std::unique_ptr<GroupReply>;
 
-// Answers when everything that was written so far is committed.
+// Sends the response when everything that was written so far is committed.
 template <wire::WireMessage M>
 void respond_with(const M& response, Journal& journal, GroupReplyPtr reply) {
   reply->prepare(response);
   journal.respond(std::move(reply));
 }
 
-// The client that sends a request, as descriptions of a group name it.
+// The client that sends a request, as DescribeGroups shows it.
 struct GroupClient {
   std::string_view id;
   std::string_view host;  // "127.0.0.1"
 };
 
-// The client that commits offsets, in the words of OffsetCommit and TxnOffsetCommit.
+// The client that commits offsets: the common fields of OffsetCommit and TxnOffsetCommit.
 struct Committer {
   std::string_view group;
   std::string_view member;
@@ -50,10 +50,9 @@ struct Committer {
   bool in_transaction = false;
   wire::Version version = 0;
 
-  // It claims no membership. Such a client assigns its partitions itself, or is a producer that does not know the
-  // member.
+  // It is not a member. Such a client assigns its partitions manually, or is a producer that does not know the member.
   [[nodiscard]] bool is_standalone() const { return generation < 0 && member.empty() && !instance; }
-  // Older versions hear illegal_generation where newer ones hear what is wrong with a group or an epoch.
+  // Older versions get illegal_generation where newer ones get group_id_not_found or stale_member_epoch.
   [[nodiscard]] bool supports_newer_errors() const { return version >= (in_transaction ? 6 : 9); }
 };
 

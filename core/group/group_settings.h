@@ -1,5 +1,5 @@
-// What the coordinators of groups need to know of the node's settings. The defaults are those of the settings
-// (core/model/settings). A change applies from the next time a value is looked at.
+// The node's settings that group coordinators use. The defaults are those of the settings (core/model/settings). A
+// change applies from the next time a value is read.
 #pragma once
 
 #include <cstdint>
@@ -29,9 +29,9 @@ struct GroupSettings {
   Duration consumer_session_timeout;
   Duration consumer_heartbeat_interval;
   size_t consumer_size_max;
-  std::vector<std::string> consumer_assignors;  // on offer; the first is for members that name none
+  std::vector<std::string> consumer_assignors;  // the first is the default
 
-  // Whether a group with members may change its protocol: to the consumer protocol, and to the classic one.
+  // group.consumer.migration.policy: whether a group with members may change to the consumer protocol, and back.
   bool may_upgrade;
   bool may_downgrade;
 };

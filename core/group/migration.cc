@@ -1,18 +1,18 @@
-// How a group changes its protocol while it has members.
+// Online migration: a group changes its protocol while it has members.
 //
-// From the classic to the consumer protocol: a member of the consumer protocol joins a classic group. The other members
-// keep what they have and go on in the classic way, with their generations as epochs, until each has been restarted
-// with the new protocol. Members whose requests wait are told to join again.
+// Upgrade: a member of the consumer protocol joins a classic group. The other members keep their assignments and their
+// protocol, with their generations as epochs, until each has been restarted with the new protocol. Requests that wait
+// get REBALANCE_IN_PROGRESS.
 //
-// Back to the classic protocol: the last member of the consumer protocol leaves. The others are a classic group again.
-// It begins with a rebalance, because some of them may still be on their way to their target.
+// Downgrade: the last member of the consumer protocol leaves. The others are a classic group again. It begins with a
+// rebalance, because some of them may not have reconciled their target assignment.
 #include "core/group/classic/embedded_protocol.h"
 #include "core/group/group_coordinator.h"
 #include "core/group/state/group_records.h"
 
 namespace ottla {
 
-// A member of the consumer protocol wants to join a group that is classic. True: the group is not in its way any more.
+// A member of the consumer protocol joins a classic group. True: the group was upgraded, or was empty and is removed.
 bool GroupCoordinator::convert_to_consumer_group(const std::string& id) {
   const ClassicGroup& group = *classic_.find(id);
   if (!group.members.empty()) return upgrade(group);
@@ -51,7 +51,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
                          .assignor = std::nullopt,
                          .classic = ClassicMemberMetadata{member.session_timeout, member.protocols}});
     add_consumer_target_member(records, key, *assignment);
-    // A cooperative member gives up partitions only when it has heard its new assignment, and then it joins again.
+    // A cooperative member revokes partitions only when it has received its new assignment, and then it rejoins.
     const Partitions revoking = difference(subscription->owned, *assignment);
     using State = CurrentAssignment::State;
     add_current_assignment(records, key,
@@ -89,7 +89,8 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     member.session_timeout = was.classic->session_timeout;
     member.protocols = was.classic->protocols;
     member.expires = now_ + member.session_timeout;
-    // Its target may lack partitions that it still reads. If the group soon changes back, nobody else may get those.
+    // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
+    // those.
     const CurrentAssignment* current = hard_.current_assignments.find(key);
     const auto subscription =
         member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);

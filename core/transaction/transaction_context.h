@@ -1,4 +1,4 @@
-// What all coordinators of transactions on one broker share.
+// What all transaction coordinators on one broker share.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ struct TransactionSettings {
 class ProducerIdSource {
  public:
   virtual ~ProducerIdSource() = default;
-  // Returns nothing when no id is at hand; more have been requested then, and the caller should try again later.
+  // Returns nothing when no id is available; a new block has been requested then, and the caller should retry later.
   virtual std::optional<ProducerId> take() = 0;
 };
 

@@ -38,7 +38,7 @@ bool TransactionCoordinator::bumps_epoch_at_end() const {
   return context_.image->feature(kTransactionVersion) >= kTransactionsV2;
 }
 
-// Refuses to let an open transaction grow so large that the record of its end would not fit into a batch.
+// Refuses to let an open transaction grow so large that its prepare record would not fit into a batch.
 ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   next.updated_at = wall_;
   const bool tagged = context_.image->feature(kTransactionVersion) >= kTaggedRecordsSince;
@@ -59,7 +59,7 @@ void TransactionCoordinator::loaded(Instant now, Timestamp wall) {
   rebuild_soft_state();
 }
 
-// What was due is due again at once. If the log has just refused it for the second time, it will do so for a while.
+// What was due is due again at once. A second rollback in a short time means that the log keeps failing: back off.
 void TransactionCoordinator::rolled_back(ErrorCode) {
   rebuild_soft_state();
   const auto before = std::exchange(rolled_back_at_, now_);
@@ -81,7 +81,7 @@ void TransactionCoordinator::rebuild_soft_state() {
   });
 }
 
-// The wall clock may jump. So the time left is at most the whole time-out, counted from now.
+// The wall clock may jump. So the time left is at most the whole timeout, counted from now.
 void TransactionCoordinator::update_soft_state(std::string_view id) {
   const TransactionPtr now = find(id);
   if (!now->ending()) {
@@ -139,8 +139,8 @@ namespace {
 
 enum class EpochMatch : uint8_t { current, retried, fenced };
 
-// Whether `known` is the id's last producer. If the answer to its first request was lost, the epoch was raised for it
-// already. It may have that epoch, because previous_producer says that no other producer took over.
+// Whether `known` is the id's last producer. If the response to its first request was lost, the epoch was bumped for it
+// already. It may have that epoch, because previous_producer shows that no other producer took over.
 EpochMatch compare(const Transaction& now, const ProducerIdAndEpoch& known) {
   const bool same_id = known.producer == now.producer;
   if (same_id && known.epoch == now.epoch) return EpochMatch::current;
@@ -172,12 +172,12 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
       return respond(std::move(reply), ErrorCode::policy_violation);
     }
   } else {
-    // Before the end is complete `known` may be an id that is to become current with it, so it is not compared yet.
+    // While the transaction is ending, `known` may be the next producer id, so it is not compared yet.
     if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
     const EpochMatch what = known ? compare(*now, *known) : EpochMatch::current;
     if (what == EpochMatch::fenced) return respond(std::move(reply), ErrorCode::producer_fenced);
     if (now->status == TransactionStatus::ongoing) {
-      // The producer has had its answer and begun a transaction since. Its old request must not end that.
+      // The producer has had its response and begun a transaction since. Its old request must not end that.
       if (what == EpochMatch::retried) return respond(std::move(reply), ErrorCode::producer_fenced);
       const ErrorCode error = fence(id, *now);
       return respond(std::move(reply), error == ErrorCode::none ? ErrorCode::concurrent_transactions : error);
@@ -208,8 +208,8 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
 
 namespace {
 
-// Whether the producer may go on with a transaction now. While the last one is ending its answer does not depend on id
-// and epoch: a v2 producer whose epochs are used up has its new id already, and that becomes current only at the end.
+// Whether the producer may add to a transaction now. While the last one is ending the error does not depend on id and
+// epoch: a v2 producer whose epoch is exhausted has its new id already, which becomes current only on completion.
 ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& producer) {
   if (now == nullptr) return ErrorCode::invalid_producer_id_mapping;
   if (now->ending()) return ErrorCode::concurrent_transactions;
@@ -235,7 +235,7 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
   if (now->status == TransactionStatus::ongoing) {
     std::set_union(now->partitions.begin(), now->partitions.end(), added.begin(), added.end(),
                    std::back_inserter(next.partitions));
-    // All of them are in it already. The answer still waits until the record that says so is committed.
+    // All of them are in it already. The response still waits until the record that says so is committed.
     if (next.partitions.size() == now->partitions.size()) return respond(std::move(reply), ErrorCode::none);
   } else {
     next.partitions = std::move(added);
@@ -246,8 +246,8 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
   respond(std::move(reply), write(id, std::move(next)));
 }
 
-// Answers from the committed state, because a leader lets records in when it hears yes. The transaction may end before
-// the leader hears it; the partition notices that by the marker.
+// Uses the committed state, because a leader appends records when the verification succeeds. The transaction may end
+// before the leader gets the response; the partition notices that by the marker.
 ErrorCode TransactionCoordinator::verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                          const TopicPartition& partition) const {
   if (id.empty()) return ErrorCode::invalid_request;
@@ -272,8 +272,8 @@ TransactionStatus done(bool commit) {
 
 }  // namespace
 
-// Before v2 the epoch stays the same from one transaction to the next. So a request to end a transaction that has
-// ended may be the last request, sent again.
+// Before v2 the epoch stays the same from one transaction to the next. So an EndTxn for a completed transaction may be
+// a retry.
 TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now,
                                                                 const ProducerIdAndEpoch& producer, bool commit) {
   if (now.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
@@ -283,10 +283,10 @@ TransactionCoordinator::Decision TransactionCoordinator::decide(const Transactio
   return {ErrorCode::invalid_txn_state};
 }
 
-// With v2 every end raises the epoch, so the epoch tells the two cases apart: the last request, sent again, has the
-// epoch below the current one; a request for the next transaction has the current one. That transaction may be empty,
-// since its producer does not announce partitions. An empty one may be aborted but not committed: records that its
-// producer believes to be in it may never have come.
+// With v2 every end bumps the epoch, so the epoch distinguishes the two cases: a retry has the epoch below the current
+// one; a request for the next transaction has the current one. That transaction may be empty, since its producer sends
+// no AddPartitionsToTxn. An empty one may be aborted but not committed: records that its producer has sent may never
+// have arrived.
 TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transaction& now,
                                                                    const ProducerIdAndEpoch& producer, bool commit) {
   const bool current = now.is_of(producer);
@@ -309,8 +309,8 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
   const TransactionPtr now = find(id);
   if (now == nullptr) return respond(std::move(reply), ErrorCode::invalid_producer_id_mapping);
   const bool v2 = client_version >= kTransactionsV2 && bumps_epoch_at_end();
-  // Looked at before the producer's id and epoch are. A v2 producer goes on as soon as its end is decided, perhaps with
-  // a new id, and its next end may come while markers of the last one are written.
+  // Checked before the producer's id and epoch. A v2 producer continues as soon as its end is decided, perhaps with a
+  // new id, and its next EndTxn may come while markers of the last transaction are written.
   if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
   const Decision decision = v2 ? decide_v2(*now, producer, commit) : decide(*now, producer, commit);
   ErrorCode error = decision.error;
@@ -352,7 +352,7 @@ ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction
   return write_decision(id, std::move(next));
 }
 
-// Aborts with a higher epoch, so that the producer cannot go on as if nothing had happened.
+// Aborts with a bumped epoch, so that the producer cannot continue as if nothing had happened.
 ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& now) {
   if (bumps_epoch_at_end()) return prepare(id, now, false, true);
   Transaction next = now;
@@ -412,7 +412,7 @@ void TransactionCoordinator::send_markers(const std::string& id, const Transacti
                              .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
   ending.request_id = ++marker_request_count_;
   wake_at(id, Instant::never());
-  // The answer may come from inside, and the ending go.
+  // The results may come from inside the call, which destroys `ending`.
   context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, ending.request_id));
 }
 
@@ -475,7 +475,7 @@ void TransactionCoordinator::expire_ids() {
     return true;
   });
   if (gone.empty()) return;
-  context_.sink->debug("forgets transactional ids that expired", {{"count", gone.size()}});
+  context_.sink->debug("removes expired transactional ids", {{"count", gone.size()}});
   CoordinatorRecords records;
   for (size_t i = 0; i < gone.size(); ++i) {
     add_transaction_tombstone(records, gone[i]);

@@ -1,21 +1,14 @@
-// Coordinates the transactions whose ids hash to one partition of __transaction_state. It is a tenant
+// Coordinates the transactions whose ids hash to one partition of __transaction_state. It is a coordinator shard
 // (core/state_machine/coordinator_shard.h).
 //
-//   init_producer_id.cc   gives a producer its id and epoch, and fences the producer before it
-//   partitions.cc         puts partitions into a transaction
-//   ending.cc             commits and aborts, also at a time-out
-//   markers.cc            has the end written to every partition
-//   expiry.cc             forgets ids that are no longer used
-//   listing.cc            describes transactions to people
+// A decision to commit or abort is a record (prepare_commit, prepare_abort). The response and the markers are sent only
+// when that record is committed. The next coordinator finds the decision in the log, but not which partitions have
+// their marker. So it sends all markers again; a duplicate changes nothing.
 //
-// A decision to commit or abort is a record (prepare_commit, prepare_abort). The producer is answered, and markers are
-// sent, only when that record is committed. The next coordinator finds the decision in the log, but not which
-// partitions have their marker. So it sends all markers again; a repeated one changes nothing.
+// While markers are written, every request about the id gets CONCURRENT_TRANSACTIONS, whichever producer sends it. The
+// client retries, and is then compared with the current producer.
 //
-// While markers are written, every request about the id is answered CONCURRENT_TRANSACTIONS, whichever producer sends
-// it. The client asks again, and is then compared with the current producer.
-//
-// A transaction that its producer does not end is aborted at its time-out.
+// A transaction that its producer does not end is aborted at its timeout.
 #pragma once
 
 #include <map>
@@ -40,7 +33,7 @@ struct TransactionResult {
   ProducerIdAndEpoch producer = {};
 };
 
-// Answered once: the runtime either sends what was prepared, or refuses.
+// Completed once: the runtime either sends what was prepared, or refuses.
 class TransactionReply : public Reply {
  public:
   virtual void prepare(const TransactionResult& result) = 0;
@@ -55,25 +48,25 @@ class TransactionCoordinator final : public CoordinatorShard {
   TransactionCoordinator& operator=(const TransactionCoordinator&) = delete;
 
   // --- Requests of producers
-  // `known` is the producer's present id and epoch, if it goes on after an error (KIP-360). If the id has an open
-  // transaction, that is aborted first: the answer is concurrent_transactions, and the producer asks again.
+  // `known` is the producer's current id and epoch, if it recovers from an error (KIP-360). If the id has an open
+  // transaction, that is aborted first: the response is concurrent_transactions, and the producer retries.
   void init_producer_id(std::string_view id, Duration timeout, const std::optional<ProducerIdAndEpoch>& known,
                         TransactionReplyPtr reply);
-  // Whether init_producer_id() may take a new producer id: the id is unknown, or its epochs are used up.
+  // Whether init_producer_id() may take a new producer id: the id is unknown, or its epoch is exhausted.
   [[nodiscard]] bool needs_producer_id(std::string_view id) const;
-  // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if the partitions' leaders ask
-  // for the producer, and 0 if the producer asks itself.
+  // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if a partition leader sends the
+  // request on behalf of the producer, and 0 if the producer sends it itself.
   void add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
                       std::span<const TopicPartition> partitions, int16_t client_version, TransactionReplyPtr reply);
-  // Whether the partition is in the transaction, and that cannot be lost: none if so, else transaction_abortable or why
+  // Whether the partition is in the transaction, by committed records: none if so, else transaction_abortable or why
   // the producer may not write.
   [[nodiscard]] ErrorCode verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                  const TopicPartition& partition) const;
-  // The answer has the id and epoch for the next transaction; only v2 clients use them.
+  // The response has the id and epoch for the next transaction; only v2 clients use them.
   void end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit, int16_t client_version,
            TransactionReplyPtr reply);
 
-  // --- Requests of people
+  // --- DescribeTransactions and ListTransactions
   void describe(std::string_view id, wire::Arena& arena,
                 wire::DescribeTransactionsResponse::TransactionState& described) const;
   // Calls visit(const std::string& id, const Transaction&) in the order of ids. Both stay valid until the next turn.
@@ -88,7 +81,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   [[nodiscard]] const TransactionState& hard() const { return hard_; }
   [[nodiscard]] LeaderEpoch epoch() const { return journal_.epoch(); }
 
-  // --- Tenant
+  // --- CoordinatorShard
   bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
   void loaded(Instant now, Timestamp wall) override;
   void rolled_back(ErrorCode why) override;
@@ -100,21 +93,20 @@ class TransactionCoordinator final : public CoordinatorShard {
   // A transaction whose end is decided.
   struct Ending {
     std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
-    uint64_t request_id = 0;             // number of the request that is now at the marker channel; 0: none
+    uint64_t request_id = 0;             // of the marker request in flight; 0: none
     Duration backoff;                    // before the next request, if this one leaves markers unwritten
   };
   // Rebuilt from the hard state after a load or a rollback.
   struct Soft {
     std::map<std::string, Ending, std::less<>> endings;
-    // When to look at a transaction next: at its time-out while it is open, at the next request for markers while it
-    // ends.
+    // When to check a transaction next: at its timeout while it is ongoing, at the next marker request while it ends.
     std::map<std::string, Instant, std::less<>> wake;
     std::set<std::pair<Instant, std::string>> due;  // the same, ordered by time
-    Instant expire_at;                              // the next check for unused ids
-    Instant backoff_until;                          // after the log has refused a batch
+    Instant expire_at;                              // the next check for expired ids
+    Instant backoff_until;                          // after repeated rollbacks
   };
   class DecisionWaiter;  // waits for a decision to be committed
-  class MarkerHandler;   // takes the marker channel's answers to this coordinator, if it still exists
+  class MarkerHandler;   // passes the marker channel's results to this coordinator, if it still exists
 
   [[nodiscard]] TransactionPtr find(std::string_view id) const;
   [[nodiscard]] bool is_committed(std::string_view id, const TransactionPtr& transaction) const;
@@ -132,12 +124,12 @@ class TransactionCoordinator final : public CoordinatorShard {
   }
   void respond(TransactionReplyPtr reply, ErrorCode error) { respond(std::move(reply), TransactionResult{error}); }
 
-  // ending.cc
+  // EndTxn and aborts
   struct Decision {
     ErrorCode error = ErrorCode::none;
-    bool repeated = false;  // the transaction has ended this way already, and the answer was lost
+    bool repeated = false;  // the transaction has ended this way already, and the response was lost
   };
-  // Neither is asked while a transaction is ending.
+  // Neither is called while a transaction is ending.
   [[nodiscard]] static Decision decide(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
   [[nodiscard]] static Decision decide_v2(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
   ErrorCode prepare(std::string_view id, const Transaction& now, bool commit, bool v2);
@@ -145,7 +137,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   ErrorCode write_decision(std::string_view id, Transaction next);
   void timed_out(const std::string& id, const Transaction& now);
 
-  // markers.cc
+  // Markers
   void prepared(const std::string& id);
   void send_markers(const std::string& id, const TransactionPtr& transaction);
   [[nodiscard]] bool is_gone(const TopicPartition& partition) const;
@@ -153,13 +145,13 @@ class TransactionCoordinator final : public CoordinatorShard {
   void on_marker_request_ended(const std::string& id, uint64_t request_id);
   void complete(const std::string& id);
 
-  // expiry.cc
+  // Expiration
   void expire_ids();
 
   TransactionContext& context_;
   Journal& journal_;
   TransactionState hard_;
-  std::optional<Instant> rolled_back_at_;  // when the log last refused a batch
+  std::optional<Instant> rolled_back_at_;  // when an append last failed
   Soft soft_;
   uint64_t marker_request_count_ = 0;
   std::shared_ptr<TransactionCoordinator*> self_;  // points to null once this coordinator has gone

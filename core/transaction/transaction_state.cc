@@ -40,7 +40,7 @@ bool TransactionState::replay(const ReplayedRecord& record, wire::Arena& arena) 
   return true;
 }
 
-// Structured bindings take every struct apart, so a new member that is not printed here fails to compile.
+// Structured bindings take every struct apart, so a new field that is not printed here fails to compile.
 std::string TransactionState::dump() const {
   std::string text;
   const auto number = [](auto value) { return std::to_string(value) + ' '; };

@@ -1,5 +1,5 @@
-// A coordinator's durable knowledge: what its partition of __transaction_state says. There is one record for each
-// transactional id, in Kafka's schema. A tombstone forgets the id.
+// A transaction coordinator's hard state: the contents of its partition of __transaction_state. There is one record for
+// each transactional id, in Kafka's schema. A tombstone removes the id.
 //
 //           init          add           end                  all markers written
 //   (none) ------> empty -----> ongoing -----> prepare_commit ------------------> complete_commit
@@ -8,7 +8,7 @@
 //                    +--------------------------- init ------------------------------+   (add: to ongoing, from there)
 //
 // Epochs. A producer that starts with a transactional id (init) gets a new epoch, which fences the producer before it.
-// With transactions v2 (KIP-890) every end raises the epoch too, so that records of an earlier transaction cannot get
+// With transactions v2 (KIP-890) every end bumps the epoch too, so that records of an earlier transaction cannot get
 // into a later one. The last epoch of a producer id is never given to a producer: it only fences. After it the id
 // changes, and epochs begin again at 0.
 //
@@ -43,16 +43,16 @@ enum class TransactionStatus : int8_t {
 std::string_view name_of(TransactionStatus status);
 std::optional<TransactionStatus> transaction_status(std::string_view name);
 
-// Version 2 of transactions (KIP-890): a level of the feature transaction.version, and what a client may speak.
+// Version 2 of transactions (KIP-890): a level of the feature transaction.version, and a client's transaction version.
 inline constexpr int16_t kTransactionsV2 = 2;
 
 struct Transaction {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
-  // The producer id that had the previous epoch, if the same producer went on from there; none if another took over.
-  // It tells a repeated request, whose answer was lost, from a fenced producer that tries to come back (KIP-360).
+  // The producer id that had the previous epoch, if the same producer continued from there; none if another took over.
+  // It distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
   ProducerId previous_producer = kNoProducer;
-  // Set while the transaction ends and the epochs of `producer` are used up: the id that the producer goes on with.
+  // Set while the transaction ends and the epoch of `producer` is exhausted: the producer's next id.
   ProducerId next_producer = kNoProducer;
   Duration timeout = {};
   TransactionStatus status = TransactionStatus::empty;

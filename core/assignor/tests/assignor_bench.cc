@@ -1,4 +1,4 @@
-// How long one answer takes for a large group: 1,000 members, 10,000 partitions.
+// How long one assignment takes for a large group: 1,000 members, 10,000 partitions.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -52,12 +52,12 @@ double best_ms(AssignorFunction assignor, const GroupModel& model) {
     const Assignment result = assignor(borrowed.group());
     const std::clock_t end = std::clock();
     best = std::min(best, static_cast<double>(end - start) * 1e3 / CLOCKS_PER_SEC);
-    if (result.empty()) std::puts("no answer");
+    if (result.empty()) std::puts("no assignment");
   }
   return best;
 }
 
-// Measures a group whose members own nothing yet. Then lets them own the answer, replaces every tenth member, and
+// Measures a group whose members own nothing yet. Then lets them own the assignment, replaces every tenth member, and
 // measures again.
 void measure(const char* name, AssignorFunction assignor, const char* what, GroupModel model) {
   const double fresh = best_ms(assignor, model);

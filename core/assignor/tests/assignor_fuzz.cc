@@ -1,4 +1,4 @@
-// Makes a group from the fuzzer's bytes. Every assignor's answer has to be valid, and the same when it is asked again.
+// Makes a group from the fuzzer's bytes. Every assignor's result has to be valid, and the same in a second run.
 #include <cstddef>
 #include <cstdint>
 #include <string>

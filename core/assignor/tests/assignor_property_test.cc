@@ -1,4 +1,4 @@
-// Properties that every answer has to have, whatever Kafka would answer. rapidcheck draws the groups.
+// Properties that every assignment has to have, whatever Kafka would compute. rapidcheck draws the groups.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
@@ -17,8 +17,7 @@ uint32_t draw_below(uint32_t bound) { return *rc::gen::resize(rc::kNominalSize, 
 
 GroupModel any_group(const GroupShape& shape) { return draw_group(draw_below, shape); }
 
-// A group in the middle of its life. Its members own an earlier answer, but some have lost theirs, and some are a
-// generation behind.
+// A running group. Its members own an earlier assignment, but some have lost theirs, and some are a generation behind.
 GroupModel any_running_group(const GroupShape& shape, AssignorFunction assignor) {
   GroupModel model = any_group(shape);
   const Assignment before = run(assignor, model);
@@ -97,7 +96,7 @@ TEST_P(EveryAssignor, gives_each_partition_to_one_subscriber) {
   }));
 }
 
-TEST_P(EveryAssignor, gives_the_same_answer_for_any_order_of_members_and_claims) {
+TEST_P(EveryAssignor, gives_the_same_assignment_for_any_order_of_members_and_claims) {
   EXPECT_TRUE(rc::check([&] {
     const GroupShape shape{.racks_max = draw_below(4), .equal_subscriptions = draw_below(2) == 0};
     const GroupModel model = any_running_group(shape, GetParam().function);
@@ -188,8 +187,8 @@ TEST_P(StickyAssignor, counts_differ_by_at_most_one_when_subscriptions_are_equal
   }));
 }
 
-// Without racks. For sticky they count more than leaving partitions where they are, so a second run may find a nearer
-// member.
+// Without racks. For sticky they count more than leaving partitions where they are, so a second run may find a member
+// on a better rack.
 TEST_P(StickyAssignor, a_second_run_changes_nothing) {
   EXPECT_TRUE(rc::check([&] {
     const GroupShape shape{.equal_subscriptions = draw_below(2) == 0};
@@ -221,7 +220,7 @@ TEST_P(StickyAssignor, when_a_member_joins_no_partition_moves_between_others) {
   }));
 }
 
-// Sticky's promise for unequal subscriptions: no single move would make two members more even.
+// Sticky's guarantee for unequal subscriptions: no single move would make two members more even.
 TEST(Sticky, leaves_no_partition_with_a_subscriber_two_below_its_owner) {
   EXPECT_TRUE(rc::check([] {
     const GroupModel model = any_group({.members_max = 8});
@@ -249,8 +248,8 @@ TEST(Sticky, gives_a_partition_that_two_claim_to_the_later_generation) {
   EXPECT_EQ(result[1], claims({1, 2}));
 }
 
-// The one promise of the cooperative protocol. It holds when all members know the latest generation, so their claims do
-// not overlap.
+// The one guarantee of the cooperative protocol. It holds when all members know the latest generation, so their claims
+// do not overlap.
 TEST(CooperativeSticky, gives_no_partition_away_while_its_old_owner_has_it) {
   EXPECT_TRUE(rc::check([] {
     const GroupShape shape{.racks_max = draw_below(3), .equal_subscriptions = draw_below(2) == 0};

@@ -69,7 +69,7 @@ inline std::map<Partition, size_t> owners(const Assignment& assignment) {
   return owner;
 }
 
-// What is wrong with an answer; empty when it is valid. Each partition has to exist, to go to a subscriber of its
+// What is wrong with an assignment; empty when it is valid. Each partition has to exist, to go to a subscriber of its
 // topic, and to be given once at most. With `complete`, no partition of a topic with subscribers may be left out.
 inline std::string violation_of(const GroupModel& model, const Assignment& assignment, bool complete = true) {
   if (assignment.size() != model.members.size()) return "not one list a member";

@@ -1,5 +1,5 @@
-// Compares our answers with Kafka's, case by case. testdata/README.md says how the cases were made, and how they can be
-// compared.
+// Compares our assignments with Kafka's, case by case. testdata/README.md says how the cases were made, and how they
+// can be compared.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -58,9 +58,9 @@ std::vector<Json> cases_in(const std::string& name) {
   return cases;
 }
 
-// What can be compared when Kafka's answer depends on the order of a hash map: how many partitions are given, how many
-// of them the members had before, and how even the answer is. In a cooperative round that order also decides which
-// partitions have to wait, so evenness is not compared there.
+// What can be compared when Kafka's assignment depends on the order of a hash map: how many partitions are given, how
+// many of them the members had before, and how even the assignment is. In a cooperative round that order also decides
+// which partitions have to wait, so evenness is not compared there.
 struct Score {
   int64_t given = 0;
   int64_t kept = 0;

@@ -158,8 +158,8 @@ bool ClassicGroup::elect_joined_leader() {
   return false;
 }
 
-// Each member votes for the protocol that it wants most, among those that every member offers. When votes are equal,
-// the first name wins.
+// Each member votes for its most preferred protocol among those that every member supports. In a tie the first name
+// wins.
 std::string ClassicGroup::choose_protocol() const {
   std::map<std::string, size_t, std::less<>> votes;
   for (const auto& [id, member] : members) {

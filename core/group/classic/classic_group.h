@@ -1,11 +1,11 @@
-// A classic group as it is now, while members come and go: soft state. The lasting part is written when a generation is
-// complete (ClassicGroupRecord in group_state.h), and a load makes the group from that again. If a rebalance was under
-// way, its members begin it anew.
+// The in-memory state of a classic group, which is soft state. The durable part is written when a generation is
+// complete (ClassicGroupRecord in group_state.h), and a load rebuilds the group from that. If a rebalance was in
+// progress, its members start it again.
 //
 //   empty        no members
-//   preparing    members join; their answers wait until all have joined, or until the join deadline
-//   completing   everyone has joined; answers to SyncGroup wait for the leader's assignment
-//   stable       every member has its part of the assignment, or may fetch it
+//   preparing    members join; JoinGroup responses wait until all have joined, or until the rebalance timeout
+//   completing   everyone has joined; SyncGroup responses wait for the leader's assignment
+//   stable       every member has its assignment, or may fetch it
 #pragma once
 
 #include <map>
@@ -33,22 +33,22 @@ struct ClassicMember {
   std::string client_host;
   Duration rebalance_timeout;
   Duration session_timeout;
-  std::vector<Protocol> protocols;  // most wanted first
+  std::vector<Protocol> protocols;  // in order of preference
   std::string assignment;
 
-  bool is_new = false;    // has not heard its id yet, so it cannot send heartbeats
+  bool is_new = false;    // has not received its id yet, so it cannot send heartbeats
   GroupReplyPtr joining;  // a JoinGroup that waits
   GroupReplyPtr syncing;  // a SyncGroup that waits
-  Instant expires;        // unless a sign of life comes before
+  Instant expires;        // the session's deadline
 
-  [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not offer the protocol
+  [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
   [[nodiscard]] bool offers(std::string_view protocol) const;
 };
 
 class ClassicGroup {
  public:
   explicit ClassicGroup(std::string id) : id_(std::move(id)) {}
-  // As it was written. Every member has a session from `now` on.
+  // From its record. Every member's session starts at `now`.
   ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now);
   // A stable group of type "consumer". Nothing: the members have no protocol in common.
   static std::optional<ClassicGroup> of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
@@ -57,40 +57,41 @@ class ClassicGroup {
   [[nodiscard]] const std::string& id() const { return id_; }
 
   ClassicGroupState state = ClassicGroupState::empty;
-  bool initial = false;           // preparing, and was empty before: waits for more members even when all have joined
-  bool new_member_added = false;  // during this part of the initial wait
-  Duration initial_left;          // how much longer the initial wait may become
+  bool initial = false;  // the first rebalance of an empty group: waits for more members even when all have joined
+  bool new_member_added = false;  // during this round of the initial delay
+  Duration initial_left;          // how much longer the initial delay may become
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol;
   std::optional<std::string> leader;
-  Timestamp since = Timestamp::none();  // when it came into its state
+  Timestamp since = Timestamp::none();  // when it entered its state
   std::map<std::string, ClassicMember, std::less<>> members;
   std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
-  std::map<std::string, Instant, std::less<>> pending;  // ids given to clients that have yet to join, each with its end
-  std::set<std::string, std::less<>> unsynced;          // members that have not sent SyncGroup in this generation
+  std::map<std::string, Instant, std::less<>>
+      pending;                                  // member ids given to clients that have yet to join, with deadlines
+  std::set<std::string, std::less<>> unsynced;  // members that have not sent SyncGroup in this generation
   std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();
-  Instant wake = Instant::never();  // when ClassicGroups looks after it next
+  Instant wake = Instant::never();  // when ClassicGroups checks its timeouts next
 
   [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }
   // none, unknown_member_id, fenced_instance_id.
   [[nodiscard]] ErrorCode check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const;
 
-  // --- What its members read. Only consumers say so in a way that we understand.
+  // --- Subscriptions. They are known only for the protocol type "consumer".
   [[nodiscard]] bool uses_consumer_protocol() const { return protocol_type == "consumer"; }
   [[nodiscard]] bool reads(std::string_view topic) const {
     return topics ? topics->contains(topic) : uses_consumer_protocol();
   }
-  // Whether it is certain which topics no member reads, so that offsets there may expire. It is not while a group of
-  // consumers rebalances, and never is for members of other types.
+  // Whether the subscribed topics are known, so that offsets in other topics may expire. They are not while a group of
+  // consumers rebalances, and never are for other protocol types.
   [[nodiscard]] bool offsets_may_expire() const;
   // When the last member left; none() while there are members, or if there never were any.
   [[nodiscard]] Timestamp empty_since() const;
 
-  // Whether a client that offers these protocols can become a member.
+  // Whether a client with these protocols can become a member.
   [[nodiscard]] bool supports_protocols(std::string_view type,
                                         const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const;
   [[nodiscard]] size_t joined_count() const;
@@ -99,16 +100,16 @@ class ClassicGroup {
 
   ClassicMember& add(ClassicMember member, std::string_view type);
   void remove(std::string_view member);
-  // A static member came back under a new id.
+  // A static member has rejoined with a new member id.
   ClassicMember& rename(const std::string& member, const std::string& to);
-  // Makes a member that has joined the leader. False: none has.
+  // Elects a leader among the members that have rejoined. False: none has.
   bool elect_joined_leader();
   void begin_generation(Timestamp wall);
   [[nodiscard]] std::string choose_protocol() const;
 
   // The group's record as it would be written now.
   [[nodiscard]] ClassicGroupRecord record() const;
-  // When something about the group is due next.
+  // The group's earliest timeout.
   [[nodiscard]] Instant next_deadline() const;
 
  private:

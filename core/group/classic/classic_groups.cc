@@ -42,7 +42,7 @@ void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire
   out.members = members;
 }
 
-// --- Groups that go
+// --- Deletion, upgrade and downgrade
 
 ErrorCode ClassicGroups::remove(std::string_view group) {
   const std::string id(group);
@@ -117,7 +117,7 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
   }
 }
 
-// A deadline that moved to a later time stays in the list. The group is looked at too early then, and scheduled again.
+// A deadline that moved to a later time stays in the list. The group is then checked too early, and scheduled again.
 void ClassicGroups::schedule(ClassicGroup& group) {
   const Instant at = group.next_deadline();
   if (at >= group.wake) return;
@@ -131,7 +131,7 @@ void ClassicGroups::schedule(ClassicGroup& group) {
 namespace {
 
 constexpr wire::Version kSkipAssignmentSince = 9;
-// A new member cannot send heartbeats while its first JoinGroup waits. After this time it has gone, or will ask again.
+// A new member cannot send heartbeats while its first JoinGroup waits. After this time it has gone, or will retry.
 constexpr Duration kNewMemberJoinTimeout = Duration::from_s(300);
 
 std::vector<ClassicMember::Protocol> protocols_of(const wire::JoinGroupRequest& request) {
@@ -146,7 +146,7 @@ std::vector<ClassicMember::Protocol> protocols_of(const wire::JoinGroupRequest& 
 }  // namespace
 
 void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply) {
-  const std::string id(request.group_id.view());  // an answer may go out at once, and the request with it
+  const std::string id(request.group_id.view());  // an immediate response frees the request
   const std::string_view member = request.member_id.view();
   if (find(id) == nullptr && !member.empty()) {
     return refuse_join(journal_, std::move(reply), member, ErrorCode::unknown_member_id);
@@ -166,8 +166,7 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
   drop_if_unused(id);
 }
 
-// While a group prepares, only members whose JoinGroup waits count: so a limit that was lowered turns away the last to
-// join.
+// In PreparingRebalance only members whose JoinGroup waits count. So a limit that was lowered rejects the last to join.
 bool ClassicGroups::can_accept_member(const ClassicGroup& group, std::string_view member) const {
   const auto found = group.members.find(member);
   switch (group.state) {
@@ -208,18 +207,18 @@ void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& re
   ClassicMember& member = *group.find(id);
   renew_session(group, member);
   const bool changed = member.protocols != protocols_of(request);
-  // The member missed the answer to its last JoinGroup, or only asks what holds: it hears the present generation. But
-  // the leader of a stable group joins again to have everything assigned anew, for example because topics have changed.
+  // The member missed its last JoinGroup response, or rejoins unchanged: it gets the current generation. But the leader
+  // of a stable group rejoins to trigger a rebalance, for example because topics have changed.
   if ((group.state == ClassicGroupState::completing && !changed) ||
       (group.state == ClassicGroupState::stable && !changed && !group.is_leader(id))) {
     return send_join_response(group, member, std::move(reply), *group.leader, false);
   }
   update_member(member, request, std::move(reply));
-  rebalance_or_complete(group, "a member joins again");
+  rebalance_or_complete(group, "a member rejoins");
 }
 
-// Whether a cooperative member had to give up partitions and has not joined again since, so that others get them. If
-// its process has ended before, nobody else does that, and these partitions have no reader.
+// Whether a cooperative member had to revoke partitions and has not rejoined since. Only its rejoin starts the
+// rebalance that assigns them. If its process has ended before that, these partitions have no owner.
 bool ClassicGroups::has_unrevoked_partitions(const ClassicGroup& group, const ClassicMember& member) const {
   if (!group.uses_consumer_protocol()) return false;
   const auto received = read_subscription(member.metadata(*group.protocol), *context_.image);
@@ -227,7 +226,7 @@ bool ClassicGroups::has_unrevoked_partitions(const ClassicGroup& group, const Cl
   return received && assigned && !difference(received->owned, *assigned).empty();
 }
 
-// A static member has come back, and takes the place of its former self under a new member id.
+// A static member has rejoined, and replaces its previous incarnation under a new member id.
 void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinGroupRequest& request,
                                           const std::string& old_id, const std::string& new_id, GroupReplyPtr reply) {
   const std::string old_leader = group.leader.value_or("");
@@ -240,13 +239,13 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
   const bool has_unrevoked = group.state == ClassicGroupState::stable && has_unrevoked_partitions(group, member);
   update_member(member, request, std::move(reply));
   if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
-  // The assignment that the leader is making may name the member by its old id.
-  if (group.state == ClassicGroupState::completing) return prepare_rebalance(group, "a static member came back");
+  // The assignment that the leader is computing may name the member by its old id.
+  if (group.state == ClassicGroupState::completing) return prepare_rebalance(group, "a static member rejoined");
   if (group.choose_protocol() != group.protocol) {
     return prepare_rebalance(group, "a static member changed its protocol");
   }
 
-  if (has_unrevoked) return prepare_rebalance(group, "a static member came back that had partitions to give up");
+  if (has_unrevoked) return prepare_rebalance(group, "a static member rejoined that had partitions to revoke");
 
   // Only the member's id changes, so no rebalance is needed.
   reply = std::move(member.joining);
@@ -259,7 +258,7 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
     group.rename(new_id, old_id);
     return refuse_join(journal_, std::move(reply), {}, client_error_of_write(error));
   }
-  // If the member leads, it must not assign anything now. Older clients cannot be told to skip the assignment, so we
+  // If the member is the leader, it must not assign anything now. Older clients do not support skip_assignment, so we
   // name the previous leader's id, which no member has any more.
   const bool can_skip = reply->version() >= kSkipAssignmentSince;
   send_join_response(group, member, std::move(reply), can_skip ? *group.leader : old_leader,
@@ -335,14 +334,14 @@ void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view why)
     group.join_deadline = now_ + group.rebalance_timeout();
     return complete_if_all_joined(group);
   }
-  // The other members of a new group are likely to come in the next moment.
+  // The other members of a new group are likely to join in a moment (group.initial.rebalance.delay.ms).
   const Duration delay = context_.settings.initial_delay;
   group.new_member_added = false;
   group.join_deadline = now_ + delay;
   group.initial_left = std::max(group.rebalance_timeout() - delay, Duration());
 }
 
-// The wait goes on while new members keep coming, up to the rebalance timeout.
+// The delay is extended while new members keep joining, up to the rebalance timeout.
 void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
   if (!group.new_member_added || group.initial_left == Duration()) return complete_join(group);
   const Duration delay = std::min(context_.settings.initial_delay, group.initial_left);
@@ -363,7 +362,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
   }
   for (const std::string& id : missing) group.remove(id);
   if (!group.members.empty() && !group.elect_joined_leader()) {
-    // Only static members are left and none of them has joined. They may still do so until their sessions end.
+    // Only static members are left and none of them has rejoined. They may still do so until their sessions time out.
     group.join_deadline = now_ + std::max(group.rebalance_timeout(), Duration::from_s(1));
     return;
   }
@@ -372,7 +371,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
     CoordinatorRecords records;
     add_classic_group(records, group.id(), group.record());
     if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
-      // After a load the previous generation holds again. Its members are silent then, and are removed for that.
+      // A load restores the previous generation. Its members' sessions then time out.
       context_.sink->warn("could not write that a group is empty", {{"group", group.id()}, {"why", error_name(error)}});
     }
     return;
@@ -497,7 +496,7 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyP
   send_heartbeat_response(journal_, std::move(reply), error);
 }
 
-// --- Commits of offsets
+// --- Offset commits
 
 ErrorCode ClassicGroups::check_commit(const Committer& by) const {
   const ClassicGroup& group = *find(by.group);
@@ -507,7 +506,7 @@ ErrorCode ClassicGroups::check_commit(const Committer& by) const {
     if (const ErrorCode error = group.check_member(by.member, by.instance); error != ErrorCode::none) return error;
     if (by.generation != group.generation) return ErrorCode::illegal_generation;
   }
-  // The member knows the new generation, but not yet what it reads in it.
+  // The member knows the new generation, but not yet its assignment.
   if (!by.in_transaction && group.state == ClassicGroupState::completing) return ErrorCode::rebalance_in_progress;
   return ErrorCode::none;
 }
@@ -519,10 +518,10 @@ void ClassicGroups::on_offset_commit(std::string_view of, std::string_view id) {
   if (ClassicMember* member = group->find(id)) renew_session(*group, *member);
 }
 
-// --- Leaving
+// --- LeaveGroup
 
 void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
-  const std::string id(request.group_id.view());  // an answer may go out at once, and the request with it
+  const std::string id(request.group_id.view());  // an immediate response frees the request
   ClassicGroup* group = find_mutable(id);
   if (group == nullptr) {
     wire::LeaveGroupResponse response;
@@ -567,7 +566,7 @@ void ClassicGroups::refuse_member(ClassicMember& member, std::string_view member
   if (member.syncing != nullptr) refuse_sync(journal_, std::move(member.syncing), error);
 }
 
-// --- Silence
+// --- Timeouts
 
 void ClassicGroups::check_timeouts(ClassicGroup& group) {
   if (group.join_deadline <= now_) group.initial ? on_initial_delay_elapsed(group) : complete_join(group);
@@ -582,17 +581,17 @@ void ClassicGroups::check_timeouts(ClassicGroup& group) {
   for (auto& [id, member] : group.members) {
     if (member.expires > now_) continue;
     if (!member.is_new && (member.joining != nullptr || member.syncing != nullptr)) {
-      member.expires = now_ + member.session_timeout;  // it is silent because it waits for our answer
+      member.expires = now_ + member.session_timeout;  // it cannot send heartbeats while its request waits
       continue;
     }
     expired.push_back(id);
     member_gone = true;
-    context_.sink->debug("removes a silent member", {{"group", group.id()}, {"member", id}});
-    refuse_member(member, {}, ErrorCode::unknown_member_id);  // if it is there after all, it joins anew
+    context_.sink->debug("removes a member whose session timed out", {{"group", group.id()}, {"member", id}});
+    refuse_member(member, {}, ErrorCode::unknown_member_id);  // if it is still alive, it rejoins
   }
   for (const std::string& id : expired) group.remove(id);
   if (member_gone) {
-    rebalance_or_complete(group, "a member is silent");
+    rebalance_or_complete(group, "a member's session timed out");
   } else if (pending_gone) {
     complete_if_all_joined(group);
   }

@@ -1,19 +1,13 @@
-// Groups of the classic protocol: their members agree among themselves on who reads what.
+// Groups of the classic protocol. Their leader, which is a client, computes the assignment.
 //
-//   1. JoinGroup waits until every member has joined, or until the rebalance timeout is over. Then a generation begins,
-//      and one member leads it.
-//   2. The leader sends an assignment with its SyncGroup. When that is written and committed, every member hears its
-//      own part in the answer to its SyncGroup.
-//   3. Heartbeats keep a member's session alive. When a member comes or goes, they tell the others to join again.
+//   1. JoinGroup waits until every member has joined, or until the rebalance timeout expires. Then a generation begins,
+//      and one member is its leader.
+//   2. The leader sends the assignment with its SyncGroup. When that is written and committed, every member gets its
+//      own part in its SyncGroup response.
+//   3. Heartbeats keep a member's session alive. When a member joins or leaves, they return REBALANCE_IN_PROGRESS.
 //
 // A group is written when it is stable and when it becomes empty (ClassicGroupRecord in group_state.h). Members,
-// sessions and waiting requests are soft state, one ClassicGroup for each group, and are made from what was written.
-//
-//   classic_groups.cc      soft state, and time
-//   classic_join.cc        JoinGroup
-//   classic_rebalance.cc   from the first JoinGroup of a rebalance to the new generation
-//   classic_sync.cc        SyncGroup
-//   classic_session.cc     Heartbeat, LeaveGroup, silent members
+// sessions and waiting requests are soft state, one ClassicGroup for each group, and are rebuilt from the records.
 #pragma once
 
 #include <map>
@@ -22,11 +16,11 @@
 #include <string_view>
 #include <utility>
 
+#include "core/group/classic/classic_group.h"
 #include "core/group/classic/classic_protocol.h"
 #include "core/group/group_context.h"
 #include "core/group/group_reply.h"
 #include "core/group/state/group_state.h"
-#include "core/group/classic/classic_group.h"
 #include "core/wire/messages/15_describe_groups.h"
 
 namespace ottla {
@@ -42,7 +36,7 @@ class ClassicGroups {
   void heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
   void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
 
-  // --- What the rest of the coordinator asks
+  // --- For the rest of the coordinator
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
   // True when the group has no members, and when there is no such group.
   [[nodiscard]] bool is_empty(std::string_view group) const;
@@ -50,21 +44,21 @@ class ClassicGroups {
   [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_.groups; }
   // Whether the client may commit offsets in a group that has members.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
-  // A commit of offsets is a sign of life.
+  // An offset commit renews the member's session.
   void on_offset_commit(std::string_view group, std::string_view member);
   // `out` keeps views of the group: they are valid until the next turn.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
   // Removes a group without members, and its record. The error is the journal's; then nothing has happened.
   ErrorCode remove(std::string_view group);
 
-  // --- Changes of the protocol. The caller writes the records.
-  // The group has become a consumer group. Members whose requests wait here are told to join again.
+  // --- Upgrade and downgrade. The caller writes the records.
+  // The group has become a consumer group. Requests that wait here get REBALANCE_IN_PROGRESS.
   void on_upgrade(std::string_view group);
-  // The group was a consumer group. It begins with a rebalance: some members may not yet have what they were assigned.
+  // The group was a consumer group. It begins with a rebalance: some members may not have reconciled their assignment.
   void on_downgrade(ClassicGroup group);
 
   // --- Soft state
-  // Every member that was written has a session from now on to say that it is alive.
+  // Starts a new session for every member in the records.
   void loaded(Instant now, Timestamp wall);
   void refuse_waiting(ErrorCode why);
   void tick(Instant now, Timestamp wall);
@@ -82,10 +76,10 @@ class ClassicGroups {
   void drop(const std::string& id);
   // Drops a group that has no members and no record: a request merely mentioned it.
   void drop_if_unused(const std::string& id);
-  // To be called when something about the group may be due earlier than before.
+  // Must be called when one of the group's deadlines may have become earlier.
   void schedule(ClassicGroup& group);
 
-  // classic_join.cc
+  // JoinGroup
   void join_new(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
                 GroupReplyPtr reply);
   void rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
@@ -100,7 +94,7 @@ class ClassicGroups {
                           std::string_view leader, bool skip_assignment);
   [[nodiscard]] bool can_accept_member(const ClassicGroup& group, std::string_view member) const;
 
-  // classic_rebalance.cc
+  // Rebalance
   void rebalance_or_complete(ClassicGroup& group, std::string_view why);
   void prepare_rebalance(ClassicGroup& group, std::string_view why);
   void complete_if_all_joined(ClassicGroup& group);
@@ -108,12 +102,12 @@ class ClassicGroups {
   void on_initial_delay_elapsed(ClassicGroup& group);
   void on_sync_timeout(ClassicGroup& group);
 
-  // classic_sync.cc
+  // SyncGroup
   void store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request);
   void send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
   void refuse_syncing(ClassicGroup& group, ErrorCode error);
 
-  // classic_session.cc
+  // LeaveGroup and session timeouts
   ErrorCode leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
   void refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error);
   void check_timeouts(ClassicGroup& group);

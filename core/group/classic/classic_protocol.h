@@ -1,5 +1,5 @@
-// Answers for members of the classic protocol. Such members are in a classic group, or in a consumer group that is
-// changing its protocol, so ClassicGroups and ConsumerGroups both use these functions.
+// Validation and responses for members of the classic protocol. Such members are in a classic group, or in a consumer
+// group during a migration, so ClassicGroups and ConsumerGroups both use these functions.
 #pragma once
 
 #include <string>
@@ -19,8 +19,8 @@ namespace ottla {
 [[nodiscard]] ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                    const GroupSettings& settings);
 
-// A client that gives up waiting and joins anew would leave a dead member in the group each time. So a member without
-// an instance id first gets its member id, with the error member_id_required, and then joins with it.
+// A client that times out and retries its JoinGroup would leave a dead member in the group each time. So a dynamic
+// member first gets its member id, with the error member_id_required, and then joins with it (KIP-394).
 [[nodiscard]] bool requires_known_member_id(const wire::JoinGroupRequest& request, wire::Version version);
 [[nodiscard]] std::string new_member_id(const wire::JoinGroupRequest& request, const GroupClient& client,
                                         Entropy& entropy);
@@ -31,8 +31,8 @@ void refuse_join(Journal& journal, GroupReplyPtr reply, std::string_view member,
 void refuse_sync(Journal& journal, GroupReplyPtr reply, ErrorCode error);
 void send_heartbeat_response(Journal& journal, GroupReplyPtr reply, ErrorCode error);
 
-// The answer to a LeaveGroup. `leave_one` removes one member and says how that went. Before version 3 there is one
-// member in a request, and its error is the error of the whole.
+// The response to a LeaveGroup. `leave_one` removes one member and returns its error. Before version 3 a request has
+// one member, whose error is the top-level error.
 template <class LeaveOne>
 wire::LeaveGroupResponse leave_each(const wire::LeaveGroupRequest& request, GroupReply& reply, LeaveOne&& leave_one) {
   constexpr wire::Version kManySince = 3;

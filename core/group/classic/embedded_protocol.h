@@ -1,6 +1,6 @@
-// What members of the classic protocol tell each other through the coordinator, in groups of type "consumer". The
-// coordinator reads and writes it only where a group changes from one protocol to the other. Topics are named in these
-// bytes, while we keep their ids.
+// The subscriptions and assignments that are embedded in JoinGroup and SyncGroup, for the protocol type "consumer". The
+// coordinator reads and writes them only when a group migrates between the protocols. These bytes have topic names,
+// while we keep topic ids.
 #pragma once
 
 #include <optional>
@@ -17,7 +17,7 @@ struct Subscription {
   std::vector<std::string> topics;  // ascending, each once
   Partitions owned;                 // only in topics that exist
   std::optional<std::string> rack;
-  int16_t version = 0;  // of the bytes; the answer to the member has the same
+  int16_t version = 0;  // of the bytes; the response to the member has the same
 };
 
 // Nothing: the bytes cannot be read.

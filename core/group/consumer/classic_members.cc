@@ -1,8 +1,8 @@
-// Members of the classic protocol in a group that is changing from one protocol to the other.
+// Members of the classic protocol in a consumer group, during an upgrade or a downgrade.
 #include <algorithm>
 
-#include "core/group/consumer/consumer_groups.h"
 #include "core/group/classic/embedded_protocol.h"
+#include "core/group/consumer/consumer_groups.h"
 
 namespace ottla {
 namespace {
@@ -15,8 +15,8 @@ bool differs(const wire::Nullable<wire::String>& received, std::string_view is) 
 
 // --- JoinGroup
 
-// The answer comes at once, without waiting for other members. A member that has to give up partitions first keeps the
-// rest of what it had, and joins again when it has given them up.
+// The response is sent at once, without waiting for other members. A member that has to revoke partitions keeps the
+// rest of its assignment, and rejoins when it has revoked them.
 void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                   GroupReplyPtr reply) {
   const std::string new_id = new_member_id(request, client, *context_.entropy);
@@ -35,7 +35,7 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
   response.protocol_name = request.protocols[0].name;
   response.member_id = std::string_view(update.id);
   respond_with(response, journal_, std::move(reply));
-  // A static member may have been the last one of the consumer protocol, and have come back with the classic one.
+  // A static member may have been the last one of the consumer protocol, and have rejoined with the classic one.
   if (is_static) (void)downgrade_(update.group, {});
 }
 
@@ -47,7 +47,7 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   update.group = request.group_id.view();
   begin(update);
   if (const ErrorCode error = find_classic(request, new_id, update); error != ErrorCode::none) return error;
-  // It was a member until it fell silent. Others may have its partitions now, so it has to begin with none.
+  // It was a member until its session timed out. Others may own its partitions now, so it has to begin with none.
   if (update.was == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
     return ErrorCode::unknown_member_id;
   }
@@ -70,7 +70,7 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   return update_assignment(update, subscription->owned);
 }
 
-// The member must offer a protocol that every other classic member offers too.
+// The member must have a protocol that every other classic member supports too.
 bool ConsumerGroups::supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const {
   if (request.protocol_type != "consumer") return false;
   return std::any_of(request.protocols.begin(), request.protocols.end(), [&](const auto& offered) {
@@ -126,7 +126,7 @@ ErrorCode ConsumerGroups::check_classic(std::string_view group, std::string_view
   return current->epoch == generation ? ErrorCode::none : ErrorCode::illegal_generation;
 }
 
-// The member hears that it has to join. Its rebalance timeout runs from the first time that it hears so.
+// The member must rejoin. Its rebalance timeout runs from the first REBALANCE_IN_PROGRESS that it gets.
 void ConsumerGroups::schedule_join_timeout(std::string_view group, std::string_view member) {
   Session& session = soft_.sessions[MemberKey(MemberKeyView(group, member))];
   if (session.rebalance_deadline != Instant::never()) return;
@@ -155,7 +155,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   }
   const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
   const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, id));
-  // A member that has to give up partitions has joined already. It joins again when it has given them up.
+  // A member that has to revoke partitions has joined already. It rejoins when it has revoked them.
   const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
   if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
     schedule_join_timeout(group, id);
@@ -176,8 +176,8 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   respond_with(response, journal_, std::move(reply));
 }
 
-// The member has to join when the group has a newer epoch, when the member has to give up partitions, and when
-// partitions that it waits for have come free.
+// The member must rejoin when the group has a newer epoch, when it has to revoke partitions, and when partitions that
+// it waits for have been released.
 void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
   const std::string_view group = request.group_id.view();
   const std::string_view id = request.member_id.view();
@@ -225,7 +225,7 @@ bool ConsumerGroups::has_only_classic_but(std::string_view group, std::string_vi
   hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
     if (key.member == leaving) {
-      only = !member.classic;  // a classic member that leaves gives no reason to change the protocol
+      only = !member.classic;  // a classic member that leaves causes no downgrade
     } else {
       ++others;
       only = only && member.classic.has_value();

@@ -9,8 +9,7 @@ namespace ottla {
 namespace {
 
 constexpr wire::Version kOwnIdSince = 1;  // members choose their own ids
-// The heartbeat interval while something changes: others wait for what this member has to give up, or it waits for
-// them.
+// The heartbeat interval during a rebalance: other members wait for this one's revocations, or it waits for theirs.
 constexpr Duration kRebalanceHeartbeatInterval = Duration::from_ms(500);
 constexpr Duration kRecentChangeWindow =
     Duration::from_s(30);  // a group that has just changed is likely to change again
@@ -54,8 +53,8 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
   send_response(request, update, std::move(reply));
 }
 
-// Begins the group's next epoch with its target, if the member gives a reason to. Then takes the member's step towards
-// the target, and writes everything.
+// Bumps the group epoch and computes a new target assignment, if the member's request requires that. Then reconciles
+// the member's assignment, and writes all records.
 ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned) {
   maybe_bump_group_epoch(update);
   const TargetAssignmentMetadata* made = hard_.consumer_targets.find(update.group);
@@ -73,7 +72,7 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   }
   const ErrorCode error = journal_.write(update.records);
   if (error != ErrorCode::none) {
-    soft_.groups.erase(update.group);  // it notes changes that have not been written
+    soft_.groups.erase(update.group);  // it reflects changes that were not written
     return client_error_of_write(error);
   }
   if (update.replaced) soft_.sessions.erase(MemberKey{update.group, *update.replaced});
@@ -138,7 +137,7 @@ void ConsumerGroups::begin(MemberUpdate& update) const {
   update.group_epoch = group == nullptr ? 0 : group->epoch;
 }
 
-// A static member that comes back under a new id gets what it had under the old one.
+// A static member that rejoins with a new member id takes over the assignment of the old one.
 void ConsumerGroups::replace(MemberUpdate& update, const std::string& holder) const {
   const MemberKeyView key(update.group, holder);
   update.replaced = holder;
@@ -183,12 +182,12 @@ ConsumerGroups::Failure ConsumerGroups::find_member(const wire::ConsumerGroupHea
   if (const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(update.group, update.id))) {
     update.current = *current;
   }
-  if (joins) {  // it has given up everything, and begins anew
+  if (joins) {  // it has revoked everything, and starts again
     update.current.epoch = 0;
     return {};
   }
-  // The previous epoch is accepted as long as the member owns nothing that it must not have: the answer with the new
-  // epoch may be lost.
+  // The previous epoch is accepted as long as the member owns only assigned partitions: the response with the new epoch
+  // may be lost.
   const bool missed_response = request.member_epoch == update.current.previous_epoch && request.topic_partitions &&
                                includes(update.current.assigned, partitions_of(*request.topic_partitions));
   if (request.member_epoch != update.current.epoch && !missed_response) {
@@ -218,7 +217,7 @@ void ConsumerGroups::apply_request(const wire::ConsumerGroupHeartbeatRequest& re
   member.topics.assign(names.begin(), names.end());
 }
 
-// Begins the group's next epoch if the member's wishes or the topics have changed.
+// Bumps the group epoch if the member's subscription or the subscribed topics have changed.
 void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
   const ConsumerGroup* group = hard_.consumer_groups.find(update.group);
   const MemberKeyView key(update.group, update.id);
@@ -297,8 +296,8 @@ void ConsumerGroups::refuse(GroupReplyPtr reply, const Failure& failure) {
 // --- Subscriptions by name and by regular expression. The topics that an expression matches are written to the log, so
 // the next coordinator starts from the same ones. They are resolved again when topics are created or deleted.
 
-// Finds the topics that the group's expressions match, the visiting member's included. True when they differ from what
-// was written. Topics that the visiting member may not know of are left out, also for the others.
+// Resolves the group's regular expressions, the requesting member's included. True when the topics differ from what was
+// written. Topics that the requesting member is not authorized to describe are left out, also for the others.
 bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed) const {
   std::set<std::string> used = patterns_in_use(update.group, update.known_as());
   if (update.member.pattern) used.insert(*update.member.pattern);
@@ -452,7 +451,7 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
   if (member == nullptr)
     return refuse(std::move(reply), {ErrorCode::unknown_member_id, "The group does not know this member."});
   if (request.member_epoch == kStaticLeaveEpoch) {
-    // The member keeps what it had until it is back, or until its session ends.
+    // The member keeps its assignment until it rejoins, or until its session times out.
     CurrentAssignment away;
     if (const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, id))) away = *current;
     away.epoch = kStaticLeaveEpoch;
@@ -574,8 +573,9 @@ void ConsumerGroups::tick(Instant now, Timestamp wall) {
     if (std::min(session.expires, session.rebalance_deadline) <= now_) gone.push_back(key);
   }
   for (const MemberKey& key : gone) {
-    if (!soft_.sessions.contains(key)) continue;  // its group has just changed to the classic protocol
-    context_.sink->debug("removes a silent member", {{"group", key.group}, {"member", key.member}});
+    if (!soft_.sessions.contains(key)) continue;  // its group was just downgraded
+    context_.sink->debug("fences a member after its session or rebalance timeout",
+                         {{"group", key.group}, {"member", key.member}});
     if (remove(key.group, key.member)) continue;
     soft_.sessions[key] = {.expires = now_ + Duration::from_s(1)};  // the next attempt
   }

@@ -1,23 +1,20 @@
-// The consumer protocol (KIP-848): members only send heartbeats, and the coordinator decides who reads what.
+// Groups of the consumer protocol (KIP-848). Members only send heartbeats, and the coordinator computes the assignment.
 //
-//   1. A new epoch of the group begins when a member comes, goes, or wants something else, and when topics change.
-//   2. For each epoch there is a target: what each member is to read, as an assignor answered.
-//   3. Each member moves towards the target on its own. It gives up what it is not to have, says so, and then gets what
-//      others have given up.
+//   1. The group epoch is bumped when a member joins, leaves or changes its subscription, and when topics change.
+//   2. For each epoch an assignor computes a target assignment.
+//   3. Each member reconciles on its own. It revokes the partitions that are not in its target, acknowledges that, and
+//      then gets those that others have revoked.
 //
-// A member gets a partition only when no other member has it any more, so two never read it at the same time. A member
-// that does not do its step within its rebalance timeout, or says nothing for a session, is removed.
+// A member gets a partition only when no other member owns it any more, so two never read it at the same time. A member
+// is fenced if it does not revoke within its rebalance timeout, or when its session times out.
 //
-// A group may also have members of the classic protocol while it changes from one protocol to the other (migration.cc).
-// They hear everything in the classic way. A heartbeat tells them that there is something new. Joining is their step
-// towards the target, and syncing tells them what they have then. Their generation is their epoch.
+// A group may also have members of the classic protocol during a migration (migration.cc). For them a heartbeat returns
+// REBALANCE_IN_PROGRESS, JoinGroup reconciles their assignment, and SyncGroup returns it. Their generation is their
+// member epoch.
 //
-//   consumer_heartbeat.cc   a heartbeat, from the request to the answer
-//   consumer_patterns.cc    the topics that a group subscribes to, by name and by expression
-//   target_assignment.cc  the target, and a member's next step towards it
-//   consumer_members.cc     members that leave; sessions
+//   consumer_groups.cc     ConsumerGroupHeartbeat and ConsumerGroupDescribe, subscriptions, sessions
+//   target_assignment.cc   the target assignment, and reconciliation
 //   classic_members.cc     requests of the classic protocol
-//   consumer_describe.cc    descriptions for people
 #pragma once
 
 #include <functional>
@@ -38,14 +35,14 @@
 
 namespace ottla {
 
-// For subscriptions by expression.
+// For subscriptions by regular expression.
 inline constexpr Pattern::Bounds kPatternBounds{.text_size_max = limits::kPatternSizeMax,
                                                 .program_size_max = limits::kPatternProgramMax,
                                                 .depth_max = limits::kPatternDepthMax};
 
 class ConsumerGroups {
  public:
-  // Asked before a member is removed. True: the group has changed to the classic protocol, without that member.
+  // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
 
   ConsumerGroups(GroupContext& context, Journal& journal, const GroupState& hard, Downgrade downgrade)
@@ -54,35 +51,35 @@ class ConsumerGroups {
   // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
   void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,
                  GroupReplyPtr reply);
-  // False: the request contradicts itself and is refused whatever the state of the group.
+  // False: the request is invalid whatever the state of the group.
   [[nodiscard]] bool is_valid(const wire::ConsumerGroupHeartbeatRequest& request, wire::Version version) const {
     return !validate_request(request, version);
   }
 
-  // --- Requests of members of the classic protocol, for a group that is here
+  // --- Requests of classic members in a consumer group
   void classic_join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
   void classic_sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
   void classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
   void classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
 
-  // --- Changes of the protocol
-  // Whether members remain without `member`, and all of them are of the classic protocol.
+  // --- Upgrade and downgrade
+  // Whether members remain without `member`, and all of them use the classic protocol.
   [[nodiscard]] bool has_only_classic_but(std::string_view group, std::string_view member) const;
   // Removes everything of the group, its members included.
   void add_all_tombstones(CoordinatorRecords& records, std::string_view group) const;
   // The group has become a classic group, or was removed.
   void forget(std::string_view group);
-  // The group was a classic group. Its members have a session from now on.
+  // The group was upgraded from a classic group. Its members' sessions start now.
   void adopt(std::string_view group);
 
-  // --- What the rest of the coordinator asks
+  // --- For the rest of the coordinator
   [[nodiscard]] bool has(std::string_view group) const { return hard_.consumer_groups.find(group) != nullptr; }
   [[nodiscard]] bool is_empty(std::string_view group) const;
   [[nodiscard]] size_t member_count(std::string_view group) const;
   [[nodiscard]] bool reads(std::string_view group, std::string_view topic) const;
   [[nodiscard]] std::string_view state(std::string_view group) const;
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const;
-  // Whether a client may act for a member: none, unknown_member_id, stale_member_epoch, illegal_generation.
+  // Validates a member's id and epoch: none, unknown_member_id, stale_member_epoch, illegal_generation.
   [[nodiscard]] ErrorCode check_member(std::string_view group, std::string_view member, int32_t epoch) const;
   // Whether the client may commit offsets.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
@@ -97,7 +94,7 @@ class ConsumerGroups {
  private:
   struct Session {
     Instant expires;
-    Instant rebalance_deadline = Instant::never();  // to give up partitions; for a classic member: to join, or to sync
+    Instant rebalance_deadline = Instant::never();  // to revoke partitions; for a classic member: to join, or to sync
   };
   struct Soft {
     std::map<MemberKey, Session, MemberKeyLess> sessions;
@@ -115,12 +112,12 @@ class ConsumerGroups {
     explicit operator bool() const { return error != ErrorCode::none; }
   };
   using TopicsByPattern = std::map<std::string, std::vector<std::string>, std::less<>>;
-  // One request of a member: its state before, and what becomes of it.
+  // One request of a member: its state before and after, and the records to write.
   struct MemberUpdate {
-    const GroupReply* client = nullptr;  // knows what the client may do
+    const GroupReply* client = nullptr;  // for authorization
     std::string group;
     std::string id;
-    std::optional<std::string> replaced;  // the previous id of a static member that came back
+    std::optional<std::string> replaced;  // the previous id of a static member that rejoined
     const ConsumerMember* was = nullptr;
     ConsumerMember member;
     CurrentAssignment before;
@@ -133,7 +130,7 @@ class ConsumerGroups {
     [[nodiscard]] const std::string& known_as() const { return replaced ? *replaced : id; }
   };
 
-  // consumer_heartbeat.cc
+  // ConsumerGroupHeartbeat
   [[nodiscard]] Failure validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
                                          wire::Version version) const;
   [[nodiscard]] Failure check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
@@ -150,7 +147,7 @@ class ConsumerGroups {
   void refuse(GroupReplyPtr reply, const Failure& failure);
   [[nodiscard]] Duration interval(const MemberUpdate& update) const;
 
-  // consumer_patterns.cc
+  // Subscriptions
   bool resolve_patterns(MemberUpdate& update, bool topics_changed) const;
   [[nodiscard]] std::vector<std::string> matching_topics(std::string_view pattern, const GroupReply& client) const;
   [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
@@ -165,12 +162,12 @@ class ConsumerGroups {
                  const std::optional<Partitions>& owned) const;
   [[nodiscard]] CurrentAssignment next_assignment(const MemberUpdate& update, const Partitions& target,
                                                   int32_t target_epoch, const std::optional<Partitions>& owned) const;
-  // The partitions among `wanted` that members other than `is_member` have, or have yet to give up.
+  // The partitions among `wanted` that members other than `is_member` own, or have yet to revoke.
   [[nodiscard]] Partitions held_by_others(const Partitions& wanted, std::string_view group,
                                           const std::function<bool(std::string_view)>& is_member) const;
   [[nodiscard]] bool waits_for_others(std::string_view group, std::string_view member) const;
 
-  // consumer_members.cc
+  // Members and sessions
   void leave(const wire::ConsumerGroupHeartbeatRequest& request, GroupReplyPtr reply);
   bool remove(std::string_view group, std::string_view member);
   void add_member_tombstones(CoordinatorRecords& records, std::string_view group, std::string_view member) const;
@@ -200,7 +197,7 @@ class ConsumerGroups {
   Timestamp wall_;
 };
 
-// The partitions that a heartbeat says its member owns.
+// The owned partitions in a heartbeat.
 Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::TopicPartitions>& owned);
 
 }  // namespace ottla

@@ -1,4 +1,4 @@
-// The target, which says what each member is to read, and the steps of members towards it.
+// The target assignment, and the reconciliation of each member's current assignment with it.
 #include <algorithm>
 
 #include "core/assignor/assignor.h"
@@ -81,7 +81,7 @@ class AssignorInput {
   std::vector<MemberSpec> specs_;
 };
 
-// The assignor that most members ask for. Without votes, and among equal ones, it is the node's first.
+// The assignor that most members prefer. Without votes, and in a tie, it is the node's first.
 std::string preferred_assignor(const std::map<std::string, size_t>& votes, const std::string& first) {
   std::string wanted = first;
   size_t most = 0;
@@ -95,7 +95,7 @@ std::string preferred_assignor(const std::map<std::string, size_t>& votes, const
 
 }  // namespace
 
-// Makes the target of the whole group, with the visiting member as it will be, and returns that member's part.
+// Computes the target assignment of the whole group, with the updated member, and returns that member's part.
 Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
   AssignorInput input(*context_.image, subscribed(update));
   std::vector<std::string> ids;
@@ -130,7 +130,7 @@ void ConsumerGroups::reconcile(MemberUpdate& update, const Partitions& target, i
                                const std::optional<Partitions>& owned) const {
   const CurrentAssignment& current = update.current;
   if (current.state == CurrentAssignment::State::stable && current.epoch == target_epoch) return;
-  // The member has yet to say that it gave up what it has to.
+  // The member has not acknowledged its revocation yet.
   const bool revokes = current.state == CurrentAssignment::State::unrevoked &&
                        (!owned || !intersection(*owned, current.revoking).empty());
   if (revokes && current.epoch != 0) return;
@@ -139,7 +139,8 @@ void ConsumerGroups::reconcile(MemberUpdate& update, const Partitions& target, i
   update.current = std::move(after);
 }
 
-// One step towards the target. First the member gives up what it is not to have, then it gets what no other member has.
+// One step of the reconciliation. First the member revokes what is not in its target, then it gets the partitions that
+// no other member owns.
 CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, const Partitions& target,
                                                   int32_t target_epoch, const std::optional<Partitions>& owned) const {
   CurrentAssignment after = update.current;

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/group/state/group_records.h"
 #include "core/group/offsets/offset_commit_response.h"
+#include "core/group/state/group_records.h"
 
 namespace ottla {
 namespace {
@@ -116,7 +116,8 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, boo
 
 void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_stable,
                                        wire::OffsetFetchResponse::Partition& out) const {
-  // An open transaction may be about to replace the offset. Its end may also be written here and not be committed yet.
+  // An open transaction may be about to replace the offset. Its marker may also be written here and not be committed
+  // yet.
   if (require_stable && (hard_.unstable.find(key) != nullptr || hard_.unstable.find_committed(key) != nullptr)) {
     return fill_no_offset(key.partition.value(), out, ErrorCode::unstable_offset_commit);
   }
@@ -207,8 +208,8 @@ bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& t
   return remove_all(gone);
 }
 
-// Kafka's rule. An offset in a topic that a member reads does not expire. The age of any other counts from the moment
-// when the group lost its last member, or from the commit where the group never had members or still has some.
+// Kafka's rule. An offset in a subscribed topic does not expire. The age of any other counts from the moment when the
+// group became empty, or from the commit where the group never had members or still has some.
 bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Timestamp wall) {
   if (!use.may_expire) return true;
   std::vector<OffsetKey> gone;

@@ -1,11 +1,7 @@
-// The offsets that groups have committed: how far each group has read.
+// The committed offsets of groups: OffsetCommit, TxnOffsetCommit, OffsetFetch, OffsetDelete and expiration.
 //
-// This class knows nothing of members. The coordinator asks the groups whether a client may commit, and which topics
-// are read, and hands their answers in. It has no soft state either: everything that it tells is what the log says.
-//
-//   offset_commit.cc     OffsetCommit, TxnOffsetCommit
-//   offset_fetch.cc      OffsetFetch
-//   offset_deletion.cc   offsets that go: on request, with age, with their topic, with their group
+// This class knows nothing of members. The coordinator checks with the groups whether a client may commit, and which
+// topics are subscribed, and passes the results in. It has no soft state either: all that it returns is in the log.
 #pragma once
 
 #include <functional>
@@ -25,9 +21,9 @@
 
 namespace ottla {
 
-// What the members of a group do with its offsets.
+// Which of a group's offsets are in use.
 struct OffsetUse {
-  std::function<bool(std::string_view topic)> reads;  // some member reads the topic: its offsets stay
+  std::function<bool(std::string_view topic)> reads;  // the topic is subscribed: its offsets stay
   bool may_expire = true;
   Timestamp empty_since = Timestamp::none();  // when the last member left, if the group had members
 };
@@ -37,19 +33,18 @@ class CommittedOffsets {
   CommittedOffsets(const GroupContext& context, Journal& journal, const GroupState& hard)
       : context_(context), journal_(journal), hard_(hard) {}
 
-  // `refused` is what the group says about the client. An error there is the answer for every partition.
+  // `refused` is the group's validation of the client. An error there is returned for every partition.
   void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
   void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
 
-  // Tells what is committed in the log and cannot be lost, as far as this node knows: a node that was replaced as
-  // leader without hearing of it would tell old offsets. `out` keeps views of the hard state (valid until the next
-  // turn) and of `arena`.
+  // Returns only offsets whose records are committed, as far as this node knows: a deposed leader that has not noticed
+  // it would return stale offsets. `out` keeps views of the hard state (valid until the next turn) and of `arena`.
   void fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
              wire::OffsetFetchResponse::Group& out) const;
 
   // `refused`: as in commit().
   void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use, GroupReplyPtr reply);
-  // These three write in parts. False: a part could not be written, and the rest is still there.
+  // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
   bool expire(std::string_view group, const OffsetUse& use, Timestamp wall);

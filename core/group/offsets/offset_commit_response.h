@@ -1,4 +1,4 @@
-// The answers to OffsetCommit and TxnOffsetCommit: an error for each partition, in the order of the request.
+// The responses to OffsetCommit and TxnOffsetCommit: an error for each partition, in the order of the request.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-// `error_of` gets the place of the partition in the request. The answer points into `arena` and into the request.
+// `error_of` gets the index of the partition in the request. The response points into `arena` and into the request.
 template <class Response, class Request, class ErrorOf>
 Response make_offset_commit_response(wire::Arena& arena, const Request& request, ErrorOf&& error_of) {
   const auto topics = arena.array<typename Response::Topic>(request.topics.size());

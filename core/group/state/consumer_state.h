@@ -1,5 +1,5 @@
-// The records of groups of the consumer protocol (KIP-848), as values. A group counts its changes in epochs. Its target
-// says what each member is to read in an epoch, and a member's current assignment says how far it has come there.
+// The records of consumer groups (KIP-848), as values. A group counts its changes in epochs. Its target assignment says
+// what each member is to own in an epoch, and a member's current assignment says how far it has reconciled.
 #pragma once
 
 #include <algorithm>
@@ -64,13 +64,13 @@ struct ConsumerGroup {
   int64_t metadata_hash = 0;  // of the subscribed topics, as they were when the epoch began
 };
 struct TargetAssignmentMetadata {
-  int32_t epoch = 0;  // for which it was made
+  int32_t epoch = 0;  // for which it was computed
   Timestamp made_at;
 };
-// The topics that a subscription by expression matched when it was last compared with them.
+// The topics that a regular expression matched when it was last resolved.
 struct ConsumerPattern {
   std::vector<std::string> topics;  // ascending
-  Offset image_end;                 // of the metadata that it was compared with
+  Offset image_end;                 // of the metadata that it was resolved against
   Timestamp at;
 };
 struct PatternKey {
@@ -93,7 +93,7 @@ struct PatternKeyLess {
   }
 };
 
-// What a member of the classic protocol has said, in a group that is changing from one protocol to the other.
+// The JoinGroup data of a classic member in a consumer group.
 struct ClassicMemberMetadata {
   struct Protocol {
     std::string name;
@@ -101,7 +101,7 @@ struct ClassicMemberMetadata {
     friend bool operator==(const Protocol&, const Protocol&) = default;
   };
   Duration session_timeout;
-  std::vector<Protocol> protocols;  // most wanted first
+  std::vector<Protocol> protocols;  // in order of preference
   friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
 };
 
@@ -111,7 +111,7 @@ struct ConsumerMember {
   std::string client_id;
   std::string client_host;
   std::vector<std::string> topics;     // subscribed to by name, ascending
-  std::optional<std::string> pattern;  // subscribes to further topics by expression
+  std::optional<std::string> pattern;  // a regular expression for further topics
   Duration rebalance_timeout;
   std::optional<std::string> assignor;
   std::optional<ClassicMemberMetadata> classic;
@@ -119,16 +119,16 @@ struct ConsumerMember {
 };
 
 inline constexpr int32_t kLeaveEpoch = -1;
-inline constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that means to come back
+inline constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that will rejoin
 
 struct CurrentAssignment {
   enum class State : int8_t { stable = 0, unrevoked = 1, unreleased = 2 };
 
   int32_t epoch = 0;
-  int32_t previous_epoch = 0;  // accepted too, because the answer with the new epoch may be lost
+  int32_t previous_epoch = 0;  // accepted too, because the response with the new epoch may be lost
   State state = State::stable;
   Partitions assigned;
-  Partitions revoking;  // to be given up before the member goes on
+  Partitions revoking;  // to be revoked before the member gets the next epoch
   friend bool operator==(const CurrentAssignment&, const CurrentAssignment&) = default;
 };
 

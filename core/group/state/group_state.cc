@@ -395,7 +395,7 @@ std::string GroupState::dump() const {
              " topics ", topics, " pattern ", pattern, " rebalance ", rebalance, " assignor ", assignor);
     if (!classic_metadata) return true;
     const auto& [session_timeout, protocols] = *classic_metadata;
-    out.line("  speaks classic, session ", session_timeout);
+    out.line("  classic member, session ", session_timeout);
     for (const ClassicMemberMetadata::Protocol& protocol : protocols) {
       const auto& [name, metadata] = protocol;
       out.line("  protocol ", name, metadata);
@@ -411,7 +411,7 @@ std::string GroupState::dump() const {
     const auto& [group, id] = key;
     const auto& [epoch, previous_epoch, state, assigned, revoking] = current;
     out.line("current ", group, id, " epoch ", epoch, " before ", previous_epoch, " state ", state, " has ", assigned,
-             " gives up ", revoking);
+             " revoking ", revoking);
     return true;
   });
   patterns.for_each([&](const PatternKey& key, const ConsumerPattern& found) {

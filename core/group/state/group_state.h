@@ -1,13 +1,13 @@
 // The hard state of a group coordinator: everything that its partition of __consumer_offsets says. Records have Kafka's
 // schemas, so Kafka's tools can read the topic.
 //
-//   OffsetCommit       how far a group has read in a partition; a tombstone removes the offset. In a transaction, an
+//   OffsetCommit       a group's committed offset in a partition; a tombstone removes the offset. In a transaction, an
 //                      offset is pending until the transaction ends. A tombstone removes pending offsets too, so that
 //                      a deleted group does not come back when a transaction is committed.
 //   GroupMetadata      a group of the classic protocol: generation, members, assignment
-//   ConsumerGroup...   a group of the consumer protocol, in six kinds of records: the group, its target, the topics
-//                      that its expressions match, and for each member what it wants, is to have, and has (see
-//                      consumer_state.h)
+//   ConsumerGroup...   a group of the consumer protocol, in six record types: the group, its assignment epoch, its
+//                      resolved regular expressions, and each member's metadata, target assignment and current
+//                      assignment (see consumer_state.h)
 //
 // A group exists when it has a record of any kind. A client that commits without being a member makes a "simple" group,
 // which has only offsets.
@@ -29,7 +29,7 @@
 
 namespace ottla {
 
-// A partition that a group reads. It is the place of one committed offset.
+// The key of one committed offset.
 struct OffsetKey {
   std::string group;
   std::string topic;
@@ -59,11 +59,11 @@ struct CommittedOffset {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   std::string metadata;
   Timestamp committed_at;
-  std::optional<Timestamp> expires_at;  // clients before OffsetCommit v5 could ask for that
+  std::optional<Timestamp> expires_at;  // from the retention time of OffsetCommit before v5
   Offset written_at;                    // the offset of its record
 };
 
-// The place of an offset that counts once the producer's transaction is committed.
+// The key of an offset that takes effect once the producer's transaction is committed.
 struct PendingKey {
   ProducerId producer;
   OffsetKey key;
@@ -94,7 +94,7 @@ struct ClassicGroupRecord {
   int32_t generation = 0;
   std::optional<std::string> protocol;  // nothing while there are no members
   std::optional<std::string> leader;
-  Timestamp since = Timestamp::none();  // when the group came into its state
+  Timestamp since = Timestamp::none();  // when the group entered its state
   std::vector<ClassicMemberRecord> members;
 };
 using ClassicGroupRecordPtr = std::shared_ptr<const ClassicGroupRecord>;
@@ -115,10 +115,10 @@ struct GroupState {
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
   void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed);
 
-  // Whether the group has any offset, pending ones included. `committed`: looks only at what cannot be lost.
+  // Whether the group has any offset, pending ones included. `committed`: considers only committed records.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
-  // Every place with a committed or a pending offset, of one group or of all: a tombstone would change something there.
+  // Every key with a committed or a pending offset, of one group or of all: a tombstone would change something there.
   [[nodiscard]] std::vector<OffsetKey> offset_keys(std::optional<std::string_view> group) const;
   // Equal states give equal texts.
   [[nodiscard]] std::string dump() const;

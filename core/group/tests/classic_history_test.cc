@@ -8,8 +8,8 @@ namespace {
 
 using namespace group_testing;
 
-// Members come, leave, fall silent and come back, and the coordinator moves. Every request is answered once, and at
-// every batch the log says exactly what the coordinator knew.
+// Members join, leave, time out and rejoin, and the coordinator fails over. Every request gets one response, and at
+// every batch a replay of the log gives exactly the coordinator's state.
 TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
   int stable_seen = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
@@ -96,7 +96,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
       stable_seen += fixture.state_of("g") == "Stable" ? 1 : 0;
       fixture.commit();
     }
-    fixture.pass(Duration::from_s(400));  // all members are silent now
+    fixture.pass(Duration::from_s(400));  // all sessions time out
     for (const ExchangePtr& exchange : exchanges) EXPECT_EQ(exchange->response_count, 1);
     EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
     fixture.expect_every_prefix_equals_live();

@@ -53,7 +53,7 @@ TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
   EXPECT_TRUE(exchange->has_response());
 }
 
-TEST(ClassicGroup, members_hear_an_assignment_only_when_it_is_committed) {
+TEST(ClassicGroup, members_get_an_assignment_only_when_it_is_committed) {
   GroupFixture fixture;
   const auto exchange = fixture.join_new({});
   fixture.pass(kInitialDelay);
@@ -62,7 +62,7 @@ TEST(ClassicGroup, members_hear_an_assignment_only_when_it_is_committed) {
   const auto lost = fixture.sync(member, {{member.id, "a"}});
   EXPECT_EQ(error_of(lost), ErrorCode::coordinator_not_available);
   EXPECT_NE(fixture.state_of("g"), "Stable") << "the assignment was lost";
-  const auto again = fixture.join({});  // the member begins anew
+  const auto again = fixture.join({});  // the member starts again
   EXPECT_EQ(error_of(again), ErrorCode::member_id_required);
 }
 
@@ -76,7 +76,7 @@ TEST(ClassicGroup, an_assignment_that_no_batch_can_hold_is_refused) {
   EXPECT_EQ(fixture.heartbeat(member), ErrorCode::rebalance_in_progress);
 }
 
-TEST(ClassicGroup, a_new_member_makes_the_others_join_again) {
+TEST(ClassicGroup, a_new_member_triggers_a_rebalance) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   const auto second = fixture.join_new({});
@@ -88,7 +88,7 @@ TEST(ClassicGroup, a_new_member_makes_the_others_join_again) {
   EXPECT_EQ(fixture.state_of("g"), "CompletingRebalance");
 }
 
-TEST(ClassicGroup, a_member_that_does_not_join_again_in_time_is_removed) {
+TEST(ClassicGroup, a_member_that_does_not_rejoin_within_the_rebalance_timeout_is_removed) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 200'000});
   const auto third = fixture.join_new({.session_ms = 200'000});
@@ -102,7 +102,7 @@ TEST(ClassicGroup, a_member_that_does_not_join_again_in_time_is_removed) {
   EXPECT_EQ(again->read<Joined>().members.size() + third->read<Joined>().members.size(), 2U) << "one of them leads";
 }
 
-TEST(ClassicGroup, a_silent_member_is_removed_after_its_session) {
+TEST(ClassicGroup, a_member_is_removed_after_its_session_timeout) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 10'000});
   for (int i = 0; i < 4; ++i) {
@@ -115,7 +115,7 @@ TEST(ClassicGroup, a_silent_member_is_removed_after_its_session) {
   EXPECT_EQ(again->read<Joined>().members.size(), 1U);
 }
 
-TEST(ClassicGroup, leaving_makes_the_others_join_again_at_once) {
+TEST(ClassicGroup, leaving_triggers_a_rebalance_at_once) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto left = fixture.leave("g", {{members[1].id, std::nullopt}, {"nobody", std::nullopt}});
@@ -140,7 +140,7 @@ TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ClassicGroup, old_clients_join_without_asking_for_an_id_first) {
+TEST(ClassicGroup, old_clients_join_without_member_id_required) {
   GroupFixture fixture;
   const auto exchange = fixture.join({.version = 3});
   fixture.pass(kInitialDelay);
@@ -156,7 +156,7 @@ TEST(ClassicGroup, a_member_id_expires_when_no_client_joins_with_it) {
   EXPECT_EQ(fixture.groups().classic_group("g"), nullptr) << "the group is dropped with it";
 }
 
-// Nothing has to be committed for this answer. So it goes out at once, and the request's memory is released.
+// Nothing has to be committed for this response. So it goes out at once, and the request's memory is released.
 TEST(ClassicGroup, a_group_is_dropped_when_its_only_client_leaves_before_it_has_joined) {
   GroupFixture fixture;
   const auto sent = fixture.join({});
@@ -193,7 +193,7 @@ TEST(ClassicGroup, a_full_group_refuses_new_members) {
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
 }
 
-TEST(ClassicGroup, the_protocol_is_the_one_most_wanted_among_those_that_all_members_offer) {
+TEST(ClassicGroup, the_protocol_is_the_most_preferred_one_that_all_members_support) {
   GroupFixture fixture;
   const auto a = fixture.join_new({.protocols = {{"sticky", ""}, {"range", ""}}});
   const auto b = fixture.join_new({.protocols = {{"range", ""}, {"sticky", ""}, {"robin", ""}}});
@@ -217,7 +217,7 @@ TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
   EXPECT_EQ(fixture.heartbeat(member_of(patient, b)), ErrorCode::unknown_member_id);
 }
 
-TEST(ClassicGroup, a_leader_that_joins_again_starts_a_rebalance_and_a_follower_does_not) {
+TEST(ClassicGroup, a_leader_that_rejoins_starts_a_rebalance_and_a_follower_does_not) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2);
   const auto follower = fixture.join({.member = members[1].id});
@@ -254,9 +254,9 @@ TEST(StaticMember, gets_back_its_assignment_without_a_rebalance_when_it_returns)
   fixture.expect_every_prefix_equals_live();
 }
 
-// In a cooperative group a member first gives up what it loses, and then joins again so that others get it. This one
-// ended in between.
-TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_give_up) {
+// In a cooperative group a member first revokes what it loses, and then rejoins so that others get it. This one crashed
+// in between.
+TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_revoke) {
   GroupFixture fixture;
   const MetadataImage& image = *fixture.context.image;
   const Uuid topic = image.find_topic(kTopicA)->id;
@@ -276,7 +276,7 @@ TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_give_u
   }
 }
 
-TEST(StaticMember, as_leader_with_an_old_client_hears_the_previous_leaders_id) {
+TEST(StaticMember, as_leader_with_an_old_client_gets_the_previous_leaders_id) {
   GroupFixture fixture;
   const JoinAs as{.instance = "one", .version = 8};
   const auto first = fixture.join(as);
@@ -298,7 +298,7 @@ TEST(StaticMember, replaces_an_earlier_member_with_its_instance_id_while_the_gro
   EXPECT_EQ(second->read<Joined>().members.size(), 1U);
 }
 
-TEST(StaticMember, keeps_its_place_through_a_rebalance_while_its_session_lasts) {
+TEST(StaticMember, stays_in_the_group_through_a_rebalance_while_its_session_lasts) {
   GroupFixture fixture;
   const JoinAs as{.instance = "one", .session_ms = 300'000};
   const auto first = fixture.join(as);
@@ -338,10 +338,10 @@ TEST(ClassicGroup, members_stay_in_the_group_under_a_new_coordinator) {
   EXPECT_EQ(assignment_of(fixture.sync(members[1])), "part of " + members[1].id);
   fixture.pass(Duration::from_s(11));
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::unknown_member_id)
-      << "silence counts under the new coordinator too";
+      << "sessions time out under the new coordinator too";
 }
 
-TEST(ClassicGroup, waiting_members_hear_not_coordinator_when_the_coordinator_moves) {
+TEST(ClassicGroup, waiting_members_get_not_coordinator_when_the_coordinator_moves) {
   GroupFixture fixture;
   const auto joining = fixture.join_new({});
   fixture.fail_over();

@@ -1,5 +1,5 @@
-// How many commits of offsets one core handles, through a coordinator over a log in memory. Groups commit one partition
-// at a time, or ten. A turn has 100 commits, which share one batch.
+// How many offset commits one core handles, through a coordinator over a log in memory. Groups commit one partition at
+// a time, or ten. A turn has 100 commits, which share one batch.
 #include <cstdio>
 #include <ctime>
 

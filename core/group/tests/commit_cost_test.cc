@@ -1,4 +1,4 @@
-// What a commit of offsets costs the coordinator, in batches and allocations, because such counts do not vary.
+// What an offset commit costs the coordinator, in batches and allocations, because such counts do not vary.
 // commit_bench.cc measures the time.
 #include <gtest/gtest.h>
 

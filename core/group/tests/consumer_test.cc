@@ -19,17 +19,17 @@ TEST(ConsumerGroup, a_lone_member_gets_all_partitions_at_once) {
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_given_up) {
+TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_revoked) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});
   Consumer b(fixture, "b", {kTopicA});
   a.join();
   b.join();
   EXPECT_TRUE(b.owned().empty());
-  EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none) << "hears that it has to give up two";
+  EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none) << "learns that it has to revoke two";
   EXPECT_EQ(a.epoch(), 1) << "does not reach the new epoch before that";
   b.heartbeat();
-  EXPECT_TRUE(b.owned().empty()) << "they are not given up yet";
+  EXPECT_TRUE(b.owned().empty()) << "they are not revoked yet";
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Reconciling");
   a.apply_assignment();
   a.heartbeat();
@@ -42,7 +42,7 @@ TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_given_up
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ConsumerGroup, the_heartbeat_interval_is_short_while_the_group_changes) {
+TEST(ConsumerGroup, the_heartbeat_interval_is_short_during_a_rebalance) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});
   a.join();
@@ -53,8 +53,8 @@ TEST(ConsumerGroup, the_heartbeat_interval_is_short_while_the_group_changes) {
 }
 
 // The heartbeat interval is that of an embedded cluster, and the first member's next heartbeat may be due at any time
-// in it. A member that has given up partitions says so at once, as real clients do.
-TEST(ConsumerGroup, a_second_member_has_its_part_within_a_second) {
+// in it. A member acknowledges a revocation at once, as real clients do.
+TEST(ConsumerGroup, a_second_member_has_its_assignment_within_a_second) {
   struct Scheduled {
     Consumer* member;
     Instant due;
@@ -87,7 +87,7 @@ TEST(ConsumerGroup, a_second_member_has_its_part_within_a_second) {
   }
 }
 
-TEST(ConsumerGroup, partitions_of_members_that_leave_or_fall_silent_go_to_the_others) {
+TEST(ConsumerGroup, partitions_of_members_that_leave_or_time_out_go_to_the_others) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});
   Consumer b(fixture, "b", {kTopicA});
@@ -105,11 +105,11 @@ TEST(ConsumerGroup, partitions_of_members_that_leave_or_fall_silent_go_to_the_ot
     fixture.pass(Duration::from_s(10));
     EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   }
-  EXPECT_EQ(a.owned().size(), 4U) << "b said nothing for 45 s";
+  EXPECT_EQ(a.owned().size(), 4U) << "b sent no heartbeat for 45 s";
   EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
 }
 
-TEST(ConsumerGroup, a_member_that_does_not_give_up_partitions_in_time_is_removed) {
+TEST(ConsumerGroup, a_member_that_does_not_revoke_within_the_rebalance_timeout_is_fenced) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});
   Consumer b(fixture, "b", {kTopicA});
@@ -151,7 +151,7 @@ TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
             ErrorCode::fenced_member_epoch);
 }
 
-TEST(ConsumerGroup, a_member_that_missed_an_answer_may_repeat_its_heartbeat) {
+TEST(ConsumerGroup, a_member_that_missed_a_response_may_retry_its_heartbeat) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});
   Consumer b(fixture, "b", {kTopicA});
@@ -164,7 +164,7 @@ TEST(ConsumerGroup, a_member_that_missed_an_answer_may_repeat_its_heartbeat) {
   EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().member_epoch, 2);
 }
 
-TEST(ConsumerGroup, a_static_member_that_leaves_for_a_while_gets_back_its_partitions) {
+TEST(ConsumerGroup, a_static_member_that_leaves_temporarily_gets_back_its_partitions) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA}, "one");
   Consumer b(fixture, "b", {kTopicA});
@@ -188,7 +188,7 @@ TEST(ConsumerGroup, a_static_member_that_leaves_for_a_while_gets_back_its_partit
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ConsumerGroup, requests_that_contradict_themselves_are_refused) {
+TEST(ConsumerGroup, invalid_requests_are_refused) {
   GroupFixture fixture;
   const auto error = [&](const ConsumerHeartbeat& fields) {
     return error_from_wire(fixture.consumer_heartbeat(fields)->read<wire::ConsumerGroupHeartbeatResponse>().error_code);
@@ -221,7 +221,7 @@ TEST(ConsumerGroup, a_group_has_one_protocol_and_may_change_it_when_it_is_empty)
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ConsumerGroup, without_members_is_forgotten_once_it_has_no_offsets) {
+TEST(ConsumerGroup, without_members_is_deleted_once_it_has_no_offsets) {
   GroupFixture fixture;
   fixture.context.settings.offset_retention = Duration::from_s(100);
   fixture.context.settings.offset_check_interval = Duration::from_s(10);
@@ -239,14 +239,14 @@ TEST(ConsumerGroup, without_members_is_forgotten_once_it_has_no_offsets) {
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   fixture.expect_every_prefix_equals_live();
 
-  EXPECT_EQ(a.join(), ErrorCode::none) << "the group begins anew";
+  EXPECT_EQ(a.join(), ErrorCode::none) << "the group is created again";
   EXPECT_EQ(a.leave(), ErrorCode::none);
   fixture.pass(Duration::from_s(10));
   EXPECT_EQ(fixture.groups().hard().dump(), "") << "there is nothing to expire first";
 }
 
-// Members obey, dawdle, leave, die and come back, and the coordinator moves. Two members never own the same partition
-// at the same time. When all members obey for a while, every partition has an owner.
+// Members join, lag, leave and crash, and the coordinator fails over. Two members never own the same partition at the
+// same time. When all members send heartbeats for a while, every partition has an owner.
 TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settle_in_the_end) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
@@ -278,7 +278,7 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
           }
           break;
         case 2:
-          if (!alive.empty() && prng.chance(1, 3)) alive.erase(alive.begin());  // dies
+          if (!alive.empty() && prng.chance(1, 3)) alive.erase(alive.begin());  // crashes
           break;
         case 3:
           if (prng.chance(1, 4)) fixture.fail_over();

@@ -221,7 +221,7 @@ std::string subscription_to(const std::vector<std::string>& topics, const Partit
 ErrorCode error_of(const ExchangePtr& exchange) {
   EXPECT_EQ(exchange->response_count, 1);
   if (exchange->refused) return *exchange->refused;
-  // The answers to JoinGroup and SyncGroup both begin with the throttle time and the error.
+  // The responses to JoinGroup and SyncGroup both begin with the throttle time and the error.
   return error_from_wire(static_cast<int16_t>(exchange->body.data()[4] << 8 | exchange->body.data()[5]));
 }
 

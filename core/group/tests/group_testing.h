@@ -1,11 +1,11 @@
-// A coordinator of groups over a log in memory, and requests to it.
+// A group coordinator over a log in memory, and requests to it.
 //
 //   GroupFixture fixture;                          // topics kTopicA and kTopicB, with four partitions each
-//   auto joined = fixture.join_new({});            // the answer waits
+//   auto joined = fixture.join_new({});            // the response waits
 //   fixture.pass(Duration::from_s(3));
 //   joined->read<wire::JoinGroupResponse>();
 //
-// Requests and answers are encoded and decoded on their way, as between a client and a broker.
+// Requests and responses are encoded and decoded on their way, as between a client and a broker.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -26,14 +26,14 @@ namespace ottla::group_testing {
 inline const std::string kTopicA = metadata_testing::topic_name(0);
 inline const std::string kTopicB = metadata_testing::topic_name(1);
 
-// One request and what became of it. The test and the coordinator's reply share it.
+// One request and its response. The test and the coordinator's reply share it.
 struct Exchange {
   wire::Version version = 0;
   int response_count = 0;
-  std::optional<ErrorCode> refused;  // by the runtime, instead of the answer that was prepared
+  std::optional<ErrorCode> refused;  // by the runtime, instead of the response that was prepared
   Bytes body;
   wire::Arena request_arena;
-  std::span<uint8_t> frame;  // in `request_arena`; overwritten when the request is answered
+  std::span<uint8_t> frame;  // in `request_arena`; overwritten when the reply is destroyed
   wire::Arena response_arena;
 
   [[nodiscard]] bool has_response() const { return response_count > 0; }
@@ -90,7 +90,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
   void expect_every_prefix_equals_live();
 
   ExchangePtr join(const JoinAs& as);
-  // Asks for a member id first, then joins with it.
+  // Gets a member id with member_id_required first, then joins with it.
   ExchangePtr join_new(JoinAs as);
   ExchangePtr sync(const Member& member, const std::vector<std::pair<std::string, std::string>>& assignments = {});
   ErrorCode heartbeat(const Member& member);
@@ -107,10 +107,10 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
                                       bool require_stable = false);
   ExchangePtr delete_offset(const std::string& group, const std::string& topic, int32_t partition);
   ErrorCode delete_group(const std::string& group);
-  static ReplyPtr plain_reply(const ExchangePtr& exchange);  // for operations that prepare no answer
+  static ReplyPtr plain_reply(const ExchangePtr& exchange);  // for operations that prepare no response
   std::string state_of(const std::string& group);
 
-  // A stable group with that many members. The first one in the answer leads.
+  // A stable group with that many members. The first one in the result is the leader.
   std::vector<Member> stable_group(size_t count, const JoinAs& as = {});
 
   sim::SeededEntropy entropy;

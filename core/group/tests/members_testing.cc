@@ -112,7 +112,7 @@ void ClassicConsumer::synced() {
   if (cooperative_ && revoked) join();  // so that others get the partitions
 }
 
-// The group does not know the member any more, so it begins anew.
+// The group does not know the member any more, so it rejoins as a new one.
 void ClassicConsumer::lost() {
   id_.clear();
   generation_ = -1;
@@ -145,7 +145,7 @@ std::vector<std::pair<std::string, std::string>> ClassicConsumer::assign(const w
   for (const std::string& name : topics) {
     partition_count += fixture_.context.image->find_topic(name)->partitions.size();
   }
-  // What a member has to give up stays free until it has joined again.
+  // What a member has to revoke stays unassigned until it has rejoined.
   const size_t most = (partition_count + assigned.size() - 1) / assigned.size();
   for (auto& [id, of_member] : assigned) of_member.resize(std::min(of_member.size(), most));
   for (const std::string& name : topics) {

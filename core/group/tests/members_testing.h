@@ -1,4 +1,4 @@
-// Members that behave as real clients do: they do what the coordinator tells them.
+// Members that behave as real clients do: they follow the coordinator's responses.
 #pragma once
 
 #include <optional>
@@ -21,8 +21,7 @@ class Consumer {
         pattern_(std::move(pattern)) {}
 
   ErrorCode join();
-  // Sends a heartbeat. `revokes`: the member gives up at once what it is not to have any more. Otherwise
-  // apply_assignment() does that.
+  // Sends a heartbeat. `revokes`: the member applies a new assignment at once. Otherwise apply_assignment() does that.
   ErrorCode heartbeat(bool whole = false, bool revokes = true);
   void apply_assignment() { owned_ = wanted_; }
   ErrorCode leave(int32_t epoch = kLeaveEpoch);
@@ -34,7 +33,7 @@ class Consumer {
   [[nodiscard]] const Partitions& owned() const { return owned_; }
   [[nodiscard]] int32_t epoch() const { return epoch_; }
   [[nodiscard]] int32_t interval_ms() const { return interval_ms_; }
-  [[nodiscard]] const std::string& message() const { return message_; }  // of the last refusal
+  [[nodiscard]] const std::string& message() const { return message_; }  // of the last error
   [[nodiscard]] Member as_member() const { return {"g", id_, epoch_, instance_}; }
 
  private:
@@ -50,8 +49,8 @@ class Consumer {
   Partitions wanted_;
 };
 
-// A member of the classic protocol. As leader it leaves each partition with the member that claims it, and gives the
-// others to the members that have least. Eager members give up everything before they join, cooperative ones only what
+// A member of the classic protocol. As leader it leaves each partition with the member that owns it, and assigns the
+// others to the members that have least. Eager members revoke everything before they join, cooperative ones only what
 // they lost.
 class ClassicConsumer {
  public:
@@ -60,7 +59,7 @@ class ClassicConsumer {
       : fixture_(fixture), topics_(std::move(topics)), cooperative_(cooperative), instance_(std::move(instance)) {}
 
   void join();
-  // Looks at the answer that it waits for, or sends a heartbeat, and does what the answer says.
+  // Handles the response that it waits for, or sends a heartbeat and handles that response.
   void step();
   void leave();
 

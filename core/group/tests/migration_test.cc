@@ -93,7 +93,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_falls_silent) {
+TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_times_out) {
   GroupFixture fixture;
   Consumer c(fixture, "c", {kTopicA});
   c.join();
@@ -112,7 +112,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
 }
 
 // A member of the consumer protocol joins at any moment of a classic rebalance.
-TEST_P(Migration, a_new_member_does_not_get_what_another_still_reads) {
+TEST_P(Migration, a_new_member_does_not_get_what_another_still_owns) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     SCOPED_TRACE(seed);
     Prng prng(seed);
@@ -124,7 +124,7 @@ TEST_P(Migration, a_new_member_does_not_get_what_another_still_reads) {
     b.join();
     settle(fixture, {&a, &b}, {});
     ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
-    // One of the two has to give up partitions when the third joins.
+    // One of the two has to revoke partitions when the third joins.
     ClassicConsumer late(fixture, {kTopicA, kTopicB}, GetParam());
     late.join();
     std::vector<ClassicConsumer*> classic = {&a, &b, &late};
@@ -143,7 +143,7 @@ TEST_P(Migration, a_new_member_does_not_get_what_another_still_reads) {
 INSTANTIATE_TEST_SUITE_P(Kinds, Migration, testing::Bool(),
                          [](const auto& kind) { return kind.param ? "cooperative" : "eager"; });
 
-TEST(MigrationPolicy, decides_which_changes_of_the_protocol_are_allowed) {
+TEST(MigrationPolicy, decides_whether_upgrade_and_downgrade_are_allowed) {
   GroupFixture fixture;
   fixture.context.settings.may_upgrade = false;
   ClassicConsumer a(fixture, {kTopicA}, false);
@@ -161,7 +161,7 @@ TEST(MigrationPolicy, decides_which_changes_of_the_protocol_are_allowed) {
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(MigrationPolicy, does_not_matter_to_groups_that_are_not_of_consumers) {
+TEST(MigrationPolicy, does_not_matter_to_groups_of_other_protocol_types) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1, {.protocols = {{"v1", "anything"}}, .type = "connect"});
   Consumer c(fixture, "c", {kTopicA});
@@ -196,7 +196,7 @@ TEST(MixedGroup, classic_members_get_the_errors_of_the_classic_protocol) {
   EXPECT_EQ(error(committed), ErrorCode::illegal_generation);
   EXPECT_EQ(error(right), ErrorCode::none);
   EXPECT_EQ(fixture.heartbeat({"g", "nobody", 1}), ErrorCode::unknown_member_id);
-  EXPECT_EQ(fixture.heartbeat(c.as_member()), ErrorCode::unknown_member_id) << "it speaks the other protocol";
+  EXPECT_EQ(fixture.heartbeat(c.as_member()), ErrorCode::unknown_member_id) << "it uses the other protocol";
   EXPECT_EQ(error_of(fixture.join({.protocols = {{"mine", subscription_to({kTopicA})}}})),
             ErrorCode::member_id_required);
   EXPECT_EQ(error_of(fixture.join({.member = "x", .protocols = {{"mine", subscription_to({kTopicA})}}})),
@@ -204,7 +204,7 @@ TEST(MixedGroup, classic_members_get_the_errors_of_the_classic_protocol) {
   EXPECT_EQ(error_of(fixture.join({.member = "x", .type = "connect"})), ErrorCode::inconsistent_group_protocol);
 }
 
-TEST(MixedGroup, a_classic_member_that_does_not_join_when_asked_is_removed) {
+TEST(MixedGroup, a_classic_member_that_does_not_rejoin_in_time_is_removed) {
   GroupFixture fixture;
   Consumer c(fixture, "c", {kTopicA});
   c.join();
@@ -223,7 +223,7 @@ TEST(MixedGroup, a_classic_member_that_does_not_join_when_asked_is_removed) {
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::unknown_member_id) << "its 60 s are over";
   settle(fixture, {}, {&c, &d});
   EXPECT_EQ(c.owned().size() + d.owned().size(), 4U);
-  // It joins again as if it still had its partitions. It must hear that it has lost them.
+  // It rejoins as if it still owned its partitions. It must learn that it has lost them.
   const std::string owns = subscription_to({kTopicA}, a.owned(), *fixture.context.image);
   const ExchangePtr joining =
       fixture.join({.member = a.as_member().id, .protocols = {{"cooperative-sticky", owns}}, .session_ms = 45'000});
@@ -250,7 +250,7 @@ TEST(MixedGroup, a_static_member_changes_its_protocol_and_keeps_its_partitions) 
   fixture.expect_every_prefix_equals_live();
 }
 
-// Members of both protocols come, dawdle, leave and die, and the coordinator moves. Two members never own the same
+// Members of both protocols join, lag, leave and crash, and the coordinator fails over. Two members never own the same
 // partition at the same time.
 TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in_the_end) {
   int changes = 0;
@@ -265,7 +265,7 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
     std::vector<ClassicConsumer*> classic;
     std::string type;
     int names = 0;
-    const auto fields = [&](Consumer& one) {
+    const auto heartbeat = [&](Consumer& one) {
       if (const ErrorCode error = one.heartbeat(); error != ErrorCode::none) {
         EXPECT_TRUE(error == ErrorCode::unknown_member_id || error == ErrorCode::fenced_member_epoch ||
                     error == ErrorCode::group_id_not_found)

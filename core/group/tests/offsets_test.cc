@@ -8,13 +8,13 @@ namespace {
 
 using namespace group_testing;
 
-const Member kStandalone{};  // not a member: a client that assigns its partitions itself
+const Member kStandalone{};  // not a member: a client that assigns its partitions manually
 
 ErrorCode committed(const ExchangePtr& exchange) {
   return error_from_wire(exchange->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
 }
 
-TEST(GroupOffsets, a_commit_is_answered_and_visible_once_its_record_is_committed) {
+TEST(GroupOffsets, a_commit_is_acknowledged_and_visible_once_its_record_is_committed) {
   GroupFixture fixture;
   const auto exchange = fixture.commit_offset(kStandalone, kTopicA, 1, 42);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), std::nullopt);
@@ -101,7 +101,7 @@ TEST(GroupOffsets, expire_some_time_after_the_last_member_left) {
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(GroupOffsets, can_be_deleted_only_in_topics_that_no_member_reads) {
+TEST(GroupOffsets, can_be_deleted_only_in_topics_that_no_member_subscribes_to) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1, {.protocols = {{"range", subscription_to({kTopicA})}}});
   fixture.commit_offset(members[0], kTopicA, 0, 5);
@@ -117,7 +117,7 @@ TEST(GroupOffsets, can_be_deleted_only_in_topics_that_no_member_reads) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), std::nullopt);
 }
 
-TEST(GroupOffsets, go_with_their_group_which_can_be_deleted_when_it_has_no_members) {
+TEST(GroupOffsets, are_deleted_with_their_group_which_must_be_empty) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(1);
   for (int32_t partition = 0; partition < 4; ++partition) fixture.commit_offset(members[0], kTopicA, partition, 5);
@@ -131,7 +131,7 @@ TEST(GroupOffsets, go_with_their_group_which_can_be_deleted_when_it_has_no_membe
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(GroupOffsets, go_with_their_topic) {
+TEST(GroupOffsets, are_deleted_with_their_topic) {
   GroupFixture fixture;
   fixture.commit_offset(kStandalone, kTopicA, 0, 5);
   fixture.commit_offset(kStandalone, kTopicB, 0, 6);

@@ -1,4 +1,4 @@
-// What the fixture of groups asks about offsets.
+// The fixture's requests about offsets.
 #include "core/group/tests/request_testing.h"
 
 namespace ottla::group_testing {

@@ -1,4 +1,4 @@
-// Subscriptions by expression.
+// Subscriptions by regular expression.
 #include <gtest/gtest.h>
 
 #include "core/group/tests/members_testing.h"
@@ -86,7 +86,7 @@ TEST(ConsumerPattern, names_and_an_expression_add_up_and_both_may_change) {
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(ConsumerPattern, an_invalid_expression_is_refused_with_its_mistake) {
+TEST(ConsumerPattern, an_invalid_expression_is_refused_with_the_reason) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {}, {}, "topic-(");
   EXPECT_EQ(a.join(), ErrorCode::invalid_regular_expression);

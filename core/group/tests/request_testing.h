@@ -1,4 +1,4 @@
-// Requests of tests on their way to a coordinator, and the replies that bring the answers back.
+// Requests of tests to a coordinator, and the replies that bring the responses back.
 #pragma once
 
 #include <algorithm>
@@ -36,7 +36,7 @@ class TestReply final : public GroupReply {
   ExchangePtr exchange_;
 };
 
-// A request as the coordinator gets it: decoded, in the arena of its question.
+// A request as the coordinator gets it: decoded, in the arena of its exchange.
 template <wire::WireMessage M>
 struct DecodedRequest {
   ExchangePtr exchange = std::make_shared<Exchange>();

@@ -1,8 +1,8 @@
-// Random histories. Producers of both versions, fenced ones among them, send requests in any order and repeat them.
-// Time passes, partitions refuse markers or are slow, appends fail and coordinators change. What must hold:
+// Random histories. Producers of both versions, fenced ones among them, send requests in any order and retry them. Time
+// passes, partitions refuse markers or are slow, appends fail and coordinators fail over. The invariants:
 //
 //   the state is what the log says, after every batch and after compaction
-//   a transaction that was answered as committed is committed in all its partitions
+//   a transaction whose commit was acknowledged is committed in all its partitions
 //   no epoch is given to two producers
 //   in the end no transaction is open
 #include "core/base/prng.h"
@@ -125,7 +125,7 @@ class History {
   void end(Client& client, bool commits) {
     fixture.client_version = client.version;
     const auto result = fixture.end(client.id, client.producer, commits);
-    if (prng_.chance(1, 4)) return;  // the answer is lost
+    if (prng_.chance(1, 4)) return;  // the response is lost
     if (result->error() != ErrorCode::none) return;
     const ProducerIdAndEpoch next = result->producer();
     const bool v2 = client.version >= kTransactionsV2;
@@ -144,7 +144,7 @@ class History {
   std::vector<std::pair<ProducerIdAndEpoch, TopicPartition>> acknowledged_;
 };
 
-TEST(TransactionHistories, keep_every_promise) {
+TEST(TransactionHistories, keep_every_invariant) {
   size_t acknowledged = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);

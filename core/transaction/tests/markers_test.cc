@@ -10,9 +10,7 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
-
-TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
+TEST(TransactionMarkers, are_retried_after_an_error) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   fixture.markers.refusals = {{kB1, ErrorCode::not_leader_or_follower}};
@@ -21,7 +19,7 @@ TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kB1));
   fixture.pass(Duration::from_s(10));
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");
-  // The pauses grow from 20 ms to a second.
+  // The backoff grows from 20 ms to a second.
   EXPECT_GT(fixture.markers.requests().size(), 10U);
   EXPECT_LT(fixture.markers.requests().size(), 20U);
   EXPECT_THAT(fixture.markers.requests().back().partitions, ElementsAre(kB1));
@@ -31,7 +29,7 @@ TEST(TransactionMarkers, are_requested_again_after_a_refusal) {
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
-TEST(TransactionMarkers, are_requested_again_when_no_answer_comes) {
+TEST(TransactionMarkers, are_retried_when_no_response_comes) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
@@ -88,7 +86,7 @@ TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
     const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
     fixture.fail_over();
     fixture.markers.hold = false;
-    fixture.markers.take_waiting();  // the old coordinator's request: nobody takes the answers
+    fixture.markers.take_waiting();  // the old coordinator's request: nobody takes the responses
     EXPECT_EQ(fixture.status("t"), commits ? "PrepareCommit" : "PrepareAbort");
     fixture.settle();
     EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
@@ -106,7 +104,7 @@ TEST(TransactionMarkers, complete_the_transaction_after_its_last_record_was_lost
   fixture.end("t", producer, true);
   fixture.log.fail_next_append(LogError::no_space);
   fixture.markers.take_waiting();
-  fixture.runtime->flush();  // loses the record of the end
+  fixture.runtime->flush();  // loses the CompleteCommit record
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");
   fixture.markers.hold = false;
   fixture.pass(Duration::from_s(2));
@@ -132,7 +130,7 @@ TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
   }
 }
 
-TEST(TransactionTimeouts, survive_a_change_of_coordinator_and_a_wall_clock_that_jumps) {
+TEST(TransactionTimeouts, survive_a_coordinator_failover_and_a_wall_clock_that_jumps) {
   TransactionFixture fixture;
   fixture.begin("t", {kA0}, Duration::from_s(10));
   fixture.pass(Duration::from_s(6));
@@ -149,7 +147,7 @@ TEST(TransactionTimeouts, survive_a_change_of_coordinator_and_a_wall_clock_that_
   EXPECT_EQ(fixture.status("u"), "CompleteAbort");
 }
 
-TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_epochs_are_used_up) {
+TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_the_epoch_is_exhausted) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});

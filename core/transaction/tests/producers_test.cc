@@ -6,13 +6,9 @@ namespace {
 
 using namespace transaction_testing;
 
-ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer, int16_t by = 1) {
-  return {producer.producer, producer.epoch + by};
-}
-
 constexpr ProducerEpoch kLastGiven{INT16_MAX - 1};
 
-TEST(TransactionalProducers, get_an_id_and_an_epoch_that_rises_with_each_new_producer) {
+TEST(TransactionalProducers, get_an_id_and_an_epoch_that_is_bumped_for_each_new_producer) {
   TransactionFixture fixture;
   const auto request = fixture.send_init("t");
   EXPECT_FALSE(request->has_response());  // the record may still be lost
@@ -35,7 +31,7 @@ TEST(TransactionalProducers, need_a_transactional_id_and_a_valid_timeout) {
   EXPECT_EQ(fixture.status("t"), "TRANSACTIONAL_ID_NOT_FOUND");
 }
 
-TEST(TransactionalProducers, are_told_to_retry_while_no_producer_id_is_at_hand) {
+TEST(TransactionalProducers, get_a_retriable_error_while_no_producer_id_is_available) {
   TransactionFixture fixture;
   fixture.ids_left = 0;
   EXPECT_EQ(fixture.init("t")->error(), ErrorCode::coordinator_load_in_progress);
@@ -45,11 +41,11 @@ TEST(TransactionalProducers, are_told_to_retry_while_no_producer_id_is_at_hand) 
 }
 
 // KIP-360.
-TEST(TransactionalProducers, get_the_next_epoch_after_an_error_and_may_ask_for_it_twice) {
+TEST(TransactionalProducers, get_a_bumped_epoch_after_an_error_and_may_retry_the_request) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch first = fixture.init("t")->producer();
   EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));
-  EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));  // the answer was lost
+  EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));  // the response was lost
   fixture.fail_over();
   EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));
   EXPECT_EQ(fixture.init("t", bumped(first))->producer(), bumped(first, 2));
@@ -67,15 +63,15 @@ TEST(TransactionalProducers, are_fenced_when_another_took_over_their_id) {
   EXPECT_EQ(fixture.init("t", second)->producer(), bumped(second));
 }
 
-// The coordinator forgets ids that expire.
-TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_was_forgotten) {
+// The coordinator removes expired transactional ids.
+TEST(TransactionalProducers, get_a_new_producer_id_when_theirs_has_expired) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch given = fixture.init("t", ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(3)})->producer();
   EXPECT_EQ(given.epoch, ProducerEpoch(0));
   EXPECT_NE(given.producer, ProducerId(7));
 }
 
-TEST(TransactionalProducers, get_a_new_id_when_the_epochs_are_used_up) {
+TEST(TransactionalProducers, get_a_new_id_when_the_epoch_is_exhausted) {
   for (const bool continued : {true, false}) {
     TransactionFixture fixture;
     const ProducerIdAndEpoch last{ProducerId(5), kLastGiven};
@@ -129,7 +125,7 @@ TEST(TransactionalProducers, do_not_abort_their_new_transaction_by_an_old_reques
   EXPECT_EQ(fixture.end("t", next, true)->error(), ErrorCode::none);
 }
 
-TEST(TransactionalProducers, are_told_to_retry_while_a_transaction_is_ending) {
+TEST(TransactionalProducers, get_concurrent_transactions_while_a_transaction_is_ending) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
@@ -142,7 +138,7 @@ TEST(TransactionalProducers, are_told_to_retry_while_a_transaction_is_ending) {
   EXPECT_EQ(fixture.init("t")->producer(), bumped(next));
 }
 
-TEST(TransactionalProducers, are_forgotten_after_a_while_unless_they_have_an_open_transaction) {
+TEST(TransactionalProducers, expire_unless_they_have_an_open_transaction) {
   TransactionFixture fixture;
   fixture.context.settings.id_retention = Duration::from_s(100);
   fixture.context.settings.id_check_interval = Duration::from_s(10);

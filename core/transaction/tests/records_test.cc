@@ -33,7 +33,7 @@ std::string dump_of(const CoordinatorRecords& records) {
   return state.dump();
 }
 
-TEST(TransactionRecords, hold_every_member_of_a_transaction) {
+TEST(TransactionRecords, hold_every_field_of_a_transaction) {
   CoordinatorRecords records;
   add_transaction(records, "t", kFull, 1);
   wire::Arena arena;
@@ -45,7 +45,7 @@ TEST(TransactionRecords, hold_every_member_of_a_transaction) {
             "started 1700000000000 version 2 \"topic-00000\" 0 \"topic-00000\" 3 \"topic-00001\" 1 \n");
 }
 
-TEST(TransactionRecords, leave_out_newer_members_in_version_0) {
+TEST(TransactionRecords, leave_out_newer_fields_in_version_0) {
   CoordinatorRecords old;
   add_transaction(old, "t", kFull, 0);
   Transaction less = kFull;
@@ -72,7 +72,7 @@ TEST(TransactionRecords, have_the_bytes_that_Kafka_reads) {
             "0000"                // version
             "0000000000000001"    // producer
             "0002"                // epoch
-            "00000003"            // time-out
+            "00000003"            // timeout
             "00"                  // empty
             "ffffffff"            // no partitions
             "0000000000000004"    // updated

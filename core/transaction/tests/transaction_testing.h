@@ -1,6 +1,6 @@
-// A coordinator of transactions on a log in memory, producers that ask it, and partitions that take its markers.
+// A transaction coordinator on a log in memory, producers' requests to it, and partitions that take its markers.
 //
-//   TransactionFixture fixture;                                      // transactions v2; topics of four partitions
+//   TransactionFixture fixture;                                           // transactions v2; topics of four partitions
 //   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});   // init, add
 //   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::none);
 //   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
@@ -24,11 +24,15 @@ inline const TopicPartition kA0{metadata_testing::topic_name(0), PartitionIndex(
 inline const TopicPartition kA3{metadata_testing::topic_name(0), PartitionIndex(3)};
 inline const TopicPartition kB1{metadata_testing::topic_name(1), PartitionIndex(1)};
 
-// One request and the answer to it.
+inline ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer, int16_t by = 1) {
+  return {producer.producer, producer.epoch + by};
+}
+
+// One request and the response to it.
 class TestRequest {
  public:
   [[nodiscard]] bool has_response() const { return response_count_ > 0; }
-  // Both expect that the request was answered, and only once.
+  // Both expect that the request got exactly one response.
   [[nodiscard]] ErrorCode error() const;
   [[nodiscard]] ProducerIdAndEpoch producer() const;
 
@@ -40,15 +44,15 @@ class TestRequest {
 using TestRequestPtr = std::shared_ptr<TestRequest>;
 
 // Partitions that take markers, at once or on demand. They keep what they took, and fail the test if one transaction
-// gets two different ends.
+// gets both a commit and an abort.
 class TestMarkers final : public MarkerChannel {
  public:
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
   void take_waiting();
-  void drop_waiting();  // requests that wait are never answered
+  void drop_waiting();  // requests that wait never get a response
 
   bool hold = false;                             // requests wait for take_waiting()
-  std::map<TopicPartition, ErrorCode> refusals;  // partitions that answer with an error instead of writing
+  std::map<TopicPartition, ErrorCode> refusals;  // partitions that return an error instead of writing
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.
   [[nodiscard]] std::optional<bool> end_of(const ProducerIdAndEpoch& producer, const TopicPartition& partition) const;
@@ -91,11 +95,11 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
   // Returns a new producer whose transaction has these partitions.
   ProducerIdAndEpoch begin(const std::string& id, const std::vector<TopicPartition>& partitions,
                            Duration timeout = Duration::from_s(60));
-  // What DescribeTransactions says: the name of the state, or of the error.
+  // From DescribeTransactions: the name of the state, or of the error.
   std::string status(const std::string& id);
   std::vector<TopicPartition> described_partitions(const std::string& id);
   TransactionPtr find(const std::string& id);
-  // Writes a record behind the coordinator's back, which is then loaded again.
+  // Writes a record directly to the log, and reloads the coordinator.
   void inject(const std::string& id, const Transaction& transaction);
   void set_level(int16_t level);
 

@@ -10,8 +10,6 @@ using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-ProducerIdAndEpoch bumped(ProducerIdAndEpoch producer) { return {producer.producer, producer.epoch + 1}; }
-
 TEST(Transactions, have_a_partition_once_its_record_is_committed) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.init("t")->producer();
@@ -70,7 +68,7 @@ TEST(Transactions, belong_to_one_producer_in_one_epoch) {
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kA0));
 }
 
-TEST(Transactions, v2_raise_the_epoch_at_every_end) {
+TEST(Transactions, v2_bump_the_epoch_at_every_end) {
   TransactionFixture fixture;
   ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   for (const bool commits : {true, false, true}) {
@@ -102,7 +100,7 @@ TEST(Transactions, v1_keep_the_epoch) {
   }
 }
 
-// A client may speak v2 although the cluster has not finalized it.
+// A client may use v2 although the cluster has not finalized it.
 TEST(Transactions, keep_the_epoch_until_the_cluster_has_finalized_v2) {
   TransactionFixture fixture(1);
   fixture.client_version = kTransactionsV2;
@@ -111,7 +109,7 @@ TEST(Transactions, keep_the_epoch_until_the_cluster_has_finalized_v2) {
 }
 
 // Before that the next coordinator might decide otherwise.
-TEST(Transactions, answer_and_send_markers_only_when_the_decision_is_committed) {
+TEST(Transactions, respond_and_send_markers_only_when_the_decision_is_committed) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   const auto request = fixture.send_end("t", producer, true);
@@ -161,7 +159,7 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
       const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
       fixture.markers.hold = true;
       const ProducerIdAndEpoch next = fixture.end("t", producer, commits)->producer();
-      // As Kafka does, we look at nothing else while the end is under way.
+      // As Kafka does, we validate nothing else while markers are being written.
       EXPECT_EQ(fixture.end("t", producer, commits)->error(), ErrorCode::concurrent_transactions);
       EXPECT_EQ(fixture.end("t", producer, !commits)->error(), ErrorCode::concurrent_transactions);
       fixture.markers.take_waiting();
@@ -174,9 +172,9 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
   }
 }
 
-// A v2 producer is answered when the end is decided. It may go on at once, and end its next transaction before all
-// markers of this one are written. Called fenced, it would have to give up.
-TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
+// A v2 producer gets its response when the decision is committed. It may continue at once, and end its next transaction
+// before all markers of this one are written. PRODUCER_FENCED would be fatal to it.
+TEST(Transactions, v2_let_the_next_end_retry_while_markers_are_written) {
   for (const bool commits : {true, false}) {
     TransactionFixture fixture;
     const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
@@ -191,9 +189,9 @@ TEST(Transactions, v2_tell_the_next_end_to_retry_while_markers_are_written) {
   }
 }
 
-// The producer has its new id from the answer to EndTxn; the coordinator's state has it only when the markers are
+// The producer has its new id from the response to EndTxn; the coordinator's state has it only when the markers are
 // written.
-TEST(Transactions, v2_tell_a_producer_with_a_new_id_to_retry_while_markers_are_written) {
+TEST(Transactions, v2_let_a_producer_with_a_new_id_retry_while_markers_are_written) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
@@ -218,7 +216,7 @@ TEST(Transactions, v1_cannot_end_when_they_are_empty) {
   EXPECT_EQ(fixture.end("t", producer, false)->error(), ErrorCode::invalid_txn_state);
 }
 
-// A v2 producer does not announce its partitions, so it may abort without knowing whether any record was written.
+// A v2 producer sends no AddPartitionsToTxn, so it may abort without knowing whether any record was written.
 TEST(Transactions, v2_may_abort_when_they_are_empty) {
   TransactionFixture fixture;
   ProducerIdAndEpoch producer = fixture.init("t")->producer();
@@ -235,7 +233,7 @@ TEST(Transactions, v2_may_abort_when_they_are_empty) {
   fixture.expect_every_prefix_equals_live();
 }
 
-TEST(Transactions, v2_get_a_new_producer_id_when_the_epochs_are_used_up) {
+TEST(Transactions, v2_get_a_new_producer_id_when_the_epoch_is_exhausted) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch last{ProducerId(5), ProducerEpoch(INT16_MAX - 1)};
   fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(60)});
