@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-// A crash has no object to ask, so this is global: the only mutable state that .ci/layers.py allows in core.
+// An assertion has no context object, so this is global: the only mutable state that .ci/layers.py allows in core.
 std::atomic<CrashHook> crash_hook{nullptr};
 
 }  // namespace

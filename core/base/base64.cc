@@ -9,7 +9,7 @@ namespace {
 constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr uint8_t kNoDigit = 64;
 
-constexpr std::array<uint8_t, 256> kDigits = [] {
+constexpr std::array<uint8_t, 256> kDigitValues = [] {
   std::array<uint8_t, 256> digits{};
   digits.fill(kNoDigit);
   for (size_t i = 0; i < kAlphabet.size(); ++i) digits[static_cast<uint8_t>(kAlphabet[i])] = static_cast<uint8_t>(i);
@@ -50,7 +50,7 @@ std::optional<Bytes> base64_decode(std::string_view text) {
   uint32_t held = 0;
   unsigned bits = 0;
   for (const char c : text.substr(0, text.size() - padding)) {
-    const uint8_t digit = kDigits[static_cast<uint8_t>(c)];
+    const uint8_t digit = kDigitValues[static_cast<uint8_t>(c)];
     if (digit == kNoDigit) return std::nullopt;
     held = held << 6 | digit;
     bits += 6;

@@ -1,5 +1,5 @@
 // CRC32C with the instructions of 64-bit ARM. Every server's CPU has them, but the architecture's first version did
-// not. One stream is enough: the instruction takes 8 bytes and gives its answer after two cycles.
+// not. One stream is enough: the instruction takes 8 bytes and gives its result after two cycles.
 
 #include "core/base/crc32c_kernels.h"
 

@@ -1,7 +1,7 @@
 // CRC32C with the instructions of x86. Each function is compiled for the instructions it names, and runs only on a CPU
 // that has them; the rest of the program needs no more than the baseline. The compiler works out all constants.
 //
-// Two ideas make it fast. CRC32 (SSE4.2) takes 8 bytes but needs 3 cycles for its answer, so three independent streams
+// Two ideas make it fast. CRC32 (SSE4.2) takes 8 bytes but needs 3 cycles for its result, so three independent streams
 // run at once. Carry-less multiplication folds: a block of 16 bytes times x^(8d) modulo the polynomial may be added to
 // the block d bytes further on without changing the checksum. So a few accumulators run over the data, and are folded
 // into one at the end. Wider registers do the same to 2 or 4 blocks at once.
@@ -305,8 +305,8 @@ OTTLA_AVX512 uint32_t vpclmul_512(uint32_t state, const uint8_t* data, size_t si
   return finish(fold(_mm512_extracti32x4_epi32(a, 2), by<16>(), second), data, size);
 }
 
-// What the CPU can do and the operating system lets it do. __builtin_cpu_supports would tell, but the compiler's
-// run-time library answers it, and that of Zig says no to everything.
+// What the CPU supports and the operating system allows. __builtin_cpu_supports depends on the compiler's run-time
+// library, and that of Zig reports no feature at all.
 struct Instructions {
   bool sse42 = false, pclmul = false, avx2 = false, vpclmul = false, avx512f = false;
 };

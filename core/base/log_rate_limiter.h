@@ -1,5 +1,4 @@
-// Keeps a log readable when strangers decide how many lines it gets: at most ten a second are told, and the others are
-// counted.
+// Limits log lines that untrusted clients can cause: at most ten a second are logged, and the others are counted.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //   Result<Segment, IoError> open(...);
 //   OTTLA_TRY(Segment segment, open(...));          // returns the error to our own caller
 //
-// Each room that can fail names its own E: a small value with a stable code, and a text only where a person reads it.
+// Each module that can fail names its own E: a small value with a stable code, and a text only where a person reads it.
 // If Kafka's protocol defines a refusal, it is an error code in the response instead. A bug is an OTTLA_ASSERT.
 #pragma once
 

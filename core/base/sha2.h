@@ -1,4 +1,4 @@
-// SHA-256 and SHA-512 (FIPS 180-4), and what logins make of them.
+// SHA-256 and SHA-512 (FIPS 180-4), with HMAC and PBKDF2 for SCRAM.
 #pragma once
 
 #include <array>

@@ -3,7 +3,7 @@
 namespace ottla {
 namespace {
 
-constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr std::string_view kUrlSafeAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 constexpr size_t kTextSize = 22;  // 128 bits at 6 for each character; the last one carries 2
 
 // Kafka reserves the ids 0 to 99. Zero means none, and one is the metadata topic.
@@ -32,7 +32,7 @@ std::string Uuid::text() const {
     const size_t bit = i * 6;
     const unsigned high = bytes[bit / 8];
     const unsigned low = bit / 8 + 1 < bytes.size() ? bytes[bit / 8 + 1] : 0;
-    out[i] = kAlphabet[((high << 8 | low) >> (10 - bit % 8)) & 0x3f];
+    out[i] = kUrlSafeAlphabet[((high << 8 | low) >> (10 - bit % 8)) & 0x3f];
   }
   return out;
 }
@@ -44,7 +44,7 @@ std::optional<Uuid> Uuid::parse(std::string_view text) {
   unsigned held = 0;
   size_t at = 0;
   for (const char c : text) {
-    const size_t digit = kAlphabet.find(c);
+    const size_t digit = kUrlSafeAlphabet.find(c);
     if (digit == std::string_view::npos) return std::nullopt;
     held = held << 6 | static_cast<unsigned>(digit);
     bits += 6;

@@ -111,7 +111,7 @@ class Disk {
 
   virtual IoResult<DiskSpace> space() = 0;
 
-  // Locks the data directory, or answers `locked` if another owner (in this process or any other) has it. May leave a
+  // Locks the data directory, or returns `locked` if another owner (in this process or any other) has it. May leave a
   // file ".lock" in the data directory.
   virtual IoResult<std::unique_ptr<DirectoryLock>> lock() = 0;
 

@@ -1,6 +1,5 @@
 // An open file, and slices of it.
-//
-// Life. A File is shared (FilePtr) and counted atomically; the last holder closes it. Closing never syncs and never
+// Lifetime. A File is shared (FilePtr) and counted atomically; the last holder closes it. Closing never syncs and never
 // fails. A File stays readable after its name was unlinked, renamed or replaced. So a client can still be sent a
 // FileSlice while retention or a truncation removes the file. Each File is a descriptor of the host, and descriptors
 // are few: whoever keeps files open must limit how many. A Disk outlives its Files.
@@ -9,20 +8,20 @@
 // preallocate() of a file, one at a time; reads and syncs may run meanwhile. A read that overlaps a write sees any
 // mixture of old and new bytes, so readers stay below an end that the owner has published.
 //
-// Crashes. If only the process is killed, no written bytes are lost. A power cut or a kernel panic may lose these:
+// Crashes. If only the process is killed, no written bytes are lost. A power loss or a kernel panic may lose these:
 //
 //   bytes of write()     may or may not be there until a sync() succeeds that began after write() returned. Until then
 //                        any part may survive without any other: a later page without an earlier one, half a page, the
 //                        first or second of two versions of the same bytes. A tear may fall at any byte.
-//   the file's size      likewise, and independently: a size without its bytes reads as zeros; bytes may be cut.
+//   the file's size      likewise, and independently: a size without its bytes reads as zeros; bytes may be truncated.
 //   truncate()           may be undone until sync(): old bytes come back, in parts, mixed with what was appended since
 //   synced bytes         stay, even when neighbours in the same page or sector are being written. Only writing over
 //                        or truncating those bytes themselves puts them at risk again.
 //   the name             is made durable by Disk::sync_directory, not by the file
 //
-// After a failed sync(), believe nothing that was written since the last success. The operating system marks the pages
-// clean although they never reached the medium, reads may or may not still show them, and a second sync() answers
-// success. Write everything that must survive again, to a new file. The system tells the error once to each File that
+// After a failed sync(), trust nothing that was written since the last success. The operating system marks the pages
+// clean although they never reached the medium, reads may or may not still show them, and a second sync() returns
+// success. Write everything that must survive again, to a new file. The system reports the error once to each File that
 // was open when it happened, and never to one that is opened later. So keep a file with unsynced bytes open until it is
 // synced.
 #pragma once
@@ -52,7 +51,7 @@ class File {
   [[nodiscard]] virtual IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const = 0;
 
   // Like read(), but never waits for the device. `would_block` means that some of the bytes are not in memory, and that
-  // `out` holds nothing useful. It may also answer would_block for bytes that are in memory. read() always works
+  // `out` holds nothing useful. It may also return would_block for bytes that are in memory. read() always works
   // instead.
   [[nodiscard]] virtual IoResult<size_t> read_cached(int64_t position, std::span<uint8_t> out) const = 0;
 
@@ -63,14 +62,14 @@ class File {
   // memory.
   virtual IoResult<> write(int64_t position, std::span<const BytesView> parts) = 0;
 
-  // Cuts the file to `size`, which is at most its size, and frees what preallocate() reserved. A reader whose slice
-  // covers bytes above `size` loses them: it sees the end of the file, and later what is appended there. So the owner
-  // cuts only bytes that it gave to nobody. Takes long for large files: use a job.
+  // Truncates the file to `size`, which is at most its size, and frees what preallocate() reserved. A reader whose
+  // slice covers bytes above `size` loses them: it sees the end of the file, and later what is appended there. So the
+  // owner truncates only bytes that it gave to nobody. Takes long for large files: use a job.
   virtual IoResult<> truncate(int64_t size) = 0;
 
   // Reserves space so that the file can grow to `size` without no_space. The file's size does not change, because
   // recovery takes it for the end of the log. The reservation lasts until truncate(). A file system that cannot do this
-  // answers `unsupported`, which is no reason to stop. Use a job if `size` is large.
+  // returns `unsupported`, which is no reason to stop. Use a job if `size` is large.
   virtual IoResult<> preallocate(int64_t size) = 0;
 
   // Makes durable everything that write() and truncate() had done when sync() began, and the size. Always in a job.
@@ -97,7 +96,7 @@ using FilePtr = std::shared_ptr<File>;
 [[nodiscard]] bool is_cached(const File& file, int64_t position, int64_t size);
 
 // A part of a file as a value that keeps the file open. The bytes it covers never change: whoever makes a slice
-// promises that they are below the published end and will never be written again.
+// guarantees that they are below the published end and will never be written again.
 struct FileSlice {
   std::shared_ptr<const File> file;
   int64_t position = 0;

@@ -1,7 +1,7 @@
 // Work that may block, as an object. It gets everything it needs when it is made, and holds its results when it is
 // done. In between it belongs to the host, which runs it beside the loop.
 //
-//   class SyncRound final : public Job {                       // in the room that owns the work
+//   class SyncRound final : public Job {                       // in the module that owns the work
 //    public:
 //     static constexpr std::string_view kName = "sync round";
 //     ...inputs, moved in...      Step step() override;      ...results, const accessors...
@@ -18,7 +18,7 @@
 // Why steps. The node calls step() on a thread, again and again until the job is done. The simulator has no threads. It
 // calls step() once, lets the brokers run for a random while, and calls it again. So appends, truncations and crashes
 // happen between any two steps, and the seed repeats them. A function that runs to its end would be a single moment in
-// the simulator, and one that could be suspended anywhere would need a thread or a coroutine. So cut a job wherever
+// the simulator, and one that could be suspended anywhere would need a thread or a coroutine. So split a job wherever
 // something else may happen in between: a step makes at most one durable change (one sync, one rename with its
 // directory sync, one block of a compaction), and a step without one is short.
 //
@@ -46,7 +46,7 @@ class Job {
   Job& operator=(const Job&) = delete;
   virtual ~Job() = default;
 
-  // Does the next part of the work. One thread at a time calls it, not always the same one, and never after it answered
+  // Does the next part of the work. One thread at a time calls it, not always the same one, and never after it returned
   // done. An operating error is a result like any other: the job keeps it and is done.
   [[nodiscard]] virtual Step step() = 0;
 

@@ -1,4 +1,4 @@
-// The time since the machine last started, by name.
+// An id that changes each time the machine boots.
 #pragma once
 
 #include <string>

@@ -18,7 +18,7 @@ class FileDescriptor {
   }
   FileDescriptor(const FileDescriptor&) = delete;
   FileDescriptor& operator=(const FileDescriptor&) = delete;
-  // The answer of close() is useless. The number is gone in any case, even after EINTR, when another thread may
+  // The result of close() is useless. The number is gone in any case, even after EINTR, when another thread may
   // already have it again. And errors of the device are reported by sync().
   ~FileDescriptor() {
     if (number_ >= 0) ::close(number_);

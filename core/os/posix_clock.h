@@ -5,7 +5,7 @@
 
 namespace ottla {
 
-// The monotonic clock. It never goes back, its zero has no meaning, and it stands still while the machine is suspended.
+// The monotonic clock. It never goes back, its zero has no meaning, and it stops while the machine is suspended.
 [[nodiscard]] Instant monotonic_now();
 
 // The wall clock. People and time servers set it, backwards too.

@@ -38,7 +38,7 @@ class PosixFile final : public File {
   std::string path_;
   Access access_;
   bool syncs_;
-  int64_t size_seen_ = 0;  // the file had at least this size when its owner last wrote, cut or looked
+  int64_t size_seen_ = 0;  // the file had at least this size at its owner's last write, truncation or check
   mutable std::atomic<bool> supports_nowait_{true};
 };
 

@@ -1,4 +1,4 @@
-// The full check of a batch. Nothing is stored, served or believed before every byte of it was checked.
+// The full check of a batch. Nothing is stored, served or trusted before every byte of it was checked.
 //
 //   check_append   for a batch from a producer: checks the format and the partition's rules
 //   check_stored   for a batch from a leader or the disk: offsets are assigned, and compaction may have left gaps

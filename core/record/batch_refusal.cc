@@ -17,9 +17,9 @@ struct Row {
 #define OTTLA_FLAW(name, code, sentence) \
   Row { BatchFlaw::name, ErrorCode::code, #name, sentence }
 
-// The codes are the ones that Kafka's broker answers to the same bytes. In two cases it answers unknown_server_error
-// (an unknown codec, a stream that does not decompress), and in some nothing at all. There we use the nearest code that
-// tells the producer not to send the same bytes again.
+// The codes are the ones that Kafka's broker returns for the same bytes. In two cases it returns unknown_server_error
+// (an unknown codec, a stream that does not decompress), and in some no error at all. There we use the nearest
+// non-retriable code.
 constexpr std::array kRows = {
     OTTLA_FLAW(truncated, invalid_record, "The bytes end before the batch does."),
     OTTLA_FLAW(size_too_small, corrupt_message, "The batch's length is too small to hold its header."),

@@ -8,7 +8,7 @@
 namespace ottla::compression_codecs {
 namespace {
 
-constexpr uint8_t kMagic[] = {0x04, 0x22, 0x4d, 0x18};
+constexpr uint8_t kLz4Magic[] = {0x04, 0x22, 0x4d, 0x18};
 constexpr size_t kFlagsAt = 4;
 constexpr size_t kBlockSizeAt = 5;
 constexpr size_t kFrameHeaderSizeMin = 7;
@@ -17,7 +17,7 @@ constexpr uint8_t kFlagsThatMatter = 0b1110'0011;
 constexpr uint8_t kFlagsWanted = 0b0110'0000;
 
 bool is_frame_that_kafka_reads(BytesView frame) {
-  if (frame.size() < kFrameHeaderSizeMin || frame.first(sizeof kMagic) != BytesView(kMagic)) return false;
+  if (frame.size() < kFrameHeaderSizeMin || frame.first(sizeof kLz4Magic) != BytesView(kLz4Magic)) return false;
   if ((frame[kFlagsAt] & kFlagsThatMatter) != kFlagsWanted) return false;
   const uint8_t block_size = frame[kBlockSizeAt];
   return (block_size & 0x8f) == 0 && block_size >> 4 >= LZ4F_max64KB && block_size >> 4 <= LZ4F_max4MB;

@@ -23,9 +23,9 @@
 namespace ottla::compression_codecs {
 namespace {
 
-constexpr std::array<uint8_t, 8> kMagic = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+constexpr std::array<uint8_t, 8> kSnappyMagic = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 constexpr int32_t kFrameVersion = 1;
-constexpr size_t kFrameHeaderSize = kMagic.size() + 2 * sizeof(int32_t);
+constexpr size_t kFrameHeaderSize = kSnappyMagic.size() + 2 * sizeof(int32_t);
 constexpr size_t kChunkHeaderSize = sizeof(int32_t);
 constexpr size_t kBlockSize = 32 * limits::kKiB;  // plain bytes, as in the Java client
 
@@ -41,7 +41,8 @@ class SnappyDecompressor final : public Decompressor {
     rest_ = compressed;
     pending_ = {};
     if (block_.capacity() > limits::kScratchKeptSizeMax) block_ = BytesBuffer();
-    framed_ = compressed.size() >= kMagic.size() && compressed.first(kMagic.size()) == BytesView(kMagic);
+    framed_ =
+        compressed.size() >= kSnappyMagic.size() && compressed.first(kSnappyMagic.size()) == BytesView(kSnappyMagic);
     started_ = false;
   }
 
@@ -78,7 +79,7 @@ class SnappyDecompressor final : public Decompressor {
     started_ = true;
     if (!framed_) return !rest_.empty();
     if (rest_.size() < kFrameHeaderSize) return false;
-    if (load_be<int32_t>(rest_.data() + kMagic.size()) < kFrameVersion) return false;
+    if (load_be<int32_t>(rest_.data() + kSnappyMagic.size()) < kFrameVersion) return false;
     rest_ = rest_.from(kFrameHeaderSize);
     return true;
   }
@@ -104,7 +105,7 @@ class SnappyDecompressor final : public Decompressor {
 class SnappyCompressor final : public Compressor {
  public:
   void compress(BytesView plain, std::optional<int32_t>, BytesBuffer& out) override {
-    out.append(BytesView(kMagic));
+    out.append(BytesView(kSnappyMagic));
     store_be<int32_t>(out.extend(sizeof(int32_t)), kFrameVersion);
     store_be<int32_t>(out.extend(sizeof(int32_t)), kFrameVersion);
     while (!plain.empty()) {

@@ -1,6 +1,6 @@
-// Every record of a producer's batch that breaks a rule of the topic. check_append stops at the first flaw, which is
-// all that a good batch needs; a producer of a bad one wants to hear of each record, so that it can drop those and send
-// the others again.
+// Every record of a producer's batch that breaks a rule of the topic (KIP-467). check_append stops at the first flaw,
+// which is all that a good batch needs. The producer of a bad one needs each record's error, so that it can drop those
+// records and send the others again.
 #pragma once
 
 #include <vector>
@@ -9,13 +9,14 @@
 
 namespace ottla {
 
-// Whether the flaw is a single record's breach of a topic's rule: the batch can be read all the same.
+// Whether the flaw is a single record's violation of a topic's rule: the batch can be read all the same.
 constexpr bool is_record_error(BatchFlaw flaw) {
   return flaw == BatchFlaw::key_missing || flaw == BatchFlaw::timestamp_out_of_range;
 }
 
-// Walks the batch once more and lists the breaches, at most `count_max`, in the order of the records. A record that
-// breaks both rules is listed for its key, as in Kafka. Fails where the batch turns out to be unreadable further on.
+// Walks the batch once more and lists the record errors, at most `count_max`, in the order of the records. A record
+// that breaks both rules is listed for its key, as in Kafka. Fails where the batch turns out to be unreadable further
+// on.
 Result<std::vector<BatchRefusal>, BatchRefusal> find_record_errors(const BatchView& batch, const AppendRules& rules,
                                                                    DecompressionScratch& scratch, size_t count_max);
 

@@ -1,5 +1,5 @@
-// Reads the fields of a record, from bytes in one piece or from a window. All code of this room reads them here; no
-// other room uses it.
+// Reads the fields of a record, from bytes in one piece or from a window. All code of this module reads them here; no
+// other module uses it.
 //
 // A cursor covers exactly the bytes that the record's length claims, and checks every read against them. If a step
 // fails, flaw() says why.

@@ -1,4 +1,4 @@
-// A window that slides over the decompressed records of a batch. Only this room uses it.
+// A window that slides over the decompressed records of a batch. Only this module uses it.
 #pragma once
 
 #include <algorithm>

@@ -41,7 +41,7 @@ TEST(Bytes, an_empty_slice_keeps_no_block_alive) {
 TEST(Bytes, a_moved_from_slice_is_empty) {
   Bytes from = Bytes::copy_of(BytesView::of("abc"));
   Bytes to = std::move(from);
-  EXPECT_TRUE(from.empty());  // NOLINT(bugprone-use-after-move): that is the promise
+  EXPECT_TRUE(from.empty());  // NOLINT(bugprone-use-after-move): that is guaranteed
   EXPECT_EQ(to.view().text(), "abc");
   Bytes& same = to;
   to = same;
@@ -195,7 +195,7 @@ TEST(BytesQueue, a_moved_from_queue_is_empty_and_usable) {
   from.push(Bytes::copy_of(BytesView::of("abc")));
   BytesQueue to = std::move(from);
   EXPECT_EQ(to.size(), 3U);
-  EXPECT_EQ(from.size(), 0U);  // NOLINT(bugprone-use-after-move,clang-analyzer-cplusplus.Move): that is the promise
+  EXPECT_EQ(from.size(), 0U);  // NOLINT(bugprone-use-after-move,clang-analyzer-cplusplus.Move): that is guaranteed
   std::array<uint8_t, 1> head{};
   EXPECT_FALSE(from.peek(head));
   from.push(Bytes::copy_of(BytesView::of("x")));

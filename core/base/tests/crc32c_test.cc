@@ -156,7 +156,7 @@ TEST(Crc32c, combines_terabytes_of_zeros) {
 TEST(Crc32c, a_cpu_with_the_crc32_instruction_gets_more_than_one_stream) {
   if (!one_stream_sse42().has_value()) GTEST_SKIP() << "this machine cannot: its CPU has no SSE4.2";
   ASSERT_FALSE(hardware_kernels().empty());
-  EXPECT_EQ(std::string(hardware_kernels().front().name), "three-way-tables") << "asks for nothing else";
+  EXPECT_EQ(std::string(hardware_kernels().front().name), "three-way-tables") << "needs no other instruction";
 }
 
 }  // namespace

@@ -1,18 +1,18 @@
-// Tries every order in which the steps of a small model can happen, breadth first, and tells the shortest way to a
-// broken promise. A simulator with random seeds needs luck for a rare order; this needs none, but its world must be
-// small.
+// A small model checker. It tries every order in which the steps of a model can happen, breadth first, and reports the
+// shortest trace that violates an invariant. A simulator with random seeds needs luck for a rare order; this needs
+// none, but its model must be small.
 //
 // A model gives three things:
 //
 //   struct State                    trivially copyable, and every byte of it is initialised: states are compared as bytes
 //   steps(state, emit)              calls emit("what happened", next_state) for everything that can happen next
-//   broken(state) -> const char*    the promise that this state breaks, or null
+//   broken(state) -> const char*    the invariant that this state violates, or null
 //
 // and may give a fourth:
 //
 //   same(state) -> State            one state for all that differ in names only, so that only one of them is tried
 //
-// The text may be anything that converts to std::string: it is asked for only when a way is told.
+// The text may be anything that converts to std::string: it is converted only when a trace is reported.
 #pragma once
 
 #include <algorithm>
@@ -31,13 +31,13 @@ namespace ottla::explore_testing {
 
 struct SearchResult {
   uint64_t states = 0;             // different ones that were seen
-  unsigned depth = 0;              // length of the longest shortest way
+  unsigned depth = 0;              // length of the longest shortest path
   bool complete = false;           // every state within the model's bounds was seen
   double seconds = 0;              // of one core
-  std::string invariant;           // that was broken; empty if none was
+  std::string invariant;           // that was violated; empty if none was
   std::vector<std::string> trace;  // the steps that lead there
 
-  // Says whether every state kept its promises. A sanitizer looks for mistakes in the code, not in the protocol, so a
+  // Whether the invariants held in every state. A sanitizer looks for mistakes in the code, not in the protocol, so a
   // few states are enough there.
   [[nodiscard]] bool holds() const { return invariant.empty() && (complete || OTTLA_SANITIZED); }
 };
@@ -48,7 +48,7 @@ inline constexpr uint64_t kSanitizedStatesMax = 100'000;
 template <class State>
 class Seen {
  public:
-  // Room that is not written to costs nothing, and a vector that grows needs half as much again for a moment.
+  // Memory that is not written to costs nothing, and a vector that grows needs half as much again for a moment.
   explicit Seen(uint64_t limit) : table_(1 << 16) { states_.reserve(limit + 1); }
 
   bool insert(const State& state) {
@@ -90,8 +90,8 @@ class Seen {
   std::vector<uint32_t> table_;
 };
 
-// Tells the steps that lead to a state. Their texts were not kept, so the way is gone once more from the start, and the
-// names stay the same along it.
+// The steps that lead to a state. Their texts were not kept, so the path is replayed from the start, and the names stay
+// the same along it.
 template <class State, class Steps, class Same>
 std::vector<std::string> trace_to(const Seen<State>& seen, const std::vector<uint32_t>& from, size_t at, Steps& steps,
                                   Same& same) {
@@ -114,12 +114,12 @@ std::vector<std::string> trace_to(const Seen<State>& seen, const std::vector<uin
   return labels;
 }
 
-// The outcome in a line, and below it the way to a broken promise, a line a step.
+// The outcome in a line, and below it the trace of a violation, a line a step.
 inline std::string describe(const char* name, const SearchResult& found) {
   char line[200];
   std::snprintf(line, sizeof line, "%-34s %9llu states, depth %2u%s, %4.1f s: %s\n", name,
                 static_cast<unsigned long long>(found.states), found.depth, found.complete ? ", all" : "",
-                found.seconds, found.invariant.empty() ? "every promise holds" : found.invariant.c_str());
+                found.seconds, found.invariant.empty() ? "every invariant holds" : found.invariant.c_str());
   std::string all = line;
   for (size_t i = 0; i < found.trace.size(); ++i) {
     all += (i < 9 ? "   " : "  ") + std::to_string(i + 1) + " " + found.trace[i] + "\n";
@@ -127,14 +127,14 @@ inline std::string describe(const char* name, const SearchResult& found) {
   return all;
 }
 
-// Stops at the first broken promise, or when `limit` states were seen.
+// Stops at the first violation, or when `limit` states were seen.
 template <class State, class Steps, class Broken, class Same = std::identity>
 SearchResult explore(const State& start, Steps steps, Broken broken, uint64_t limit, Same same = {}) {
   static_assert(std::is_trivially_copyable_v<State>);
   if (OTTLA_SANITIZED) limit = std::min(limit, kSanitizedStatesMax);
   const std::clock_t begun = std::clock();
   Seen<State> seen(limit);
-  std::vector<uint32_t> from{0};  // the state before each, on the shortest way to it
+  std::vector<uint32_t> from{0};  // the state before each, on the shortest path to it
   seen.insert(same(start));
 
   SearchResult found;

@@ -25,7 +25,7 @@ static_assert(!sortable<HashMap<int*, int>> && !sortable<HashSet<const char*>> &
                   !sortable<HashSet<std::shared_ptr<int>>> && !sortable<HashMap<std::unique_ptr<int>, int>>,
               "nor one that depends on addresses");
 
-TEST(HashMap, finds_inserted_values_and_tells_whether_a_key_was_new) {
+TEST(HashMap, finds_inserted_values_and_reports_whether_a_key_was_new) {
   HashMap<std::string, int> map;
   EXPECT_TRUE(map.try_emplace("b", 2).second);
   EXPECT_FALSE(map.try_emplace("b", 3).second);
@@ -47,7 +47,7 @@ TEST(HashMap, a_value_stays_in_place_while_others_are_inserted) {
   EXPECT_EQ(*first, 7);
 }
 
-TEST(HashSet, tells_new_keys_from_known_ones_and_lists_them_in_order) {
+TEST(HashSet, distinguishes_new_keys_from_known_ones_and_lists_them_in_order) {
   HashSet<int> set;
   EXPECT_TRUE(set.insert(3));
   EXPECT_FALSE(set.insert(3));

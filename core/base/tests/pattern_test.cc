@@ -126,7 +126,7 @@ TEST(Pattern, takes_linear_time) {
   EXPECT_TRUE(matches("(a?){200}a{200}", name));
 }
 
-// Tries small expressions that std::regex knows too on all small names, and takes its answer as the right one.
+// Tries small expressions that std::regex knows too on all small names, and takes its result as the right one.
 class RandomPattern {
  public:
   explicit RandomPattern(Prng& prng) : prng_(prng) {}

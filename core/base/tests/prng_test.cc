@@ -12,8 +12,8 @@
 namespace ottla {
 namespace {
 
-constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
-constexpr int64_t kMin = std::numeric_limits<int64_t>::min();
+constexpr int64_t kInt64Max = std::numeric_limits<int64_t>::max();
+constexpr int64_t kInt64Min = std::numeric_limits<int64_t>::min();
 
 // These numbers come from another implementation of SplitMix64 and xoshiro256**. A recorded seed keeps its meaning only
 // as long as they stay the same.
@@ -63,16 +63,16 @@ TEST(Prng, between_reaches_both_ends_and_nothing_beyond) {
   std::set<int64_t> seen;
   for (int i = 0; i < 1000; ++i) seen.insert(prng.between(-2, 2));
   EXPECT_EQ(seen, (std::set<int64_t>{-2, -1, 0, 1, 2}));
-  EXPECT_EQ(prng.between(kMin, kMin), kMin);
-  EXPECT_EQ(prng.between(kMax, kMax), kMax);
+  EXPECT_EQ(prng.between(kInt64Min, kInt64Min), kInt64Min);
+  EXPECT_EQ(prng.between(kInt64Max, kInt64Max), kInt64Max);
 }
 
 TEST(Prng, between_takes_the_whole_of_int64) {
   Prng prng(5);
   int negative = 0;
-  for (int i = 0; i < 1000; ++i) negative += prng.between(kMin, kMax) < 0 ? 1 : 0;
+  for (int i = 0; i < 1000; ++i) negative += prng.between(kInt64Min, kInt64Max) < 0 ? 1 : 0;
   EXPECT_NEAR(negative, 500, 100);
-  for (int i = 0; i < 1000; ++i) EXPECT_GE(prng.between(kMin + 1, kMax), kMin + 1);
+  for (int i = 0; i < 1000; ++i) EXPECT_GE(prng.between(kInt64Min + 1, kInt64Max), kInt64Min + 1);
 }
 
 TEST(Prng, chances_and_fractions_have_the_right_distribution) {

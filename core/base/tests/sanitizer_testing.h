@@ -1,4 +1,4 @@
-// Tells whether this program runs under a sanitizer, which changes its speed and its allocator.
+// Whether this program runs under a sanitizer, which changes its speed and its allocator.
 #pragma once
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)

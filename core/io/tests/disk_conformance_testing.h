@@ -1,9 +1,9 @@
-// Tests of what every Disk does while nothing breaks: the promises of disk.h and file.h. They run on each
+// Tests of what every Disk does while nothing breaks: the guarantees of disk.h and file.h. They run on each
 // implementation, so that what is developed on the simulated disk also holds on the real one.
 //
 //   OTTLA_TEST_DISK_CONFORMANCE(SimDisk, SimHost, OtherHost);        // in namespace ottla, in a _test.cc
 //
-// A real disk cannot be asked what a crash leaves. The tests of core/sim ask that of the simulated one.
+// A real disk cannot show what a crash leaves. The tests of core/sim check that with the simulated one.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -105,7 +105,7 @@ TYPED_TEST_P(DirectoryConformance, lists_by_name_in_byte_order) {
   EXPECT_IO_ERROR(wrong_kind, this->disk().list("a"));
 }
 
-TYPED_TEST_P(DirectoryConformance, tells_the_status_of_a_name) {
+TYPED_TEST_P(DirectoryConformance, reports_the_status_of_a_name) {
   this->create("a", "abc");
   EXPECT_IO_OK(this->disk().make_directory("d"));
   EXPECT_EQ(this->disk().status("a").value(), (FileStatus{.is_directory = false, .size = 3}));
@@ -164,7 +164,7 @@ REGISTER_TYPED_TEST_SUITE_P(DirectoryConformance, starts_empty, creates_exclusiv
                             a_path_out_of_the_directory_asserts, unlinks_files_only,
                             a_renamed_file_replaces_another_whose_readers_keep_it,
                             renames_a_directory_with_its_content_but_never_over_another, makes_and_removes_directories,
-                            lists_by_name_in_byte_order, tells_the_status_of_a_name,
+                            lists_by_name_in_byte_order, reports_the_status_of_a_name,
                             syncs_files_directories_and_everything, is_locked_by_one_owner, knows_its_space,
                             replaces_whole_files);
 

@@ -68,7 +68,7 @@ TYPED_TEST_P(FileConformance, read_exactly_fails_if_the_file_is_too_short) {
   EXPECT_IO_ERROR(short_read, read_exactly(*file, 3, out));
 }
 
-TYPED_TEST_P(FileConformance, answers_cached_reads_with_the_bytes_or_would_block) {
+TYPED_TEST_P(FileConformance, cached_reads_return_the_bytes_or_would_block) {
   const FilePtr file = this->create("a", "abcdef");
   int succeeded = 0;
   for (int i = 0; i < 100; ++i) {
@@ -150,9 +150,8 @@ TYPED_TEST_P(FileConformance, keeps_unlinked_files_readable_while_a_slice_holds_
 REGISTER_TYPED_TEST_SUITE_P(FileConformance, appends_in_parts_and_reads_anywhere, an_empty_write_changes_nothing,
                             takes_more_parts_than_one_system_call_does,
                             overwrites_bytes_without_touching_their_neighbours,
-                            read_exactly_fails_if_the_file_is_too_short,
-                            answers_cached_reads_with_the_bytes_or_would_block, truncates_and_appends_again,
-                            preallocates_without_moving_the_end, opens_existing_files, writing_through_a_reader_asserts,
-                            keeps_unlinked_files_readable_while_a_slice_holds_them);
+                            read_exactly_fails_if_the_file_is_too_short, cached_reads_return_the_bytes_or_would_block,
+                            truncates_and_appends_again, preallocates_without_moving_the_end, opens_existing_files,
+                            writing_through_a_reader_asserts, keeps_unlinked_files_readable_while_a_slice_holds_them);
 
 }  // namespace ottla

@@ -46,7 +46,7 @@ TEST(Paths, have_a_parent_and_a_name) {
   EXPECT_EQ(last_name("a"), "a");
 }
 
-TEST(FileSlice, can_be_cut_like_bytes) {
+TEST(FileSlice, can_be_sliced_like_bytes) {
   const FileSlice slice{nullptr, 100, 50};
   EXPECT_EQ(slice.from(10).position, 110);
   EXPECT_EQ(slice.from(10).size, 40);

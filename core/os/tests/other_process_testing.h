@@ -11,7 +11,7 @@ namespace ottla {
 
 class OtherProcess {
  public:
-  // `work` runs in the child. It gets a function that tells the parent to go on, and must not use the parent's gtest.
+  // `work` runs in the child. It gets a function that wakes the parent, and must not use the parent's gtest.
   template <class Work>
   explicit OtherProcess(Work work) {
     int ends[2];
@@ -33,7 +33,7 @@ class OtherProcess {
     ::close(ready_pipe_);
   }
 
-  // False if the child ended without telling.
+  // False if the child ended before it was ready.
   bool wait_until_ready() {
     char byte = 0;
     return ::read(ready_pipe_, &byte, 1) == 1;

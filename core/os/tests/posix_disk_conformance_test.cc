@@ -6,7 +6,7 @@
 namespace ottla {
 namespace {
 
-struct PosixHost {
+struct PosixConformanceHost {
   Disk& disk() { return *disk_; }
   TemporaryDirectory directory_;
   std::unique_ptr<PosixDisk> disk_ = PosixDisk::open(directory_.path()).value();
@@ -14,7 +14,7 @@ struct PosixHost {
 
 }  // namespace
 
-OTTLA_TEST_DISK_CONFORMANCE(PosixDisk, PosixHost);
-INSTANTIATE_TYPED_TEST_SUITE_P(PosixDisk, ThreadConformance, testing::Types<PosixHost>);
+OTTLA_TEST_DISK_CONFORMANCE(PosixDisk, PosixConformanceHost);
+INSTANTIATE_TYPED_TEST_SUITE_P(PosixDisk, ThreadConformance, testing::Types<PosixConformanceHost>);
 
 }  // namespace ottla

@@ -308,7 +308,7 @@ TEST_F(PosixDiskTest, reserves_blocks_and_frees_them_at_a_truncation) {
   const auto reserved = file->preallocate(1 << 20);
   if (!reserved.ok()) {
     EXPECT_IO_ERROR(unsupported, reserved);
-    GTEST_SKIP() << "the file system of " << directory().path() << " cannot reserve room";
+    GTEST_SKIP() << "the file system of " << directory().path() << " cannot reserve space";
   }
   EXPECT_GE(blocks_of(*file), 1 << 20);
   EXPECT_EQ(file->size().value(), 3);

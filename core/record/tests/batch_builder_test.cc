@@ -20,9 +20,6 @@ using record_testing::RawBatch;
 using record_testing::read_samples;
 using record_testing::SampleRecord;
 
-constexpr CompressionType kAllTypes[] = {CompressionType::none, CompressionType::gzip, CompressionType::snappy,
-                                         CompressionType::lz4, CompressionType::zstd};
-
 std::span<uint8_t> writable(BytesBuffer& buffer) { return {buffer.data(), buffer.size()}; }
 
 TEST(BatchBuilder, its_batches_pass_the_check_and_read_back_the_same) {
@@ -256,7 +253,7 @@ TEST(BatchPatch, sets_a_timestamp_and_its_checksum_at_any_size) {
   }));
 }
 
-// The crash story: a batch passes its check, memory is damaged, and then the broker sets the timestamp. A checksum
+// The scenario: a batch passes its check, memory is damaged, and then the broker sets the timestamp. A checksum
 // computed anew would hide the damage, and every replica would store it as good.
 TEST(BatchPatch, setting_a_timestamp_does_not_hide_damage) {
   BatchBuilder builder;

@@ -18,9 +18,6 @@ using record_testing::encode_varint;
 using record_testing::RawBatch;
 using record_testing::RawRecord;
 
-constexpr CompressionType kAllTypes[] = {CompressionType::none, CompressionType::gzip, CompressionType::snappy,
-                                         CompressionType::lz4, CompressionType::zstd};
-
 Result<BatchFacts, BatchRefusal> append(const std::string& bytes, const AppendRules& rules = {}) {
   DecompressionScratch scratch;
   OTTLA_TRY(const BatchView batch, BatchView::only(bytes_of(bytes)));

@@ -13,10 +13,7 @@ namespace {
 using record_testing::bytes_of;
 using record_testing::RawBatch;
 
-constexpr CompressionType kAllTypes[] = {CompressionType::none, CompressionType::gzip, CompressionType::snappy,
-                                         CompressionType::lz4, CompressionType::zstd};
-
-Result<BatchFacts, BatchRefusal> append(const std::string& bytes) {
+Result<BatchFacts, BatchRefusal> try_append(const std::string& bytes) {
   DecompressionScratch scratch;
   OTTLA_TRY(const BatchView batch, BatchView::only(bytes_of(bytes)));
   return check_append(batch, AppendRules(), scratch);
@@ -27,9 +24,9 @@ TEST(BatchView, unknown_attributes_under_a_wrong_checksum_are_damage) {
   RawBatch batch;
   batch.crc = 7;
   batch.attributes = 0x80;
-  EXPECT_EQ(append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
   batch.attributes = 5;
-  EXPECT_EQ(append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
 }
 
 std::string sample_batch(CompressionType type) {
@@ -48,9 +45,9 @@ std::string sample_batch(CompressionType type) {
 TEST(BatchCheck, refuses_a_batch_that_is_cut_at_any_byte) {
   for (const CompressionType type : kAllTypes) {
     const std::string whole = sample_batch(type);
-    ASSERT_TRUE(append(whole).ok());
+    ASSERT_TRUE(try_append(whole).ok());
     for (size_t size = 0; size < whole.size(); ++size) {
-      const auto facts = append(whole.substr(0, size));
+      const auto facts = try_append(whole.substr(0, size));
       ASSERT_FALSE(facts.ok()) << size;
       EXPECT_EQ(facts.error().flaw, BatchFlaw::truncated) << size;
       // The same with a header whose length agrees.
@@ -58,7 +55,7 @@ TEST(BatchCheck, refuses_a_batch_that_is_cut_at_any_byte) {
       std::string bytes = whole.substr(0, size);
       store_be(reinterpret_cast<uint8_t*>(bytes.data()) + batch_format::kLength,
                static_cast<int32_t>(size - batch_format::kLengthEnd));
-      EXPECT_EQ(append(bytes).error().flaw, BatchFlaw::crc_mismatch) << size;
+      EXPECT_EQ(try_append(bytes).error().flaw, BatchFlaw::crc_mismatch) << size;
     }
   }
 }
@@ -71,7 +68,7 @@ TEST(BatchCheck, refuses_a_batch_with_any_bit_flipped_outside_the_leader_epoch) 
         std::string damaged = whole;
         damaged[at] = static_cast<char>(damaged[at] ^ (1 << bit));
         const bool epoch = at >= batch_format::kLeaderEpoch && at < batch_format::kMagic;
-        ASSERT_EQ(append(damaged).ok(), epoch) << "byte " << at << " bit " << bit;
+        ASSERT_EQ(try_append(damaged).ok(), epoch) << "byte " << at << " bit " << bit;
       }
     }
   }

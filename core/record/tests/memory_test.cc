@@ -1,4 +1,4 @@
-// Tests of this room's promises about memory: nothing is allocated for a record, and no input makes it use much.
+// Tests of this module's guarantees about memory: nothing is allocated for a record, and no input makes it use much.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -24,9 +24,6 @@ using record_testing::compress;
 using record_testing::encode_varint;
 using record_testing::from_hex;
 using record_testing::RawBatch;
-
-constexpr CompressionType kAllTypes[] = {CompressionType::none, CompressionType::gzip, CompressionType::snappy,
-                                         CompressionType::lz4, CompressionType::zstd};
 
 // The heap of the whole process, including the codecs' own libraries.
 size_t heap_size() {

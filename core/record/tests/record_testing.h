@@ -12,6 +12,9 @@
 
 namespace ottla::record_testing {
 
+inline constexpr CompressionType kAllTypes[] = {CompressionType::none, CompressionType::gzip, CompressionType::snappy,
+                                                CompressionType::lz4, CompressionType::zstd};
+
 std::string from_hex(std::string_view hex);
 inline BytesView bytes_of(const std::string& text) { return BytesView::of(text); }
 
