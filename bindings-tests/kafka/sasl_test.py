@@ -83,7 +83,7 @@ def test_a_wrong_secret_is_refused(client, secure, key, tmp_path, mechanism):
         credentials = corrupted(dataclasses.replace(node.credentials, mechanism=mechanism, secret=secret))
         with connected(client, node, credentials) as driver, concurrent.futures.ThreadPoolExecutor() as pool:
             call = pool.submit(driver.call, "topics") if "topics" in client.offers else pool.submit(driver.fetch, "any")
-            assert why in node.wait_for_line("refused a login")
+            assert why in node.wait_for_line("authentication failed")
             if client.name in REPORT_THE_REASON:
                 assert REFUSAL.search(str(call.exception()))
             else:

@@ -50,7 +50,7 @@ def refusal(node, token):
     done = ottla(node.address, Credentials("OAUTHBEARER", "", token, node.trust).settings(), "topic", "list")
     assert done.returncode > 0, done.stdout
     assert "the token is refused" in done.stderr
-    line = node.wait_for_line("refused a login", since=since)
+    line = node.wait_for_line("authentication failed", since=since)
     assert token not in line
     return line
 
@@ -90,9 +90,9 @@ def test_a_token_that_names_no_key_may_be_of_any_in_the_set(tmp_path):
         ("exp", None, "does not say when"),
         ("nbf", 120, "does not count yet"),
         ("sub", None, "names no user"),
-        ("sub", "alice", "logs in by password"),
-        ("sub", "admin", "logs in by password"),
-        ("sub", "ANONYMOUS", "logs in by password"),
+        ("sub", "alice", "authenticates by password"),
+        ("sub", "admin", "authenticates by password"),
+        ("sub", "ANONYMOUS", "authenticates by password"),
     ],
 )
 def test_a_signed_token_with_a_wrong_claim_is_refused(secure, keys, claim, value, why):

@@ -50,7 +50,7 @@ std::vector<StandardAcl> read_acls(const MetadataImage& image) {
   image.for_each_opaque_record(
       [&](BytesView bytes) {
         const auto record = read_opaque_record<wire::AccessControlEntryRecord>(bytes, arena);
-        // A principal that cannot be read is nobody's.
+        // A principal that cannot be parsed matches nobody.
         acls.push_back(
             {.id = record.id,
              .resource = {static_cast<ResourceType>(record.resource_type),
@@ -124,12 +124,12 @@ Authorizer::Decision Authorizer::authorize(const Client& client, AclOperation op
 
 bool Authorizer::authorize_by_resource_type(const Client& client, AclOperation operation, ResourceType type) const {
   if (super_users_.contains(client.principal)) return true;
-  // There is always a name without rules, unless one denies them all.
+  // There is always a name without ACLs, unless one denies them all.
   if (allow_if_no_acl_) {
     const Decision decision = authorize(client, operation, type, kAnyResourceName);
     return decision.allowed || decision.by == nullptr;
   }
-  // An allowed name counts unless a rule denies it, too. With a prefix, a denial counts that covers all of it.
+  // An allowed name counts unless an ACL denies it, too. With a prefix, a denial counts that covers all of it.
   const auto is_open = [&](const AclMap& acls) {
     return std::ranges::any_of(acls, [&](const auto& entry) {
       if (entry.first.first != type) return false;

@@ -1,12 +1,11 @@
-// The access rules of a cluster (Kafka's ACLs), and the judge. The order of judgement is that of Kafka's standard
-// authorizer:
+// The ACLs of a cluster, and the authorizer. It decides in the same order as Kafka's StandardAuthorizer:
 //
 //   1. a super user may do everything
-//   2. a rule that denies the operation wins over all that allow it
-//   3. a rule that allows it, or one that implies it: whoever may read a topic may describe it
-//   4. otherwise nobody may, unless no rule at all names the resource and allow.everyone.if.no.acl.found says yes
+//   2. an ACL that denies the operation wins over all that allow it
+//   3. an ACL that allows it, or an operation that implies it: whoever may read a topic may describe it
+//   4. otherwise it is denied, unless the resource has no ACL and allow.everyone.if.no.acl.found is true
 //
-// A rule may name its resource exactly, by a prefix, or by "*".
+// An ACL may name its resource exactly, by a prefix, or by "*".
 #pragma once
 
 #include <map>
@@ -36,11 +35,11 @@ struct StandardAcl {
   AclPermission permission = AclPermission::unknown;
 
   [[nodiscard]] std::string text() const;  // "DENY WRITE on TOPIC orders for User:alice from *"
-  // Two rules that say the same have different ids.
+  // Compares everything but the id.
   [[nodiscard]] bool is_equivalent(const StandardAcl& other) const;
 };
 
-// Selects rules to list or to delete.
+// Selects ACLs to list or to delete.
 struct StandardAclFilter {
   ResourcePatternFilter resource;
   std::optional<std::string> principal;
@@ -68,29 +67,30 @@ std::vector<StandardAcl> read_acls(const MetadataImage& image);
 
 class Authorizer {
  public:
-  // The user who wants to do something, and its address.
+  // The principal and the address of the client to authorize.
   struct Client {
     const Principal& principal;
     std::string_view host;
   };
   struct Decision {
     bool allowed = false;
-    const StandardAcl* by = nullptr;  // the rule that decides; null: a super user, or there is none
+    const StandardAcl* by = nullptr;  // the ACL that decides; null: a super user, or there is none
   };
 
-  // Only these rules: nobody is a super user.
+  // Only these ACLs: nobody is a super user.
   explicit Authorizer(const std::vector<StandardAcl>& acls);
-  // The rules of the image. Unless the cluster is secure (core/metadata/features.h), super.users and
+  // The ACLs of the image. Unless the cluster is secure (core/metadata/features.h), super.users and
   // allow.everyone.if.no.acl.found are the node's.
   Authorizer(const MetadataImage& image, const SettingValues& node);
-  // Whether there are rules at all: in a secure cluster, and where the settings ask for them (authorizer.class.name).
+  // Whether ACLs are enforced: in a secure cluster, and where the settings ask for them (authorizer.class.name).
   static bool is_enabled(const MetadataImage& image, const SettingValues& node);
 
   [[nodiscard]] Decision authorize(const Client& client, AclOperation operation, ResourceType type,
                                    std::string_view name) const;
-  // Whether there may be some resource of this type with which it may do that. A producer needs no more to begin.
+  // Whether the operation may be allowed on some resource of this type. An idempotent producer needs no more to get an
+  // id.
   [[nodiscard]] bool authorize_by_resource_type(const Client& client, AclOperation operation, ResourceType type) const;
-  // The operations that it may do with a resource, as a bit for each.
+  // The authorized operations on a resource, as a bit field.
   [[nodiscard]] int32_t authorized_operations(const Client& client, ResourceType type, std::string_view name) const;
 
  private:
@@ -104,7 +104,7 @@ class Authorizer {
   };
   using AclMap = std::map<Key, std::vector<StandardAcl>, KeyLess>;
 
-  // Calls visit(rule) for the rules of a resource until it returns false.
+  // Calls visit(acl) for the ACLs of a resource until it returns false.
   template <class Visit>
   void for_each_of(ResourceType type, std::string_view name, Visit&& visit) const;
 

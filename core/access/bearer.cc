@@ -27,7 +27,8 @@ SaslStep BearerServer::evaluate(std::string_view message) {
   user_ = *subject;
   const std::string_view header = message.substr(0, message.find('\1'));
   if (header != "n,," && header != "n,a=" + user_ + ",") return SaslStep::refuse("wants to act for another user");
-  if (is_local_user_(user_)) return SaslStep::refuse("the token names a user that logs in by password or certificate");
+  if (is_local_user_(user_))
+    return SaslStep::refuse("the token names a user that authenticates by password or certificate");
   return {SaslStep::Outcome::done, {}, {}};
 }
 

@@ -1,4 +1,5 @@
-// OAUTHBEARER (RFC 7628): the client shows a token that an issuer has signed, and is the user that the token names.
+// OAUTHBEARER (RFC 7628): the client presents a token that an issuer has signed, and authenticates as the user that the
+// token names.
 //
 //   client  n,,\1auth=Bearer TOKEN\1\1
 #pragma once
@@ -22,13 +23,13 @@ std::string bearer_message(std::string_view token);
 class TokenCheck {
  public:
   virtual ~TokenCheck() = default;
-  // The user that the token names, or why it does not count.
+  // The user that the token names, or why the token is invalid.
   [[nodiscard]] virtual Result<std::string, std::string> subject_of(std::string_view token, Timestamp now) const = 0;
 };
 
 class BearerServer final : public SaslServer {
  public:
-  // An issuer must not speak for users that have a password here: it could make anybody the admin.
+  // An issuer must not vouch for users that have a password here: it could make anybody the admin.
   using IsLocalUser = std::function<bool(std::string_view user)>;
   // The check outlives this object.
   BearerServer(const TokenCheck& check, Timestamp now, IsLocalUser is_local_user)

@@ -1,4 +1,4 @@
-// Tells in the log which requests the access rules have refused. Brokers and the controller each have one.
+// Logs the requests that the authorizer has denied. Brokers and the controller each have one.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 
 namespace ottla {
 
-// A right that a client lacks. It points into the rules.
+// An action that the authorizer has denied. It points into the authorizer's ACLs.
 struct DeniedAction {
   DeniedAction(AclOperation denied, ResourceType on, std::string_view named, const Authorizer::Decision& decision)
       : operation(denied), type(on), name(named.substr(0, limits::kTopicNameSizeMax)), denied_by(decision.by) {}
@@ -19,21 +19,21 @@ struct DeniedAction {
   AclOperation operation;
   ResourceType type;
   std::string name;
-  const StandardAcl* denied_by;  // null: no rule allows it
+  const StandardAcl* denied_by;  // null: no ACL allows it
 };
 
 class DenialLog {
  public:
   void log(LogSink& sink, Instant now, const Authorizer::Client& client, const DeniedAction& action) {
     if (!lines_.may_log(now)) return;
-    sink.warn("refused a request",
+    sink.warn("authorization failed",
               {{"user", client.principal.text()},
                {"client", client.host},
                {"operation", acl_operation_name(action.operation)},
                {"on", resource_type_name(action.type)},
                {"name", action.name},
-               {"rule", action.denied_by == nullptr ? std::string("none allows it") : action.denied_by->text()},
-               {"untold", lines_.take_suppressed_count()}});
+               {"acl", action.denied_by == nullptr ? std::string("none allows it") : action.denied_by->text()},
+               {"suppressed", lines_.take_suppressed_count()}});
   }
 
  private:

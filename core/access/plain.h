@@ -1,6 +1,6 @@
 // PLAIN (RFC 4616): the client sends its password, so this is safe under TLS only. The server checks the password
-// against the user's SCRAM credential, which is slow on purpose. So that is work for another thread, and a right
-// password is remembered.
+// against the user's SCRAM credential, which is slow on purpose. So that is work for another thread, and a correct
+// password is cached.
 //
 //   client  \0alice\0PASSWORD
 #pragma once
@@ -19,7 +19,7 @@ inline constexpr std::string_view kPlainMechanism = "PLAIN";
 
 std::string plain_message(std::string_view user, std::string_view password);
 
-// For each user, a keyed hash of the credential and of the password that fits it. It fits no other credential.
+// For each user, a keyed hash of the credential and of the password that matches it. It matches no other credential.
 using KnownPasswords = std::map<std::string, Digest, std::less<>>;
 
 class PlainServer final : public SaslServer {

@@ -1,4 +1,4 @@
-// A login, whatever the mechanism. Either side takes what the other one has said, and says what comes next.
+// A SASL exchange, whatever the mechanism. Each side evaluates the other's message and returns the next step.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@ struct SaslStep {
   enum class Outcome : unsigned char { in_progress, done, refused, needs_work };
   Outcome outcome = Outcome::refused;
   std::string response;  // for the other side
-  std::string why;       // it was refused: for a log or for a client's user, never for an unknown client
+  std::string why;  // why it was refused; for the log or the client's user, never sent to an unauthenticated client
   // With `needs_work`: takes milliseconds, and may run on any thread. The server takes its result as the next message.
   std::function<std::string()> work{};
 
@@ -22,7 +22,7 @@ class SaslServer {
  public:
   virtual ~SaslServer() = default;
   virtual SaslStep evaluate(std::string_view message) = 0;
-  // The user that the client claims to be. It is proved only when the login is done.
+  // The user that the client claims to be. It is proved only when the exchange is done.
   [[nodiscard]] virtual const std::string& user() const = 0;
 };
 
@@ -34,7 +34,7 @@ class SaslClient {
   virtual SaslStep evaluate(std::string_view message) = 0;
 };
 
-// Says one message, and has nothing to check in the answer.
+// Sends one message, and expects an empty response.
 class SingleMessageSaslClient final : public SaslClient {
  public:
   explicit SingleMessageSaslClient(std::string message) : message_(std::move(message)) {}

@@ -100,8 +100,8 @@ SaslStep ScramServer::evaluate(std::string_view message) {
 }
 
 SaslStep ScramServer::begin(std::string_view message) {
-  // The header says whether the login is bound to a TLS channel ("p=..."), which nobody offers here, and may name a
-  // user to act for.
+  // The header says whether the exchange is bound to a TLS channel ("p=..."), which nobody offers here, and may name an
+  // authorization identity.
   const size_t flag_end = message.find(',');
   const size_t header_end = flag_end == message.npos ? message.npos : message.find(',', flag_end + 1);
   if (header_end == message.npos || (!message.starts_with("n,") && !message.starts_with("y,")))
@@ -143,7 +143,7 @@ SaslStep ScramServer::check(std::string_view message) {
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return SaslStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
-  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return SaslStep::refuse("a message of another login");
+  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return SaslStep::refuse("the nonce of another exchange");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(
@@ -185,7 +185,7 @@ SaslStep ScramClient::evaluate(std::string_view message) {
   // us busy.
   if (!nonce || !nonce->starts_with(nonce_) || nonce->size() == nonce_.size() || !salt ||
       iterations < kScramIterationsMin || iterations > kScramIterationsMax)
-    return SaslStep::refuse("the server's answer is malformed, or asks for too few iterations or too many");
+    return SaslStep::refuse("the server's response is malformed, or asks for too few iterations or too many");
   const std::string salted = text_of(pbkdf2(hash_, BytesView::of(password_), BytesView::of(*salt), iterations));
   const std::string client_key = sign(hash_, salted, "Client Key");
   const std::string last = "c=" + base64_encode(BytesView::of("n,,")) + ",r=" + std::string(*nonce);

@@ -1,5 +1,6 @@
-// SCRAM (RFC 5802): a client logs in by proving that it knows a password, and the server proves that it knows the
-// client's credential. The password itself is never sent, and the credential does not help who steals it to log in.
+// SCRAM (RFC 5802): a client authenticates by proving that it knows a password, and the server proves that it knows the
+// client's credential. The password itself is never sent, and the credential is not enough to authenticate if it is
+// stolen.
 //
 //   client  n,,n=alice,r=NONCE
 //   server  r=NONCE-AND-MORE,s=SALT,i=4096
@@ -49,7 +50,7 @@ class ScramServer final : public SaslServer {
   // Finds a user's credential. A user without one gets an invented salt, and is refused at the end like everybody whose
   // password is wrong.
   using Find = std::function<std::optional<ScramCredential>(std::string_view user)>;
-  // `secret` decides the invented salts: whoever asks a node twice gets the same one, as for a user that exists.
+  // `secret` decides the invented salts: repeated attempts get the same one, as for a user that exists.
   ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy);
 
   SaslStep evaluate(std::string_view message) override;
@@ -84,7 +85,7 @@ class ScramClient final : public SaslClient {
   std::string password_;
   std::string nonce_;
   std::string first_;      // this side's first message, without its header
-  std::string signature_;  // that the server must answer
+  std::string signature_;  // that the server must return
 };
 
 }  // namespace ottla

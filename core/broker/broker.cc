@@ -27,7 +27,7 @@ namespace {
 // A turn goes round until nothing moves any more, but no more often than this. The next turn does the rest.
 constexpr int kRoundsMax = 64;
 
-// The controller waits until all brokers have a change of rights, or know that another one stops.
+// The controller waits until all brokers have a change of ACLs or credentials, or know that another one stops.
 bool is_awaited(const MetadataDelta& delta) {
   const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
   return delta.acls_changed() || delta.credentials_changed() || std::ranges::any_of(delta.after()->brokers(), stops);
@@ -80,7 +80,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 
 // Whatever holds a request is destroyed first, because requests return to the pool of the connections.
 Broker::Parts::~Parts() {
-  connections.close_all("the broker goes");
+  connections.close_all("the broker is destroyed");
   parking.reset();
   if (transaction_route != nullptr) transaction_route->drop_pending();
   transactions.reset();
@@ -130,7 +130,7 @@ void Broker::Parts::open(OpenDirectories opened) {
       QuorumOptions{.self = self,
                     .directory = first.id,
                     .voters = options.voters,
-                    // A node that was removed from them may have lost its log before. Then nobody calls it.
+                    // A node that was removed from them may have lost its log before. Then no leader contacts it.
                     .peers = options.voters.value_or(std::vector<BrokerId>()),
                     .ephemeral = options.ephemeral,
                     .segment_size_max = node.get(settings::kMetadataLogSegmentBytes),
@@ -248,7 +248,7 @@ void Broker::Parts::make_replicas() {
 Broker::Broker(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 Broker::~Broker() = default;
 
-// --- What comes in
+// --- Inputs
 
 void Broker::tick(Instant now, Timestamp wall) {
   Parts& p = *parts_;
@@ -347,7 +347,7 @@ void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
 
 void Broker::peer_message(BrokerId from, PeerMessage message) {
   Parts& p = *parts_;
-  if (!p.options.has_secure_links && is_secure()) return;  // anybody could have said it
+  if (!p.options.has_secure_links && is_secure()) return;  // the sender is not authenticated
   p.woken = true;
   if (const auto* body = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *body);
   if (const auto* body = std::get_if<ReplicationMessage>(&message.what)) return p.replicas->receive(from, *body);
@@ -378,7 +378,7 @@ void Broker::take_effects(Effects& effects) {
   for (int round = 0; round < kRoundsMax; ++round) {
     bool moved = p.quorum->turn();
     moved |= p.quorum_requests->turn();
-    // A directory that was told to stop takes no new partitions, and a broker may be stopped while it still reads the
+    // A directory that is stopping takes no new partitions, and a broker may be stopped while it still reads the
     // metadata.
     while (p.stage < Parts::Stage::closing) {
       const MetadataDelta* delta = p.controller->take_committed();
@@ -464,8 +464,8 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
 }
 
 // The first image has this broker's registration. If the note were written earlier, a node that loses power, starts,
-// and is killed before it has registered would say that nothing was lost. A note that is lost costs only a place among
-// those who may lead, so nobody waits for the disk.
+// and is killed before it has registered would say that nothing was lost. A lost note costs only its membership in the
+// ELR, so nobody waits for the disk.
 void Broker::Parts::note_boot() {
   Disk& disk = *options.disks.front();
   const std::string_view boot = options.boot_id.empty() ? "unknown" : std::string_view(options.boot_id);
@@ -507,8 +507,8 @@ void Broker::stop(Duration drain, Stop what) {
 
 void Broker::Parts::continue_shutdown() {
   if (stage == Stage::controlled_shutdown) {
-    // Until others lead its partitions, this broker serves them. If it only fell silent, clients would wait for answers
-    // that never come. This way they hear at once who leads now.
+    // Until others lead its partitions, this broker serves them. If it just went away, clients would wait for responses
+    // that never come. This way they learn the new leaders at once.
     if ((!may_stop() && now < drain_until) || !has_resigned()) return;
     stage = Stage::draining;
     drain_until = now + drain;
@@ -528,8 +528,8 @@ void Broker::Parts::continue_shutdown() {
   if (replicas->stopped()) stage = Stage::stopped;
 }
 
-// The others may have the record that this node goes, and not know yet that it is committed. Only the controller's next
-// message tells them. Without it, leaders would wait for this node until there is a new controller.
+// The others may have the record of this node's shutdown, and not know yet that it is committed. They learn that only
+// from the controller's next message. Without it, leaders would wait for this node until there is a new controller.
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
@@ -556,7 +556,7 @@ bool Broker::Parts::may_stop() const { return registration->may_stop() || quorum
 
 bool Broker::Parts::drained() const { return connections.in_flight() == 0 && connections.all_sent(); }
 
-// --- What it is
+// --- State
 
 Instant Broker::next_deadline() const {
   const Parts& p = *parts_;
@@ -567,7 +567,7 @@ Instant Broker::next_deadline() const {
                            p.quorum_requests->next_deadline(), p.route->next_deadline(),
                            p.registration->next_deadline(), p.replicas->next_deadline()});
   if (p.transaction_route != nullptr) next = std::min(next, p.transaction_route->next_deadline());
-  // The stop may have waited for the last answer to be sent, which the host reports after the turn.
+  // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {
     next = p.may_stop() && !p.resigned_end.has_value() ? p.now : std::min(next, p.drain_until);

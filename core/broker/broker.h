@@ -6,8 +6,8 @@
 // It is single-threaded, and the time is always that of the last tick. Only start() blocks. Other calls may use the
 // page cache and make directory operations, but wait for no disk.
 //
-// Life: start() -> starting (jobs run: the metadata log is recovered and replayed) -> ready() -> stop() -> stopped().
-// Connections are accepted from the beginning, and their requests wait until the broker is ready.
+// Lifecycle: start() -> starting (jobs run: the metadata log is recovered and replayed) -> ready() -> stop() ->
+// stopped(). Connections are accepted from the beginning, and their requests wait until the broker is ready.
 #pragma once
 
 #include <memory>
@@ -35,24 +35,24 @@ class TokenCheck;
 
 struct BrokerListener {
   std::string name;
-  std::string advertised_host;  // clients are told this address
+  std::string advertised_host;  // clients get this address in metadata
   uint16_t advertised_port = 0;
-  bool is_controllers = false;                 // Kafka's tools ask the controller here (--bootstrap-controller)
-  std::vector<std::string> mechanisms{};       // by which clients have to log in; none: they need not
+  bool is_controllers = false;                 // Kafka's tools reach the controller here (--bootstrap-controller)
+  std::vector<std::string> mechanisms{};       // the enabled SASL mechanisms; none: no authentication
   std::shared_ptr<const TokenCheck> tokens{};  // for OAUTHBEARER
 };
 
 struct ClientAddress {
   std::string text;  // "127.0.0.1", without the port
   uint16_t port = 0;
-  std::string certified_name{};  // in a certificate that the client has shown and the node trusts: "CN=billing"
+  std::string certified_name{};  // the subject of a trusted client certificate: "CN=billing"
 };
 
-// Whose the data directories of a node are.
+// The cluster and the node that a node's data directories belong to.
 struct DirectoryOwner {
   std::string cluster_id;
   BrokerId node = kNoBroker;
-  bool joined = false;  // it came to a running cluster, so it never founds one
+  bool joined = false;  // it joined a running cluster, so it never bootstraps one
 };
 
 struct BrokerOptions {
@@ -62,22 +62,22 @@ struct BrokerOptions {
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
   bool ephemeral = false;  // the directories are deleted with the process, so nothing needs to be synced
-  // For a node of several: who votes in the metadata quorum at first. Not given: the node is a cluster of its own.
+  // The initial voters of the metadata quorum. Not given: a single-node cluster.
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
   std::optional<Incarnation> incarnation;  // by which other nodes know this process already
   // Names the time since the machine last started, during which the system keeps what a killed process wrote. Empty:
-  // not known, and a process that was killed counts as a power cut.
+  // not known, and a process that was killed counts as a power loss.
   std::string boot_id;
   std::optional<AdminCredentials> admin;  // makes the cluster secure
-  // Decides the salts that are invented for unknown users. If nodes had different ones, a stranger who asks two could
+  // Decides the salts that are invented for unknown users. If nodes had different ones, an attacker who tries two could
   // tell that a user is unknown. Empty: a random one.
   std::string sasl_secret;
-  bool has_secure_links = false;  // the host lets only nodes of this cluster speak as peers
+  bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster
   // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
   size_t metadata_push_max = 256 * limits::kKiB;
-  // Of records that are under way to a follower. Tests make it small, so that partitions have to wait for their turns.
+  // Bytes of records in flight to a follower. Tests make it small, so that partitions have to wait for their turns.
   size_t replication_window_size = 4 * limits::kMiB;
 };
 
@@ -108,8 +108,8 @@ class Broker {
   [[nodiscard]] bool is_secure() const;
 
   // --- Clients. The host chooses the ids and uses none twice.
-  // A client has begun a handshake of TLS. It counts among those that are not known yet (pending_authentications.h), so the broker may
-  // close it. Otherwise client_opened() or client_closed() follows.
+  // A client has begun a TLS handshake. It counts as a pending authentication (pending_authentications.h), so the
+  // broker may close it. Otherwise client_opened() or client_closed() follows.
   void client_arrived(ConnectionId connection, const ClientAddress& address);
   // The client can send requests from now on.
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
@@ -125,7 +125,7 @@ class Broker {
   // A link to this process of the node is open, whichever side has opened it. The host takes no link from a second
   // process while it still reaches the first.
   void peer_opened(BrokerId peer, const Incarnation& incarnation);
-  // The link has ended, or none could be opened. What was on its way is lost.
+  // The link has ended, or none could be opened. Messages in flight are lost.
   void peer_closed(BrokerId peer, PeerLoss loss);
   void peer_message(BrokerId from, PeerMessage message);
 
@@ -150,9 +150,10 @@ class Broker {
   [[nodiscard]] const Metrics& metrics() const;
   void write_metrics(std::string& page) const;  // appends Prometheus' text
 
-  // Serves clients until others lead its partitions. Then it begins no new requests, answers those that were begun, and
-  // syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until stopped().
-  // If all nodes of the cluster stop, nobody can take over what this one leads, and it does not ask for that.
+  // Serves clients until others lead its partitions. Then it begins no new requests, completes those that were begun,
+  // and syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until
+  // stopped(). If all nodes of the cluster stop, nobody can take over what this one leads, and it does not ask for
+  // that.
   enum class Stop : uint8_t { one_node, whole_cluster };
   void stop(Duration drain, Stop what = Stop::one_node);
   [[nodiscard]] bool stopped() const;

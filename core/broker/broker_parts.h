@@ -52,13 +52,13 @@ struct Broker::Parts final : RequestSink, Services {
   void note_boot();
   void collect_messages(std::vector<PeerEnvelope>& messages);
   void continue_shutdown();
-  // The controller knows that this broker goes, or there is none.
+  // The controller knows that this broker shuts down, or there is none.
   [[nodiscard]] bool may_stop() const;
   // No other broker is left that could take over.
   [[nodiscard]] bool is_last() const;
   // If this node is the controller, another one takes over. Returns false as long as that takes.
   [[nodiscard]] bool has_resigned();
-  // All requests that were begun are answered and the answers sent.
+  // All requests that were begun are answered and the responses sent.
   [[nodiscard]] bool drained() const;
 
   BrokerOptions options;
@@ -68,7 +68,7 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<ControllerRoute> route;
   std::unique_ptr<AlterPartitionManager> alter_partition;
   Incarnation incarnation;
-  std::map<BrokerId, Incarnation> peers;  // the process of each node that was heard last
+  std::map<BrokerId, Incarnation> peers;  // the last known incarnation of each node
   Connections connections;
   std::unique_ptr<Registration> registration;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns

@@ -1,6 +1,6 @@
-// A leader that is cut off may have been replaced without knowing it, and what it says is old then. So a request whose
-// answer depends on that asks the other copies of its partitions, and waits here until they have confirmed that this
-// broker still leads. One round trip serves all requests of a turn.
+// A leader behind a network partition may have been replaced without knowing it, and would serve stale data. So a
+// request that depends on the leadership sends a probe to the followers of its partitions, and waits here until they
+// have confirmed that this broker still leads (like Raft's ReadIndex). One round trip serves all requests of a turn.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// Then a client asks again, perhaps elsewhere.
+// After that the client retries, perhaps at another broker.
 inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 
 struct LeadershipProbe {
@@ -28,14 +28,14 @@ inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
   return std::ranges::count(outcomes, LeadershipStatus::confirmed) == std::ssize(outcomes);
 }
 
-// `Respond` is called once, with what became of each question, in their order: answer(std::span<const Leadership>).
+// `Respond` is called once, with the outcome of each probe, in order: respond(std::span<const LeadershipStatus>).
 template <class Respond>
 class WaitingForConfirmation final : public Parked {
  public:
   WaitingForConfirmation(Services& services, std::vector<LeadershipProbe> probes, bool only_reads, Respond respond)
       : services_(services), probes_(std::move(probes)), only_reads_(only_reads), respond_(std::move(respond)) {}
 
-  // Each of thousands of logs may wake the request. So it goes on at the first question that is still open.
+  // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
   bool wake(Wake why, LogNumber) override {
     while (outcomes_.size() < probes_.size()) {
       const LeadershipStatus one = outcome_of(probes_[outcomes_.size()]);
@@ -57,12 +57,12 @@ class WaitingForConfirmation final : public Parked {
 
   Services& services_;
   const std::vector<LeadershipProbe> probes_;
-  std::vector<LeadershipStatus> outcomes_;  // of the first questions
+  std::vector<LeadershipStatus> outcomes_;  // of the first probes
   const bool only_reads_;
   Respond respond_;
 };
 
-// Answers at once if there are no questions. `only_reads`: as Parked::only_reads().
+// Responds at once if there are no probes. `only_reads`: as Parked::only_reads().
 template <class Respond>
 void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most, bool only_reads,
                             Respond respond) {

@@ -1,4 +1,4 @@
-// Takes the jobs of all rooms of a broker, gives them ids, and keeps them until the end of the turn.
+// Takes the jobs of all modules of a broker, gives them ids, and keeps them until the end of the turn.
 #pragma once
 
 #include <memory>

@@ -1,8 +1,8 @@
 // The counters of a broker: plain numbers that only the loop writes, and histograms with fixed buckets. Counting costs
 // an addition, and rates are left to the reader. metrics_page.h writes them as Prometheus' text.
 //
-// The numbers mean the same as Kafka's: bytes in are counted as clients sent them, bytes out as they were answered, and
-// a request's time ends when its answer was handed to the system.
+// The numbers mean the same as Kafka's: bytes in are counted as clients sent them, bytes out as they were returned, and
+// a request's time ends when its response was handed to the system.
 #pragma once
 
 #include <array>
@@ -40,7 +40,7 @@ struct ApiMetrics {
   uint64_t requests = 0;
   uint64_t request_bytes = 0;
   uint64_t response_bytes = 0;
-  Histogram time;  // from the turn in which the frame was complete to the end of the turn that answered
+  Histogram time;  // from the turn in which the frame was complete to the end of the turn that responded
 };
 
 struct TopicMetrics {
@@ -55,9 +55,9 @@ class Metrics {
  public:
   // A request's header was read; its frame is `size` bytes.
   void request(int16_t api_key, size_t size);
-  // The request was answered in `size` bytes, or needs no answer. Its time is taken at the end of the turn.
+  // The request was answered in `size` bytes, or needs no response. Its time is taken at the end of the turn.
   void responded(int16_t api_key, Instant received, size_t size);
-  // The host has begun to send the turn's answers.
+  // The host has begun to send the turn's responses.
   void turn_ended(Instant now);
 
   void connection_opened() { ++connections_opened_, ++connections_; }
@@ -71,8 +71,8 @@ class Metrics {
   void forget(std::string_view name);  // the topic was deleted
 
   void sync_round(Duration took) { sync_rounds_.add(took); }
-  // A fetch looked for records in a partition.
-  void fetch_looked() { ++fetch_looks_; }
+  // A fetch read a partition.
+  void fetch_read() { ++fetch_reads_; }
 
   [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(static_cast<size_t>(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
@@ -81,7 +81,7 @@ class Metrics {
   [[nodiscard]] uint64_t frames_refused() const { return frames_refused_; }
   [[nodiscard]] uint64_t connections_closed_idle() const { return closed_idle_; }
   [[nodiscard]] const Histogram& sync_rounds() const { return sync_rounds_; }
-  [[nodiscard]] uint64_t fetch_looks() const { return fetch_looks_; }
+  [[nodiscard]] uint64_t fetch_reads() const { return fetch_reads_; }
 
   static constexpr size_t kApiKeysMax = 128;  // higher keys are not counted
 
@@ -98,7 +98,7 @@ class Metrics {
   uint64_t connections_opened_ = 0;
   uint64_t frames_refused_ = 0;
   uint64_t closed_idle_ = 0;
-  uint64_t fetch_looks_ = 0;
+  uint64_t fetch_reads_ = 0;
   Histogram sync_rounds_;
 };
 

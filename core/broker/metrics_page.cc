@@ -83,9 +83,9 @@ void write_requests(PrometheusPage& page, const Metrics& metrics) {
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.requests); });
   each("ottla_request_bytes_total", "counter", "Bytes of requests.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.request_bytes); });
-  each("ottla_response_bytes_total", "counter", "Bytes of answers.",
+  each("ottla_response_bytes_total", "counter", "Bytes of responses.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.response_bytes); });
-  each("ottla_request_seconds", "histogram", "Time from a complete request to its answer, waiting included.",
+  each("ottla_request_seconds", "histogram", "Time from a complete request to its response, waiting included.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.histogram(name, labels, api.time); });
 }
 
@@ -161,8 +161,8 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
   page.describe("ottla_sync_round_seconds", "histogram",
                 "Time of a sync round, which makes everything written before it durable.");
   page.histogram("ottla_sync_round_seconds", "", metrics.sync_rounds());
-  page.one("ottla_fetch_looks_total", "counter", "Times that a fetch looked for records in a partition.",
-           metrics.fetch_looks());
+  page.one("ottla_fetch_partition_reads_total", "counter", "Times that a fetch read a partition.",
+           metrics.fetch_reads());
   write_topics(page, metrics);
   if (image != nullptr) write_metadata(page, *image);
   if (image != nullptr && replicas != nullptr) write_logs(page, *image, *replicas);
@@ -184,7 +184,7 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
   const auto each = [&](std::string_view name, std::string_view help, auto write) {
     page.describe(name, "gauge", help);
     for (const QuorumNode& node : nodes) {
-      if (node.log_end < Offset(0)) continue;  // it has not spoken to this leader
+      if (node.log_end < Offset(0)) continue;  // it has not contacted this leader
       write(name,
             label("node", std::to_string(node.node.id.value())) + (node.is_voter ? ",votes=\"yes\"" : ",votes=\"no\""),
             node);
@@ -194,7 +194,7 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
        [&](auto name, const auto& labels, const QuorumNode& node) {
          page.value(name, labels, std::max<int64_t>(quorum.log_end() - node.log_end, 0));
        });
-  each("ottla_quorum_silence_seconds", "Time since the controller last heard a node.",
+  each("ottla_quorum_last_contact_seconds", "Time since the controller last received a message from a node.",
        [&](auto name, const auto& labels, const QuorumNode& node) {
          page.seconds(name, labels, std::max(now - node.last_contact, Duration()));
        });

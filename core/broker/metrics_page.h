@@ -15,7 +15,7 @@ namespace ottla {
 // Appends to `page`. Without an image or replicas (null) their metrics are left out.
 void write_metrics_page(std::string& page, const Metrics& metrics, const MetadataImage* image,
                         const ReplicaManager* replicas);
-// The same for the metadata quorum. The leader also tells how far the others are.
+// The same for the metadata quorum. The leader also reports the lag of the others.
 void write_quorum_metrics(std::string& page, const Quorum& quorum, Timestamp now);
 
 }  // namespace ottla

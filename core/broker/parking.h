@@ -1,10 +1,11 @@
-// Requests that wait: for a partition to move, for the controller, for a job, or for a moment to come. Each is an
-// object of its handler's own class, which holds the request and knows when it is done.
+// Requests that wait, like the delayed operations in Kafka's purgatory: for a partition to advance, for the controller,
+// for a job, or for a deadline. Each is an object of its handler's own class, which holds the request and knows when it
+// is done.
 //
-//   parking.park(std::make_unique<WaitingProduce>(std::move(request), ...), deadline, logs);
+//   parking.park(std::make_unique<DelayedProduce>(std::move(context), ...), deadline, logs);
 //
-// A parked request is woken when a log that it watches has moved, when the answer or the image that it waits for is
-// there, and when its deadline has come. It then answers, or goes on waiting. A handler looks and parks in the same
+// A parked request is woken when a log that it watches has advanced, when the response or the image that it waits for
+// is there, and when its deadline has come. It then responds, or keeps waiting. A handler checks and parks in the same
 // turn, so it cannot miss anything in between.
 #pragma once
 
@@ -25,7 +26,7 @@ namespace ottla {
 
 using ParkedId = StrongId<struct ParkedIdTag, uint64_t>;
 
-// Stands among the logs of a parked request that is also woken by every new image, and when a lost node is back.
+// A pseudo log. A parked request that watches it is woken by every new image, and when a lost node reconnects.
 inline constexpr LogNumber kClusterChanges{UINT64_MAX};
 
 // Memory for parked requests that is used again, since nearly every fetch parks one.
@@ -49,7 +50,7 @@ class ParkedMemory {
 
 class Parked {
  public:
-  // Make one with std::make_unique<WaitingX>(...), or with new (parking.memory()) WaitingX(...) where it happens all
+  // Make one with std::make_unique<DelayedX>(...), or with new (parking.memory()) DelayedX(...) where it happens all
   // the time.
   static void* operator new(size_t size);
   static void* operator new(size_t size, ParkedMemory& memory);
@@ -58,14 +59,14 @@ class Parked {
 
   enum class Wake : uint8_t { noticed, deadline, completed, stopping };
   virtual ~Parked() = default;
-  // `log` is the one that moved. True: the request is answered, or parked anew, and this object goes. On `deadline` and
-  // `stopping` it must return true.
+  // `log` is the one that advanced. True: the request is answered, or parked again, and this object goes. On `deadline`
+  // and `stopping` it must return true.
   virtual bool wake(Wake why, LogNumber log) = 0;
   // Whether it only reads. Such a request is answered as soon as the broker begins to stop.
   [[nodiscard]] virtual bool only_reads() const { return false; }
   // The client is gone, so it may be destroyed without being woken.
   [[nodiscard]] virtual bool abandoned() const { return false; }
-  // The controller has answered its question, and the image has caught up with that answer.
+  // The controller has responded, and the image has caught up with the response.
   virtual bool on_response(const ControllerResponse&) { return wake(Wake::completed, LogNumber(0)); }
   // The job that it waits for has ended.
   virtual bool job_ended(const Job&) { return wake(Wake::completed, LogNumber(0)); }
@@ -75,9 +76,9 @@ class Parking {
  public:
   virtual ~Parking() = default;
   [[nodiscard]] ParkedMemory& memory() { return memory_; }
-  // The request is woken whenever one of the logs moves.
+  // The request is woken whenever one of the logs advances.
   virtual ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) = 0;
-  // Sends a request to the controller and waits for the answer.
+  // Sends a request to the controller and waits for the response.
   virtual ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) = 0;
   // Waits for a job to end. The job's owner takes the result afterwards, so job_ended() may only look at it.
   virtual ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) = 0;

@@ -10,7 +10,7 @@
 namespace ottla {
 namespace {
 
-// Stands before each parked object and says where its memory came from.
+// Precedes each parked object and records where its memory came from.
 struct alignas(std::max_align_t) Origin {
   ParkedMemory* memory;
   size_t size;
@@ -65,7 +65,7 @@ void Parked::operator delete(void* parked) {
   }
 }
 
-// --- Places
+// --- Slots
 
 ParkingLot::~ParkingLot() {
   for (Entry& entry : entries_) entry.parked.reset();

@@ -1,6 +1,6 @@
 // The broker's Parking: knows which requests wait, for what, and until when.
 //
-// A request that is woken may park other requests, or itself again. It is taken out of its place meanwhile, so nothing
+// A request that is woken may park other requests, or itself again. It is taken out of its slot meanwhile, so nothing
 // moves under it. Requests that wait for the same thing are woken in the order in which they were parked.
 #pragma once
 
@@ -29,12 +29,12 @@ class ParkingLot final : public Parking {
   // Wakes the request if it is still parked.
   void wake(ParkedId id, Parked::Wake why, LogNumber log);
   void job_ended(JobId id, const Job& job);
-  // The controller has answered. The request is woken when the image has caught up with the answer.
+  // The controller has answered. The request is woken when the image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  // Makes all requests answer now, or only those that read.
+  // Makes all requests respond now, or only those that read.
   void stop() {
     stop([](const Parked&) { return true; });
   }
@@ -82,7 +82,7 @@ class ParkingLot final : public Parking {
 
   ParkedId add(std::unique_ptr<Parked> parked, Instant deadline);
   [[nodiscard]] Entry* find(ParkedId id);
-  // Calls `wake` with what is parked there; frees the place when it is done.
+  // Calls `wake` with what is parked there; frees the slot when it is done.
   template <class Wake>
   void wake_with(ParkedId id, Wake&& wake);
   void free(ParkedId id);
@@ -106,7 +106,7 @@ class ParkingLot final : public Parking {
   uint64_t next_sequence_ = 0;
   HashMap<ControllerRequestId, ParkedId> controller_requests_;
   HashMap<JobId, ParkedId> jobs_;
-  std::vector<WaitsForImage> wait_for_image_;  // in the order of answers
+  std::vector<WaitsForImage> wait_for_image_;  // in the order of responses
   std::vector<ParkedId> waking_;
   size_t count_ = 0;
   Instant next_sweep_;

@@ -7,8 +7,8 @@ PartitionAccess access_leader(Services& services, const TopicImage* topic, Parti
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
   Replica* replica = services.replicas->find(*topic, index);
-  // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and asks
-  // again.
+  // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and
+  // retries.
   if (replica == nullptr) return {.error = ErrorCode::not_leader_or_follower};
   const ErrorCode error = replica->check_leader(client_epoch);
   return {.error = error, .replica = error == ErrorCode::none ? replica : nullptr, .number = replica->number()};

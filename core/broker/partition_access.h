@@ -1,4 +1,4 @@
-// Finds the replica that serves a partition for a client, or the error that the client is told.
+// Finds the replica that serves a partition for a client, or the error for the client.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ PartitionAccess access_leader(Services& services, const TopicImage* topic, Parti
 PartitionAccess access_replica(Services& services, const TopicImage* topic, PartitionIndex index,
                                LeaderEpoch client_epoch);
 
-// The leader of a partition, for answers that send clients there.
+// The leader of a partition, for responses that send clients there.
 struct CurrentLeader {
   int32_t leader_id = -1;
   int32_t leader_epoch = -1;
@@ -35,7 +35,7 @@ struct CurrentLeader {
 CurrentLeader find_current_leader(const Services& services, const TopicImage& topic, PartitionIndex index,
                                   ListenerId listener);
 
-// Collects the addresses of the leaders that an answer names, each once. They lie in the request's arena.
+// Collects the addresses of the leaders that a response names, each once. They lie in the request's arena.
 template <class NodeEndpoint>
 class LeaderEndpoints {
  public:

@@ -13,10 +13,10 @@
 
 namespace ottla {
 
-// Long enough to recover a large partition. After that the client is told to ask again.
+// Long enough to recover a large partition. After that the client gets a retriable error.
 inline constexpr Duration kReadyWaitMax = Duration::from_s(30);
 
-// Calls the handler again. With `last_attempt` it has to answer, even if a log is not ready.
+// Calls the handler again. With `last_attempt` it has to respond, even if a log is not ready.
 template <class M>
 using HandleAgain = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
 

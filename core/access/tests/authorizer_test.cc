@@ -64,7 +64,7 @@ class AuthorizerTest : public testing::Test {
   uint8_t last_ = 0;
 };
 
-TEST_F(AuthorizerTest, allow_nothing_unless_a_rule_says_so) {
+TEST_F(AuthorizerTest, denies_everything_without_an_acl) {
   EXPECT_FALSE(allows(read, "orders"));
   add({});
   EXPECT_TRUE(allows(read, "orders"));
@@ -74,7 +74,7 @@ TEST_F(AuthorizerTest, allow_nothing_unless_a_rule_says_so) {
   EXPECT_FALSE(allows(read, "orders", "bob"));
 }
 
-TEST_F(AuthorizerTest, imply_describing_by_what_needs_it) {
+TEST_F(AuthorizerTest, implies_describe_from_other_operations) {
   add({.operation = write});
   EXPECT_TRUE(allows(describe, "orders"));
   EXPECT_FALSE(allows(describe_configs, "orders"));
@@ -84,7 +84,7 @@ TEST_F(AuthorizerTest, imply_describing_by_what_needs_it) {
   EXPECT_TRUE(allows(describe, "orders")) << "a denial forbids only what it names";
 }
 
-TEST_F(AuthorizerTest, deny_before_they_allow) {
+TEST_F(AuthorizerTest, lets_deny_win_over_allow) {
   add({.operation = all, .name = "*"});
   EXPECT_TRUE(allows(write, "orders"));
   for (const auto& [name, pattern] : {std::pair("orders", PatternType::literal), std::pair("o", PatternType::prefixed),
@@ -98,7 +98,7 @@ TEST_F(AuthorizerTest, deny_before_they_allow) {
   }
 }
 
-TEST_F(AuthorizerTest, name_resources_by_prefix_and_clients_by_address) {
+TEST_F(AuthorizerTest, matches_resources_by_prefix_and_clients_by_address) {
   add({.name = "ord", .pattern = PatternType::prefixed, .principal = "User:*", .host = "10.0.0.1"});
   add({.name = "orders.eu", .pattern = PatternType::prefixed});
   EXPECT_TRUE(allows(read, "orders", "bob"));
@@ -108,7 +108,7 @@ TEST_F(AuthorizerTest, name_resources_by_prefix_and_clients_by_address) {
   EXPECT_TRUE(allows(read, "orders.eu", "alice", "10.0.0.2"));
 }
 
-TEST_F(AuthorizerTest, do_not_bind_super_users) {
+TEST_F(AuthorizerTest, allows_super_users_everything) {
   set("super.users", "User:root;User:with,comma;nonsense");
   add({.permission = AclPermission::deny, .operation = all, .name = "*", .principal = "User:*"});
   EXPECT_TRUE(allows(write, "orders", "root"));
@@ -117,7 +117,7 @@ TEST_F(AuthorizerTest, do_not_bind_super_users) {
   EXPECT_TRUE(allows_some(write, "root"));
 }
 
-TEST_F(AuthorizerTest, end_the_default_for_a_resource_with_its_first_rule) {
+TEST_F(AuthorizerTest, ends_the_default_for_a_resource_with_its_first_acl) {
   set("allow.everyone.if.no.acl.found", "true");
   EXPECT_TRUE(allows(write, "orders", "bob"));
   add({});
@@ -130,7 +130,7 @@ TEST_F(AuthorizerTest, end_the_default_for_a_resource_with_its_first_rule) {
 }
 
 // A producer without a transactional id needs a topic to which it may write, whichever it is.
-TEST_F(AuthorizerTest, find_out_whether_there_may_be_a_topic) {
+TEST_F(AuthorizerTest, authorizes_by_resource_type) {
   EXPECT_FALSE(allows_some(write));
   add({.operation = read});
   EXPECT_FALSE(allows_some(write));
@@ -150,7 +150,7 @@ TEST_F(AuthorizerTest, find_out_whether_there_may_be_a_topic) {
   EXPECT_FALSE(allows_some(write));
 }
 
-TEST_F(AuthorizerTest, go_one_by_one) {
+TEST_F(AuthorizerTest, removes_acls_one_by_one) {
   add({.permission = AclPermission::deny, .operation = read});
   add({.operation = read});
   EXPECT_FALSE(allows(read, "orders"));
@@ -160,7 +160,7 @@ TEST_F(AuthorizerTest, go_one_by_one) {
   EXPECT_TRUE(allows(read, "orders"));
 }
 
-TEST_F(AuthorizerTest, tell_what_a_client_may_do) {
+TEST_F(AuthorizerTest, lists_the_authorized_operations) {
   add({.operation = write});
   const Principal alice{"User", "alice"};
   EXPECT_EQ(Authorizer(*image_, node_).authorized_operations({alice, "h"}, kTopic, "orders"),

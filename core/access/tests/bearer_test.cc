@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-// The user that has logged in, or why nobody has.
+// The authenticated user, or why the authentication failed.
 std::string bearer_of(const std::string& message) {
   const sasl_testing::FewTokens tokens;
   BearerServer server(tokens, Timestamp::from_ms(0), sasl_testing::is_alice);
@@ -25,7 +25,8 @@ TEST(Bearer, is_the_user_that_the_token_names) {
 TEST(Bearer, needs_a_good_token_of_a_user_without_a_password) {
   EXPECT_EQ(bearer_of(bearer_message("of-mallory")), "is forged");
   EXPECT_EQ(bearer_of(bearer_message("of-")), "the token names no user");
-  EXPECT_EQ(bearer_of(bearer_message("of-alice")), "the token names a user that logs in by password or certificate");
+  EXPECT_EQ(bearer_of(bearer_message("of-alice")),
+            "the token names a user that authenticates by password or certificate");
   EXPECT_EQ(bearer_of(bearer_message(std::string(limits::kTokenSizeMax + 1, 't'))), "the token is too large");
 }
 

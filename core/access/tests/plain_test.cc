@@ -50,7 +50,7 @@ TEST_F(PlainTest, remembers_a_password_until_the_credential_changes) {
   EXPECT_FALSE(authenticates(correct)) << "a wrong password is not remembered";
 }
 
-TEST_F(PlainTest, lets_users_act_only_for_themselves) {
+TEST_F(PlainTest, accepts_only_the_users_own_authorization_id) {
   EXPECT_TRUE(authenticates("alice" + correct));
   EXPECT_FALSE(authenticates("admin" + correct));
 }

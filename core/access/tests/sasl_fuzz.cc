@@ -1,6 +1,6 @@
-// Speaks to the servers of SCRAM, PLAIN and OAUTHBEARER, and to SCRAM's client. The first byte chooses one, and each
-// line after it is a message. A login may succeed only if the messages have the secret, or a proof that was made with
-// it.
+// Sends messages to the servers of SCRAM, PLAIN and OAUTHBEARER, and to SCRAM's client. The first byte chooses one, and
+// each line after it is a message. An exchange may succeed only if the messages have the secret, or a proof that was
+// made with it.
 #include <vector>
 
 #include "core/access/plain.h"
@@ -50,7 +50,7 @@ void try_scram_client(ScramMechanism mechanism, const Messages& messages) {
   OTTLA_ASSERT(messages[1].starts_with(password.confirm(first, messages[0], without_proof(last.response))));
 }
 
-// Each message is a login. Later ones meet the passwords that the server remembers.
+// Each message is an exchange of its own. Later ones meet the passwords that the server remembers.
 void try_plain(const Messages& messages) {
   static const Password password(ScramMechanism::sha512);
   const std::string correct = plain_message("alice", "pencil");

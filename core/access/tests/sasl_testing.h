@@ -1,4 +1,4 @@
-// What tests of logins share: alice, whose password is "pencil", and SCRAM's proofs for any text.
+// What the SASL tests share: alice, whose password is "pencil", and SCRAM's proofs for any text.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 
 namespace ottla::sasl_testing {
 
-// Every login gets the same nonce, so a recorded login fits again.
+// Every exchange gets the same nonce, so a recorded one can be replayed.
 struct NoEntropy final : Entropy {
   void fill(std::span<uint8_t> out) override { std::ranges::fill(out, uint8_t{0}); }
 };

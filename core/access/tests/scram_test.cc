@@ -38,7 +38,7 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
   ScramClient client(const std::string& user, const std::string& password) {
     return {GetParam(), user, password, zeros_};
   }
-  // How the server judges the client.
+  // The server's last step.
   static SaslStep authenticate(ScramClient client, ScramServer server) {
     const SaslStep first = server.evaluate(client.begin());
     EXPECT_EQ(first.outcome, Outcome::in_progress) << first.why;
@@ -51,7 +51,7 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
   Repeating ones_{1};
 };
 
-TEST_P(ScramTest, lets_in_who_knows_the_password_and_nobody_else) {
+TEST_P(ScramTest, accepts_only_the_correct_password) {
   EXPECT_EQ(authenticate(client("al,ice", "pencil"), server()).outcome, Outcome::done);
   const SaslStep wrong = authenticate(client("al,ice", "pencils"), server());
   const SaslStep unknown = authenticate(client("bob", "pencil"), server());
@@ -66,7 +66,7 @@ TEST_P(ScramTest, gives_an_unknown_user_the_same_salt_each_time) {
   EXPECT_NE(first("bob"), first("eve"));
 }
 
-TEST_P(ScramTest, believes_no_server_that_does_not_know_the_password) {
+TEST_P(ScramTest, rejects_a_server_with_a_wrong_signature) {
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
   const SaslStep last = client.evaluate(server.evaluate(client.begin()).response);
@@ -75,7 +75,7 @@ TEST_P(ScramTest, believes_no_server_that_does_not_know_the_password) {
   EXPECT_EQ(client.evaluate(response).outcome, Outcome::refused);
 }
 
-TEST_P(ScramTest, refuses_messages_that_are_malformed_or_of_another_login) {
+TEST_P(ScramTest, refuses_malformed_and_replayed_messages) {
   for (const char* first :
        {"", "n", "n,", "n,,", "n,,n=,r=a", "n,,n=a", "n,,n=a,r=", "n,,r=a,n=a", "p=tls-unique,,n=a,r=b",
         "n,a=eve,n=al=2Cice,r=b", "n,,n=a=b,r=c", "n,,n=al=2Cice,r=b,tokenauth=true"}) {
@@ -84,15 +84,15 @@ TEST_P(ScramTest, refuses_messages_that_are_malformed_or_of_another_login) {
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
   const std::string last = client.evaluate(server.evaluate(client.begin()).response).response;
-  ones_ = Repeating(2);  // another login has another nonce
+  ones_ = Repeating(2);  // another exchange has another nonce
   ScramServer later = this->server();
   (void)later.evaluate(this->client("al,ice", "pencil").begin());
-  EXPECT_EQ(later.evaluate(last).why, "a message of another login");
+  EXPECT_EQ(later.evaluate(last).why, "the nonce of another exchange");
   EXPECT_EQ(server.evaluate(last).outcome, Outcome::done);
-  EXPECT_EQ(server.evaluate(last).outcome, Outcome::refused) << "a login happens once";
+  EXPECT_EQ(server.evaluate(last).outcome, Outcome::refused) << "a final message counts once";
 }
 
-TEST_P(ScramTest, does_not_tell_a_server_its_password_cheaply) {
+TEST_P(ScramTest, rejects_a_server_that_asks_for_too_few_iterations) {
   ScramClient client = this->client("al,ice", "pencil");
   const std::string nonce = client.begin().substr(client.begin().find("r="));
   EXPECT_EQ(client.evaluate(nonce + "more,s=AAAA,i=1").outcome, Outcome::refused);
@@ -101,8 +101,8 @@ TEST_P(ScramTest, does_not_tell_a_server_its_password_cheaply) {
 INSTANTIATE_TEST_SUITE_P(Mechanisms, ScramTest, testing::Values(ScramMechanism::sha256, ScramMechanism::sha512),
                          [](const auto& one) { return one.param == ScramMechanism::sha256 ? "sha256" : "sha512"; });
 
-// The messages of one login, as another implementation has computed them.
-TEST(Scram, says_what_the_standard_says) {
+// The messages of one exchange, as another implementation has computed them.
+TEST(Scram, matches_another_implementation) {
   Repeating zeros(0);
   Repeating ones(1);
   ScramClient client(ScramMechanism::sha512, "al,ice", "pencil", zeros);

@@ -1,14 +1,14 @@
 // Produce, versions 3 to 13 (0 to 2 are listed and close the connection).
 //
-// Each partition's batch is checked, appended, and answered when it is as safe as `acks` asks. With 1 the leader's log
-// must have it durably (what that means is the topic's ottla.durability), with -1 the high watermark must have passed
-// it. With 0 there is no answer, and an error closes the connection, which is how such a producer hears of it. A batch
-// that is sent again is not stored again: it is answered with its first offsets.
+// Each partition's batch is checked, appended, and acknowledged when it is as safe as `acks` requires. With 1 the
+// leader's log must have it durably (what that means is the topic's ottla.durability), with -1 the high watermark must
+// have passed it. With 0 there is no response, and an error closes the connection, which is how such a producer learns
+// of it. A batch that is sent again is not stored again: the response has its original offsets.
 //
 // A partition whose log is still being recovered makes the request wait, and no later request of the same connection
 // begins before this one is appended. So a producer's batches keep their order, whatever they wait for.
 //
-// A transaction's first batch in a partition needs the consent of the transaction's coordinator (transaction_check.h):
+// A transaction's first batch in a partition is checked with the transaction coordinator (transaction_check.h):
 // up to version 11 the producer has added the partition there, from version 12 on the broker adds it (KIP-890).
 #include <algorithm>
 #include <array>
@@ -41,9 +41,9 @@
 namespace ottla::api::produce {
 namespace {
 
-// A Produce request on its way to its answer: each of its partitions goes through the stages below, and the request is
-// answered when all are done. A partition may wait for its log, for the transaction's coordinator, for a job that
-// checks its batch, and for the disk or the in-sync set.
+// A Produce request in progress. Each of its partitions goes through the stages below, and the response is sent when
+// all are done. A partition may wait for its log, for the transaction's coordinator, for a job that checks its batch,
+// and for the disk or the ISR.
 class ProduceOperation {
  public:
   static constexpr int16_t kAcksAll = -1;
@@ -55,12 +55,12 @@ class ProduceOperation {
   bool advance(LogNumber log);
   // Parks the request until there is more to do.
   static void wait(ProduceOperation&& operation);
-  // Answers now, with `error` for each partition that is not done.
+  // Responds now, with `error` for each partition that is not done.
   void fail_remaining(ErrorCode error);
   // Takes the results of the job that checked the large batches.
   void take_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
-  // Whether the request has to be parked anew: because a job must start, or because the coordinator was asked and its
-  // answer has no parked request to go to yet. Never while a job runs.
+  // Whether the request has to be parked again: because a job must start, or because a check was sent to the
+  // coordinator and its response has no parked request to wake yet. Never while a job runs.
   [[nodiscard]] bool must_park_again() const {
     return !has(Stage::in_job) && (has(Stage::for_job) || (check_ != nullptr && !check_->waiting.has_value()));
   }
@@ -69,10 +69,10 @@ class ProduceOperation {
   enum class Stage : uint8_t {
     to_append,  // its log may still be loading
     to_check,   // the transaction's coordinator has to agree first
-    in_check,   // the coordinator was asked
+    in_check,   // the check was sent to the coordinator
     for_job,    // the batch is too large to be checked on the loop
     in_job,
-    to_commit,  // appended, and not as safe yet as `acks` asks
+    to_commit,  // appended, and not yet as safe as `acks` requires
     done,
   };
   static constexpr size_t kStageCount = 7;
@@ -84,12 +84,12 @@ class ProduceOperation {
   struct Part {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
-    uint32_t topic = 0;  // index into the topics of the request and of the answer
+    uint32_t topic = 0;  // index into the topics of the request and of the response
     Stage stage = Stage::to_append;
     LogNumber log{0};
     VerificationGuard guard{0};          // of a transaction that begins here
     bool checked = false;                // the coordinator has agreed
-    bool unchecked = false;              // the coordinator need not be asked
+    bool unchecked = false;              // verification is disabled
     LeaderEpoch epoch = kNoLeaderEpoch;  // in which the batch was appended
     Offset end{0};                       // after its last record; 0: not appended
   };
@@ -98,7 +98,7 @@ class ProduceOperation {
     uint32_t part = 0;
     friend auto operator<=>(const Watched&, const Watched&) = default;
   };
-  // The question to the coordinator. Its answer finds nothing here when the request has gone meanwhile.
+  // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
   struct Check {
     std::optional<TransactionCheckResult> result;  // on the parts in_check, in their order
     std::optional<ParkedId> waiting;
@@ -144,7 +144,7 @@ class ProduceOperation {
   std::array<size_t, kStageCount> counts_{};  // of parts, by stage
   std::span<Watched> watched_;                // while parked: which part waits for which log, ordered by log
   wire::ProduceResponse response_;
-  std::shared_ptr<Check> check_;  // while the coordinator is asked
+  std::shared_ptr<Check> check_;  // while the check is in flight
   size_t record_errors_ = 0;      // listed so far, of all partitions
   bool failed_ = false;
 };
@@ -179,12 +179,12 @@ FoundTopic ProduceOperation::find_topic(const RequestAuthorizer& auth, Permissio
                                                : auth.find_topic(permission, topic.name.view());
 }
 
-// The topic may have been deleted since the first look, or the right taken away.
+// The topic may have been deleted since the first lookup, or the permission revoked.
 FoundTopic ProduceOperation::find_again(const Part& part) const {
   return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
-// Clients that name topics by id are told that the id is unknown.
+// Clients that name topics by id get UNKNOWN_TOPIC_ID.
 ErrorCode ProduceOperation::lookup_error(const FoundTopic& topic, ErrorCode error) const {
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
   return topic.image == nullptr && context_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
@@ -227,7 +227,7 @@ bool ProduceOperation::finish() {
   return true;
 }
 
-// --- Checked
+// --- Validation
 
 void ProduceOperation::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
@@ -259,7 +259,7 @@ void ProduceOperation::append(Part& part) {
   fail(part, taken.error());
 }
 
-// --- Appended
+// --- Append
 
 void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
   const TimestampType type = batch.timestamp_type;
@@ -288,13 +288,13 @@ void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& to
   enter(part, request_->acks == 0 ? Stage::done : Stage::to_commit);
 }
 
-// --- Committed
+// --- Commit
 
 void ProduceOperation::check_committed(Part& part) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
-  // The epoch comes first: after a change of the leader the batch may be cut off, and the high watermark may rise past
-  // its offset nevertheless.
+  // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
+  // past its offset nevertheless.
   if (replica->leader_epoch() != part.epoch || !replica->leads()) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
@@ -324,8 +324,8 @@ BatchView batch_in(const wire::ProduceRequest::Partition& partition) {
   return *batch;
 }
 
-// False: the batch was refused, or its coordinator is to be asked first. A malformed batch may go on: the check of the
-// format refuses it, with a better reason.
+// False: the batch was refused, or has to be checked with its coordinator first. A malformed batch may go on: the check
+// of the format refuses it, with a better reason.
 bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
   const auto batch = BatchView::only(part.request->records->view());
   if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
@@ -359,7 +359,7 @@ void ProduceOperation::send_check() {
   for (Part& part : parts_) {
     if (part.stage != Stage::to_check) continue;
     const FoundTopic topic = find_again(part);
-    if (topic.image == nullptr) {  // it was deleted, or the right was taken away, since the first look
+    if (topic.image == nullptr) {  // it was deleted, or the permission was revoked, since the first lookup
       fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
     }
@@ -459,7 +459,7 @@ class DelayedProduce final : public Parked {
 
 void ProduceOperation::wait(ProduceOperation&& operation) {
   Services& services = *operation.services_;
-  // The request's timeout is meant for replication. With other acks the client always hears what became of its batch.
+  // The request's timeout is meant for replication. With other acks the client always gets the outcome of its batch.
   const Duration requested_wait = Duration::from_ms(std::max<int64_t>(operation.request_->timeout_ms, 0));
   const Duration wait_max =
       operation.request_->acks == kAcksAll ? requested_wait : std::max(requested_wait, kReadyWaitMax);
@@ -588,7 +588,7 @@ void ProduceOperation::respond() {
   constexpr wire::Version kLeaderHintsSince = 10;
   if (request_->acks == 0) {
     if (failed_) {
-      context_->close_connection("an error in a Produce request that wants no answer");
+      context_->close_connection("an error in a Produce request with acks=0");
     } else {
       context_->finish_without_response();
     }

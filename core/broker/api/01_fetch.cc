@@ -1,20 +1,20 @@
 // Fetch, versions 4 to 18 (0 to 3 cannot carry record batches and are not served).
 //
-// Records are answered as slices of their files. A fetch that finds fewer bytes than min_bytes is parked until there
-// are as many, or until max_wait_ms has passed. Looking and parking happen in one turn, so no record can slip in
-// between. When a log moves, only its partition is looked at again, however many the fetch names.
+// Records are sent as slices of their files. A fetch that finds fewer bytes than min_bytes is parked until there
+// are as many, or until max_wait_ms has passed. Reading and parking happen in one turn, so no record can slip in
+// between. When a log advances, only its partition is checked again, however many the fetch names.
 //
-// The first partition that has records gives at least one batch, however large. Partitions are served in the order of
-// the request; in a session those that gave records last time come last. Records that have to be read from the disk and
-// checked first are read by a job. A fetch that has nothing else waits for them even beyond max_wait_ms.
+// The first partition that has records returns at least one batch, however large. Partitions are served in the order of
+// the request; in a session those that returned records last time come last. Records that have to be read from the disk
+// and checked first are read by a job. A fetch that has nothing else waits for them even beyond max_wait_ms.
 //
-// Sessions are as in Kafka (fetch_sessions.h). Errors of a partition are answered at once. An unknown topic is the
+// Sessions are as in Kafka (fetch_sessions.h). Errors of a partition are returned at once. An unknown topic is the
 // exception, because it may be created while the fetch waits for the other partitions. An offset beyond the end
-// waits, too, until the other copies have confirmed that this broker still leads.
+// waits, too, until the followers have confirmed that this broker still leads.
 //
-// A consumer that tells its rack is sent to a replica there, if replica.selector.class says so.
+// A consumer that names its rack gets a preferred read replica there, if replica.selector.class is set (KIP-392).
 //
-// Not supported: fetching as a follower (replica_id >= 0 is told NOT_LEADER_OR_FOLLOWER), and quotas.
+// Not supported: fetching as a follower (replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER), and quotas.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -36,22 +36,22 @@
 namespace ottla::api::fetch {
 namespace {
 
-// A Fetch request on its way to its answer. An attempt looks at the partitions; what they have is the answer when it is
-// enough, and otherwise the request waits for more.
+// A Fetch request in progress. An attempt reads the partitions. It responds if they have enough, and otherwise the
+// request waits for more.
 class FetchOperation {
  public:
-  // What an attempt may go on waiting for, instead of answering. Records that have to be read from the disk first are
+  // What an attempt may go on waiting for, instead of responding. Records that have to be read from the disk first are
   // worth more time than the client gave: if it were answered without them, its next fetch would meet the same wait.
   enum class MayWait : uint8_t { for_records, for_disk, for_nothing };
 
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
       : services_(&services), context_(std::move(context)), request_(&request) {}
 
-  // Finds out what is asked for. False: the request was answered with an error.
+  // Reads the partitions to fetch, and the session. False: the request was answered with an error.
   bool read_request();
-  // Looks at the partitions, and answers if they have enough or if it may not wait. True: answered.
+  // Reads the partitions, and responds if they have enough or if it may not wait. True: it has responded.
   bool attempt(MayWait may_wait);
-  // Looks again at the partition of a log that moved, and leaves the others alone. True: an attempt would answer now.
+  // Checks only the partition whose log has advanced. True: an attempt would respond now.
   bool recheck(LogNumber log, MayWait may_wait);
   // Parks the request until there is more to find. In `overtime` the client's time no longer counts: the request
   // waits only for the disk or for a confirmation, and is answered when that wait ends.
@@ -64,7 +64,7 @@ class FetchOperation {
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
 
  private:
-  // A partition's part of the answer. Lies in the request's arena; the slice with its records lies in the scratch.
+  // A partition's part of the response. Lies in the request's arena; the slice with its records lies in the scratch.
   struct Part {
     FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
     wire::FetchResponse::Partition response;
@@ -107,7 +107,7 @@ class FetchOperation {
   int32_t session_id_ = 0;      // of the session it goes on with; 0: none
   bool begins_session_ = false;
 
-  // The attempt's parts of the answer.
+  // The attempt's parts of the response.
   std::span<Part> parts_;
   size_t part_count_ = 0;
 
@@ -223,7 +223,7 @@ FetchLimits FetchOperation::request_limits() const {
                                  static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
-// Judges by the sums, so nothing has to be read again.
+// Decides by the sums, so nothing has to be read again.
 bool FetchOperation::can_complete(MayWait may_wait) const {
   const bool enough = found_ >= std::max(request_->min_bytes, 0) || found_ >= request_limits().size_left;
   const bool only_cold = cold_count_ > 0 && found_ == 0;
@@ -256,16 +256,16 @@ bool FetchOperation::attempt(MayWait may_wait) {
   } else {
     for (FetchItem& item : items_) add(item, limits, true);
   }
-  // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never hear that its offset in
+  // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never learn that its offset in
   // another one is out of range.
   if (awaits_confirmation() ? may_wait != MayWait::for_nothing : !can_complete(may_wait)) return false;
   respond();
   return true;
 }
 
-// Looks at one partition. Its new numbers replace its old ones in the sums.
+// Reads one partition. Its new numbers replace its old ones in the sums.
 FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
-  services_->metrics->fetch_looked();
+  services_->metrics->fetch_read();
   FetchRead read = read_for_fetch(*services_, item, limits);
   if (FetchSession* fetch_session = session()) {
     services_->fetch_sessions->watch(*fetch_session, item, read.log);
@@ -285,7 +285,7 @@ FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
   return read;
 }
 
-// Looks at one partition and adds its part of the answer, if it has something to say or must `always` be there.
+// Reads one partition and adds its part of the response, if it has records or changes, or must `always` be there.
 bool FetchOperation::add(FetchItem& item, FetchLimits& limits, bool always) {
   FetchRead read = read_partition(item, limits);
   const bool has_changes = read.records.size > 0 || read.response.error_code != 0 || read.refused ||
@@ -331,7 +331,7 @@ void FetchOperation::recheck(FetchItem& item) {
 
 // --- Waiting for records
 
-// The session knows the fetch that is parked. So a log that moves can wake it, and so can the session's next fetch.
+// The session knows the fetch that is parked. So a log that advances can wake it, and so can the session's next fetch.
 class DelayedFetch final : public Parked {
  public:
   using MayWait = FetchOperation::MayWait;
@@ -351,7 +351,7 @@ class DelayedFetch final : public Parked {
         if (operation_.abandoned()) return true;
         const MayWait may_wait = operation_.late() ? MayWait::for_disk : MayWait::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
-        // The sums say that there is enough, so the attempt answers even if it finds a little less: partitions give
+        // The sums say that there is enough, so the attempt responds even if it finds a little less: partitions return
         // whole batches, and together they may fit worse than one by one.
         if (operation_.recheck(log, may_wait) && operation_.attempt(MayWait::for_disk)) return true;
         if (operation_.awaits_confirmation() && !awaited_confirmation) {
@@ -395,7 +395,7 @@ Instant FetchOperation::deadline() const {
 
 void FetchOperation::wait(FetchOperation&& operation, bool overtime) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
-  // Short, because a copy that has to confirm may be down for long, and the consumer's other partitions wait, too.
+  // Short, because a replica that has to confirm may be down for long, and the consumer's other partitions wait, too.
   constexpr Duration kConfirmationWaitMax = Duration::from_ms(250);
   overtime |= operation.awaits_confirmation();
   std::span<LogNumber> logs;
@@ -447,7 +447,7 @@ void FetchOperation::respond() {
   services_->fetch_scratch->clear();
 }
 
-// Small records are copied into the answer, since a system call for each slice costs more than the copy. That works
+// Small records are copied into the response, since a system call for each slice costs more than the copy. That works
 // where the bytes are in memory, as fresh ones are; the host reads the others.
 void FetchOperation::copy_small_slices(std::span<Part> parts) {
   std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
@@ -483,8 +483,8 @@ void FetchOperation::count_metrics(std::span<const Part> parts) {
   }
 }
 
-// The session remembers what this answer says, so that the next one need not repeat it. Returns the session's id, or 0
-// when there is none.
+// The session remembers what this response contains, so that the next one need not repeat it. Returns the session's id,
+// or 0 when there is none.
 int32_t FetchOperation::update_session(std::span<const Part> parts) {
   for (const Part& part : parts) {
     FetchItem& item = *part.item;

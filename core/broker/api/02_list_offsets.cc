@@ -1,20 +1,20 @@
 // ListOffsets, versions 0 to 11.
 //
-// A negative timestamp names a place, which is answered at once. A time is searched by a job, one partition after the
-// other, since it may have to read from the disk and to decompress. A record that the client may not read yet counts as
-// not found.
+// A negative timestamp names a special offset, which is returned at once. A time is searched by a job, one partition
+// after the other, since it may have to read from the disk and to decompress. A record that the client may not read yet
+// counts as not found.
 //
-//   -1  the end of what may be read: the high watermark, or the stable offset for readers of committed records. For
-//       replica id -2, which tools use, it is the log end, and followers answer, too
+//   -1  the end of what may be read: the high watermark, or the last stable offset for read_committed. For
+//       replica id -2, which tools use, it is the log end, and followers serve it, too
 //   -2  the log start       -4  the same, since everything is on the broker's own disk
 //   -3  the first record with the largest timestamp among those that may be read. (Kafka takes the largest in the
-//       log. So it answers a deleted offset if that one lies below the log start, and nothing if it may not be read
+//       log. So it returns a deleted offset if that one lies below the log start, and nothing if it may not be read
 //       yet, as is usual for the newest record of a busy partition.)
-//   -5, -6  places in tiered storage, which does not exist here: -1
+//   -5, -6  offsets in tiered storage, which does not exist here: -1
 //   other negative numbers, and those that the request's version does not have: UNSUPPORTED_VERSION
 //
 // Version 0 lists the offsets at which segments begin, newest first. A segment's time is that of its latest record
-// there. Not supported: asking as a follower (NOT_LEADER_OR_FOLLOWER).
+// there. Not supported: requests from followers (NOT_LEADER_OR_FOLLOWER).
 
 #include <algorithm>
 #include <optional>
@@ -60,7 +60,7 @@ bool is_supported(wire::Version version, int64_t timestamp) {
   }
 }
 
-// One partition whose answer needs a search.
+// One partition whose response needs a search.
 struct Search {
   Response::Partition* result;
   LogNumber log;
@@ -90,7 +90,7 @@ class DelayedSearch final : public Parked {
   }
   bool job_ended(const Job& job) override {
     const auto& search = finished<OffsetForTime>(job);
-    // If the log was cut meanwhile, the record that was found may be gone. The search is repeated then.
+    // If the log was truncated meanwhile, the record that was found may be gone. The search is repeated then.
     const Replica* replica = operation_.services->replicas->find(operation_.searches[0].log);
     if (replica != nullptr && replica->log().generation() == search.generation()) {
       take(search);
@@ -122,7 +122,7 @@ LogResult<JobId> start(const Search& search, Log& log) {
   return log.start_offset_for_time(*search.timestamp, search.end);
 }
 
-// Begins the next search, or answers.
+// Begins the next search, or responds.
 void continue_search(Operation&& operation) {
   while (!operation.searches.empty()) {
     const Search& next = operation.searches[0];
@@ -173,7 +173,7 @@ class OffsetLookup {
  public:
   OffsetLookup(const Request& request, RequestContext& context) : request_(request), context_(context) {}
 
-  // Answers a named place, and returns the search that a time needs.
+  // Resolves a special offset, or returns the search that a time needs.
   std::optional<Search> find(const Request::Partition& partition, const Replica& replica, Response::Partition& result) {
     const Log& log = replica.log();
     const int64_t at = partition.timestamp;

@@ -1,15 +1,14 @@
-// Metadata, versions 0 to 13: the brokers that the client's listener reaches, and the topics asked for.
+// Metadata, versions 0 to 13: the brokers that the client's listener reaches, and the requested topics.
 //
 // Null asks for all topics, and so does an empty list in version 0. From version 12 on topics may be named by id; then
 // names in the same request are ignored.
 //
-// A topic that does not exist is created if client and broker both allow it. The answer waits until the controller has
-// created it and can name its leader, while Kafka makes the client ask again and again. If the controller refuses, that
+// A topic that does not exist is created if client and broker both allow it. The response waits until the controller
+// has created it and can name its leader, while Kafka makes the client retry. If the controller refuses, that
 // is the topic's error.
 //
-// While the partitions of a node that has just died wait for new leaders, the answer waits too, for 200 ms at most.
-// With Kafka a client that asks too early is told of no leader, or of the dead one, and asks again when its pause is
-// over.
+// While the partitions of a node that has just died wait for new leaders, the response waits too, for 200 ms at most.
+// With Kafka a client that comes too early gets no leader, or the dead one, and retries after its backoff.
 //
 // A leader that cannot be reached by the client's listener is -1, with an error that says why. Version 0 knows neither
 // listeners nor offline replicas: there a partition with an unreachable replica is REPLICA_NOT_AVAILABLE.
@@ -69,7 +68,7 @@ struct RequestedTopics {
 
 class ResponseBuilder {
  public:
-  // `created`: the controller's answer for the topics that were missing; null if it was not asked.
+  // `created`: the controller's response for the topics that were missing; null if none were.
   ResponseBuilder(Services& services, RequestContext& context, const Request& request, const Created* created)
       : services_(services),
         context_(context),
@@ -216,7 +215,7 @@ class ResponseBuilder {
   Response response_;
 };
 
-// Waits until the controller has created the missing topics, and answers as if they had been there. Or waits until a
+// Waits until the controller has created the missing topics, and responds as if they had been there. Or waits until a
 // dead node's partitions have new leaders.
 class DelayedMetadata final : public Parked {
  public:
@@ -256,7 +255,7 @@ std::optional<Bytes> creation_of_missing(const Services& services, RequestContex
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
     if (topic_name_fault(name) || is_internal_topic(name)) continue;
-    if (count == limits::kAutoCreatedTopicsMax) break;  // the client asks for the others again
+    if (count == limits::kAutoCreatedTopicsMax) break;  // the client requests the others again
     auto& topic = topics[count++];
     topic.name = name;
     topic.num_partitions = static_cast<int32_t>(services.settings->get(settings::kNumPartitions));
@@ -272,7 +271,7 @@ std::optional<Bytes> creation_of_missing(const Services& services, RequestContex
   return body.freeze();
 }
 
-// Versions 10 and 11 have topic ids in their format, but may not ask by them.
+// Versions 10 and 11 have topic ids in their format, but may not use them.
 void refuse(RequestContext& context, const Request& request) {
   const auto topics = context.arena().array<Response::Topic>(request.topics->size());
   for (size_t i = 0; i < topics.size(); ++i) {

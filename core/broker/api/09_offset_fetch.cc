@@ -1,9 +1,9 @@
 // OffsetFetch, versions 0 to 10: the offsets that groups have committed. Up to version 7 it asks for one group, from
 // version 8 on for several; from version 10 on topics are named by id. Only offsets that can no longer be lost are
-// told. A group that is named twice is answered once.
+// returned. A group that is named twice is answered once.
 //
-// A coordinator that is cut off may have been replaced, and would tell offsets that are no longer the latest. So the
-// other copies of its partition first confirm that it still leads.
+// A coordinator behind a network partition may have been replaced, and would return stale offsets. So the followers of
+// its partition first confirm that it still leads.
 #include "core/wire/messages/09_offset_fetch.h"
 
 #include <algorithm>
@@ -43,7 +43,7 @@ void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena
   result.topics = topics;
 }
 
-// Drops topics that were deleted: they have no id by which the answer could name them.
+// Drops topics that were deleted: they have no id by which the response could name them.
 void drop_deleted_topics(Response::Group& result, wire::Arena& arena) {
   const auto kept = arena.array<Response::Topic>(result.topics.size());
   size_t count = 0;
@@ -53,8 +53,8 @@ void drop_deleted_topics(Response::Group& result, wire::Arena& arena) {
   result.topics = kept.first(count);
 }
 
-// A client that asks for all offsets of a group gets those of topics that it may describe. If it names others, it hears
-// that it may not.
+// A client that asks for all offsets of a group gets those of topics that it may describe. Other topics that it names
+// get TOPIC_AUTHORIZATION_FAILED.
 void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::Arena& arena, Response::Group& result) {
   const RequestAuthorizer checker = all ? auth.quiet() : auth;
   const auto kept = arena.array<Response::Topic>(result.topics.size());

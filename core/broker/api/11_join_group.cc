@@ -1,4 +1,4 @@
-// JoinGroup, versions 0 to 9: a member joins a group of the classic protocol. The answer waits for the other members.
+// JoinGroup, versions 0 to 9: a member joins a group of the classic protocol. The response waits for the other members.
 #include "core/wire/messages/11_join_group.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"

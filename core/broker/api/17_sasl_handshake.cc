@@ -1,5 +1,5 @@
-// SaslHandshake, versions 0 to 1: the client names the mechanism by which it logs in. A connection that asks for no
-// login, or has one already, refuses it (ILLEGAL_SASL_STATE), and so do Kafka's PLAINTEXT listeners.
+// SaslHandshake, versions 0 to 1: the client names its SASL mechanism. A connection that needs no authentication, or
+// has completed it, refuses it (ILLEGAL_SASL_STATE), and so do Kafka's PLAINTEXT listeners.
 #include "core/wire/messages/17_sasl_handshake.h"
 
 #include <algorithm>

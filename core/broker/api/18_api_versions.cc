@@ -2,10 +2,10 @@
 // those that Kafka's controllers have.
 //
 // An unknown version is answered in version 0 with UNSUPPORTED_VERSION and the versions of this API, so the client can
-// ask again. From version 3 on the client names its software; a malformed name is INVALID_REQUEST. From version 5 on it
-// may say which cluster and node it wants to reach. If that is not this one, it hears REBOOTSTRAP_REQUIRED and begins
-// again from its bootstrap servers. As in Kafka, a cluster without a node is never this one, and a node without a
-// cluster is ignored.
+// retry. From version 3 on the client names its software; a malformed name is INVALID_REQUEST. From version 5 on it may
+// say which cluster and node it wants to reach. If that is not this one, it gets REBOOTSTRAP_REQUIRED and begins again
+// from its bootstrap servers. As in Kafka, a cluster without a node is never this one, and a node without a cluster is
+// ignored.
 //
 // Features: those that the binary supports, those that the cluster has finalized, and their epoch, which is the end of
 // the metadata that the broker has read. Migration from ZooKeeper is not supported.

@@ -1,4 +1,4 @@
-// CreateTopics, versions 0 to 7: answered by the controller. The client hears the answer when this broker knows the
+// CreateTopics, versions 0 to 7: forwarded to the controller. The client gets the response when this broker knows the
 // topics too, so its next request can produce to them.
 #include "core/wire/messages/19_create_topics.h"
 #include "core/broker/api/forward.h"

@@ -4,11 +4,11 @@
 // within a second or so: a crash before that may bring the records back. A topic that is only compacted refuses
 // (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
 //
-// The answer waits until every replica that may be elected has heard of the new start. Otherwise the next leader would
-// serve the records again. In the same way an offset that is too high is refused only when they have confirmed that
-// this broker still leads: its successor may have more records. A broker that they do not confirm for kConfirmationWait
-// may have been replaced, so the client is told to look for the leader; if its own timeout is over before that, it
-// hears REQUEST_TIMED_OUT. The records are deleted here nevertheless.
+// The response waits until every replica that may be elected has received the new start. Otherwise the next leader
+// would serve the records again. In the same way an offset that is too high is refused only when they have confirmed
+// that this broker still leads: its successor may have more records. A broker that they do not confirm for
+// kConfirmationWait may have been replaced, so the client gets NOT_LEADER_OR_FOLLOWER; if its own timeout is over
+// before that, it gets REQUEST_TIMED_OUT. The records are deleted here nevertheless.
 
 #include <algorithm>
 #include <utility>
@@ -35,7 +35,7 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
   if (!services.topic_rules(topic).deletes) return ErrorCode::policy_violation;
   const auto deleted = replica.delete_records(offset);
   if (deleted.ok()) return ErrorCode::none;
-  // A leader that has just been elected does not know yet what was committed. Clients ask again.
+  // A leader that has just been elected does not know yet what was committed. Clients retry.
   return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
 }
 
@@ -54,9 +54,9 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     return wait_until_ready(services, std::move(context), request, waits, &try_handle);
 
   Response response;
-  // Followers that confirm a question have heard of the new start, which comes to them with it.
+  // A follower that acknowledges a probe has the new log start offset, which travels with the probe.
   std::vector<LeadershipProbe> probes;
-  std::vector<Response::Partition*> unconfirmed;  // in the request's arena, one for each question
+  std::vector<Response::Partition*> unconfirmed;  // in the request's arena, one for each probe
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {
     const Request::Topic& topic = request.topics[i];

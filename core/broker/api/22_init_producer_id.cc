@@ -1,7 +1,7 @@
 // InitProducerId, versions 0 to 5 (6, two-phase commit, is read and not listed).
 //
 // Without a transactional id every call gets a new producer id with epoch 0, from a block that the controller gave to
-// this broker. With one the coordinator of that id answers. The request waits for a block only if that coordinator
+// this broker. With one the coordinator of that id responds. The request waits for a block only if that coordinator
 // needs a new producer id. A request that waits may outlive its process, and then fences the one that has replaced it.
 #include "core/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/handlers.h"

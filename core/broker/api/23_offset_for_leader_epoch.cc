@@ -1,7 +1,7 @@
 // OffsetForLeaderEpoch, versions 0 to 4.
 //
-// Tells where an epoch ends in this log. A consumer uses this to find out whether records that it has read were cut
-// off. A follower gets the same answer.
+// Returns where an epoch ends in this log. A consumer uses this to find out whether records that it has read were
+// truncated. A follower gets the same response.
 
 #include <utility>
 

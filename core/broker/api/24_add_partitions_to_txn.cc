@@ -31,7 +31,7 @@ std::span<const Request::Transaction> transactions_of(RequestContext& context, c
   return one;
 }
 
-// The answer, shared by the replies for all transactions. It is sent when the last reply is destroyed.
+// The response, shared by the replies for all transactions. It is sent when the last reply is destroyed.
 class SharedResponse {
  public:
   SharedResponse(RequestContextPtr context, std::span<const Request::Transaction> transactions)
@@ -166,7 +166,7 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const bool from_broker = context->version() >= kFromBrokersSince;
   const RequestAuthorizer auth(services, *context);
-  // Brokers ask for many transactions at once, and for those of others.
+  // Brokers send many transactions at once, on behalf of their producers.
   if (from_broker && !auth.cluster(AclOperation::cluster_action)) {
     wire::AddPartitionsToTxnResponse refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);

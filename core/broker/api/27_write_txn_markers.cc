@@ -1,4 +1,4 @@
-// WriteTxnMarkers, versions 0 to 2: coordinators tell the leaders of partitions how a transaction has ended.
+// WriteTxnMarkers, versions 0 to 2: coordinators send the outcome of a transaction to the leaders of its partitions.
 // Administrators use it to abort a transaction that no coordinator ends (kafka-transactions.sh abort).
 //
 // A partition is answered when its marker is committed. A marker from an earlier epoch is refused with

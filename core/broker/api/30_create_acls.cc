@@ -1,4 +1,4 @@
-// CreateAcls, versions 0 to 3: answered by the controller. Without an authorizer nobody would keep to the rules, so
+// CreateAcls, versions 0 to 3: forwarded to the controller. Without an authorizer nothing would enforce the ACLs, so
 // each is answered with SECURITY_DISABLED.
 #include "core/wire/messages/30_create_acls.h"
 

@@ -1,7 +1,7 @@
 // DescribeLogDirs, versions 0 to 5: this broker's data directories, the space on their volumes, and those of their
 // partitions that were asked for.
 //
-// The metadata log is left out, since clients do not know it as a partition. A directory whose disk does not answer is
+// The metadata log is left out, since clients do not know it as a partition. A directory whose disk fails is
 // KAFKA_STORAGE_ERROR. After an unclean stop the size of a log that was not used yet is the one in its checkpoint.
 // Replicas do not move between directories yet, so none of them is a future replica or lags.
 #include <algorithm>

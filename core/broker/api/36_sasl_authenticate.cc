@@ -1,5 +1,5 @@
 // SaslAuthenticate, versions 0 to 2: one message of the mechanism that SaslHandshake has named. After a refusal the
-// connection is closed. Nobody who is not known hears whether a user exists.
+// connection is closed. An unauthenticated client never learns whether a user exists.
 #include "core/wire/messages/36_sasl_authenticate.h"
 
 #include <string>
@@ -15,7 +15,7 @@ namespace {
 void respond_with_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
   wire::SaslAuthenticateResponse response;
   const std::string refused =
-      "The login with " + mechanism + " failed: " +
+      "Authentication with " + mechanism + " failed: " +
       (mechanism == kBearerMechanism ? "the token is refused; the node's log says why." : "wrong user or password.");
   if (step.outcome == SaslStep::Outcome::refused) {
     response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);
@@ -35,7 +35,7 @@ void handle(Services&, RequestContextPtr context, const wire::SaslAuthenticateRe
   SaslAuthenticator* authenticator = context->authenticator();
   if (authenticator == nullptr || !authenticator->has_begun()) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
-    response.error_message = authenticator == nullptr ? "This listener does not ask for authentication."
+    response.error_message = authenticator == nullptr ? "This listener does not require authentication."
                                                       : "SaslHandshake has to name the mechanism first.";
     return context->respond(response);
   }

@@ -1,4 +1,4 @@
-// CreatePartitions, versions 0 to 3: answered by the controller.
+// CreatePartitions, versions 0 to 3: forwarded to the controller.
 #include "core/wire/messages/37_create_partitions.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,5 +1,5 @@
-// DeleteGroups, versions 0 to 3: deletes groups without members, with all offsets that they have committed. The answer
-// comes when the last of them is deleted for good.
+// DeleteGroups, versions 0 to 3: deletes groups without members, with all offsets that they have committed. The
+// response comes when the last of them is deleted for good.
 #include "core/wire/messages/42_delete_groups.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
@@ -10,7 +10,7 @@ namespace {
 using Request = wire::DeleteGroupsRequest;
 using Response = wire::DeleteGroupsResponse;
 
-// The answer, shared by the replies for all groups. It is sent when the last reply is destroyed.
+// The response, shared by the replies for all groups. It is sent when the last reply is destroyed.
 class SharedResponse {
  public:
   explicit SharedResponse(RequestContextPtr context, const Request& request)

@@ -1,4 +1,4 @@
-// ElectLeaders, versions 0 to 2: answered by the controller. Version 0 has no error for the whole request, so every
+// ElectLeaders, versions 0 to 2: forwarded to the controller. Version 0 has no error for the whole request, so every
 // partition carries it.
 #include "core/wire/messages/43_elect_leaders.h"
 #include "core/broker/api/forward.h"

@@ -1,5 +1,6 @@
-// IncrementalAlterConfigs, versions 0 to 1: sets and deletes single settings of a resource; answered by the controller.
-// Settings of brokers take effect when the image has them (dynamic_settings.h). Broker loggers cannot be changed.
+// IncrementalAlterConfigs, versions 0 to 1: sets and deletes single settings of a resource; forwarded to the
+// controller. Settings of brokers take effect when the image has them (dynamic_settings.h). Broker loggers cannot be
+// changed.
 #include "core/wire/messages/44_incremental_alter_configs.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,6 +1,6 @@
-// ListPartitionReassignments, version 0: the partitions that are being moved, from this broker's image.
+// ListPartitionReassignments, version 0: the partitions that are being reassigned, from this broker's image.
 //
-// Kafka asks its controller. Every broker's image has the same, at most a moment older.
+// Kafka forwards this to its controller. Every broker's image has the same, at most a moment older.
 #include <vector>
 
 #include "core/broker/api/cluster_view.h"

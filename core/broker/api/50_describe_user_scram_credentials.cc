@@ -1,4 +1,4 @@
-// DescribeUserScramCredentials, version 0: which mechanisms users can log in with. A user that is asked for by name and
+// DescribeUserScramCredentials, version 0: the SCRAM mechanisms of users. A user that is asked for by name and
 // has none is RESOURCE_NOT_FOUND, or DUPLICATE_RESOURCE if it is named twice.
 #include "core/wire/messages/50_describe_user_scram_credentials.h"
 

@@ -1,4 +1,4 @@
-// AlterUserScramCredentials, version 0: answered by the controller.
+// AlterUserScramCredentials, version 0: forwarded to the controller.
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 
 #include <set>

@@ -1,4 +1,4 @@
-// DescribeQuorum, versions 0 to 2: answered by the leader of the metadata quorum (peers/quorum_requests.cc).
+// DescribeQuorum, versions 0 to 2: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
 #include "core/wire/messages/55_describe_quorum.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,7 +1,7 @@
 // DescribeCluster, versions 0 to 2.
 //
 // At a client's listener it lists the brokers that can be reached by a listener of that name, and fenced ones if asked
-// for. At a controller's listener it lists the nodes that have one, too, and which of them is the controller. Who asks
+// for. At a controller's listener it lists the nodes that have one, too, and which of them is the controller. A request
 // at the wrong one is refused. Without an authorizer every operation is authorized.
 #include "core/wire/messages/60_describe_cluster.h"
 
@@ -24,7 +24,7 @@ void refuse(RequestContext& context, ErrorCode error, std::string_view why) {
   context.respond(response);
 }
 
-// Says which address would have been the right one, if this node has it.
+// Names the correct address, if this node has it.
 void refuse_mismatch(const Services& services, RequestContext& context, int8_t wanted) {
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
                                            : "This port is the controller's, not one for clients.";

@@ -1,4 +1,4 @@
-// UnregisterBroker, version 0: answered by the controller.
+// UnregisterBroker, version 0: forwarded to the controller.
 #include "core/wire/messages/64_unregister_broker.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
@@ -7,7 +7,8 @@
 namespace ottla::api::unregister_broker {
 
 void handle(Services& services, RequestContextPtr context, const wire::UnregisterBrokerRequest& request) {
-  // The quorum may refuse before the controller has judged the client, and strangers must not learn who votes.
+  // The quorum may refuse before the controller has authorized the client, and unauthorized clients must not learn who
+  // the voters are.
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
     return refuse_whole<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
                                                         "This needs permission to ALTER the cluster.");

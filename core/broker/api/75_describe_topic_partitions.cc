@@ -1,7 +1,7 @@
 // DescribeTopicPartitions, version 0: partitions in pages, with the replicas that may become leader.
 //
 // Topics are sorted by name, each listed once. A page holds as many partitions as the client wants, at most
-// max.request.partition.size.limit and at least one. A missing topic takes no room on the page; if it was asked for by
+// max.request.partition.size.limit and at least one. A missing topic takes no space on the page; if it was asked for by
 // name, it is listed with an error.
 #include <algorithm>
 
@@ -84,7 +84,7 @@ class Page {
   Response response_;
 };
 
-// The whole request fails, as in Kafka. The answer can say that only with an error for each topic.
+// The whole request fails, as in Kafka. The response can say that only with an error for each topic.
 void refuse(RequestContext& context, const Request& request) {
   const auto topics = context.arena().array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {

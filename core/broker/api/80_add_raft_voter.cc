@@ -1,4 +1,4 @@
-// AddRaftVoter, versions 0 and 1: answered by the leader of the metadata quorum (peers/quorum_requests.cc).
+// AddRaftVoter, versions 0 and 1: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
 #include "core/wire/messages/80_add_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

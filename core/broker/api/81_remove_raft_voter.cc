@@ -1,4 +1,4 @@
-// RemoveRaftVoter, version 0: answered by the leader of the metadata quorum (peers/quorum_requests.cc).
+// RemoveRaftVoter, version 0: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
 #include "core/wire/messages/81_remove_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-// What the client may do with the cluster, a bit for each operation. Who may not describe it is told nothing.
+// The client's authorized operations on the cluster, as a bit field. 0 without DESCRIBE on the cluster.
 inline int32_t cluster_operations(const RequestAuthorizer& auth) {
   return auth.can_describe_cluster() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName) : 0;
 }
@@ -33,7 +33,7 @@ class ClusterView {
 
   // The address of a broker. Null if the broker is unknown, fenced or dead, or does not have the listener.
   [[nodiscard]] const ListenerImage* endpoint(BrokerId broker) const;
-  // Calls visit(broker, endpoint), in the order of ids, for the brokers that clients are told. Some may be dead.
+  // Calls visit(broker, endpoint), in the order of ids, for the brokers that responses list. Some may be dead.
   template <class Visit>
   void for_each_listed(Visit&& visit) const {
     for (const auto& [id, broker] : image_.brokers()) {
@@ -42,7 +42,7 @@ class ClusterView {
       }
     }
   }
-  // The broker that clients are told is the controller. Any broker will do, since each passes requests on: `self` if it
+  // The broker that responses name as the controller. Any broker will do, since each forwards requests: `self` if it
   // can be reached, or else the first one that can, or else none.
   [[nodiscard]] BrokerId controller(BrokerId self) const;
 
@@ -64,7 +64,7 @@ class ClusterView {
 wire::Array<int32_t> broker_numbers(std::span<const BrokerId> brokers, wire::Arena& arena);
 
 // Moves the first of each value to the front, in their order, and returns these. So a client that names something twice
-// gets one answer.
+// gets one response.
 template <class T>
 std::span<T> each_once(std::span<T> values, wire::Arena& arena) {
   if (values.size() < 2) return values;

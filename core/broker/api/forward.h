@@ -1,8 +1,8 @@
-// Requests that only the controller can answer. The broker passes the body on unchanged, and returns the controller's
-// answer unchanged when its own image has caught up with it. So a client that has created a topic can use it in its
+// Requests that only the controller can serve. The broker forwards the body unchanged, and returns the controller's
+// response unchanged when its own image has caught up with it. So a client that has created a topic can use it in its
 // next request.
 //
-// When the controller cannot be asked, the broker refuses with the API's own function, `refuse`.
+// When the controller cannot be reached, the broker refuses with the API's own function, `refuse`.
 #pragma once
 
 #include <string_view>
@@ -17,15 +17,15 @@ inline constexpr Duration kControllerWaitMin = Duration::from_s(1);
 // For requests that do not say how long they wait.
 inline constexpr int64_t kControllerWaitMs = 30'000;
 
-// To those who want to see or change access rules.
+// The error message for requests about ACLs.
 inline constexpr std::string_view kNoAuthorizer = "No authorizer is configured on the broker.";
 
-// Answers with `error` for everything that was asked. The message lives in the request's arena.
+// Responds with `error` for every item of the request. The message lives in the request's arena.
 using RefuseForwarded = void (*)(RequestContext& context, const void* request, ErrorCode error, std::string_view why);
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              RefuseForwarded refuse);
 
-// Refuses a request whose answer has one error for all of it.
+// Refuses a request whose response has one error for all of it.
 template <class Response, class Request>
 void refuse_whole(RequestContext& context, const Request&, ErrorCode error, std::string_view why) {
   Response response;

@@ -1,5 +1,5 @@
-// Requests for the coordinators of groups. They wait while a coordinator is loading, and the answer may come long after
-// the handler has returned.
+// Requests for the coordinators of groups. They wait while a coordinator is loading, and the response may come long
+// after the handler has returned.
 #pragma once
 
 #include <algorithm>
@@ -15,10 +15,10 @@
 
 namespace ottla {
 
-// How long a request waits for a load before its client is told to ask again.
+// How long a request waits for a load before its client gets a retriable error.
 inline constexpr Duration kGroupLoadWait = Duration::from_s(5);
 
-// Refuses everything that was asked, in the API's own form.
+// Refuses every item of the request, in the API's own form.
 template <class M>
 using RefuseGroup = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
@@ -43,7 +43,7 @@ class RequestReply final : public GroupReply {
   }
   void send() override {
     if (encodable_) return context_->respond_with_body(body_);
-    context_->close_connection("an answer that the request's version cannot express");
+    context_->close_connection("a response that the request's version cannot express");
   }
   void refuse(ErrorCode error) override { refuse_request_(*context_, request_, error); }
 
@@ -79,8 +79,8 @@ bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation oper
   return auth.topic(operation, topic.name.view());
 }
 
-// For APIs that ask about one group, `request.group_id`. `act` is called with its coordinator. The client needs the
-// right to do `operation` with the group.
+// For APIs about one group, `request.group_id`. `act` is called with its coordinator. The client must be authorized for
+// `operation` on the group.
 template <class M, AclOperation operation = AclOperation::read>
 struct OneGroup {
   using Act = void (*)(GroupCoordinator& coordinator, const M& request, RequestContext& context, GroupReplyPtr reply);

@@ -1,5 +1,5 @@
 // Internal topics, which are created when they are first needed. The request waits until the topic is there, while
-// Kafka makes clients ask again.
+// Kafka makes clients retry.
 #pragma once
 
 #include <memory>
@@ -13,16 +13,16 @@ namespace ottla {
 
 inline constexpr Duration kInternalTopicWait = Duration::from_s(5);
 
-// Null if the topic is not there yet, or is no internal one. No right is needed: the handler judges the group or the
-// transactional id that it looks for there.
+// Null if the topic is not there yet, or is no internal one. No permission is needed: the handler authorizes the group
+// or the transactional id that it looks for there.
 const TopicImage* find_internal_topic(const Services& services, std::string_view topic);
 
 // Whether as many brokers are registered as `topic` gets replicas. Otherwise the first client of a cluster that still
 // starts would leave it with too few for ever.
 bool may_make_internal_topic(const Services& services, std::string_view topic);
 
-// The request that creates `topic`, which is kOffsetsTopic or kTransactionsTopic. It gets as many replicas as its
-// setting says, or as the metadata quorum has voters if those are fewer.
+// The request that creates `topic`, which is kOffsetsTopic or kTransactionsTopic. Its replication factor is that of its
+// setting, capped at the number of voters.
 ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
                                          std::string_view topic);
 

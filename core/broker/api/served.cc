@@ -50,7 +50,7 @@ constexpr std::array<int8_t, kKeyCount> index_by_key() {
 }
 constexpr auto kIndex = index_by_key();
 
-// What Kafka's tools may ask a controller. Nodes ask each other in another way (peers/).
+// The APIs that Kafka's tools may send to a controller. Nodes use their own protocol among themselves (peers/).
 constexpr int16_t kForControllers[] = {17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 43,
                                        44, 45, 46, 50, 51, 55, 57, 60, 64, 80, 81};
 

@@ -25,7 +25,7 @@ struct ServedApi {
   void (*handle)(Services&, RequestContextPtr);
 
   [[nodiscard]] const wire::ApiRow& api() const { return *wire::find_api(key); }
-  // ApiVersions is taken in any version: a client that asks it does not know our versions yet.
+  // ApiVersions is taken in any version: a client that sends it does not know our versions yet.
   [[nodiscard]] bool takes(wire::Version version) const {
     return api().versions().contains(version) || (key == kApiVersionsKey && version >= 0);
   }

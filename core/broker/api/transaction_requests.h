@@ -15,10 +15,10 @@
 
 namespace ottla {
 
-// How long a request waits for a load before its client is told to ask again.
+// How long a request waits for a load before its client gets a retriable error.
 inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
 
-// Answers a request in its API's own form, with an error or without.
+// Responds in the API's own form, with an error or without.
 template <class M>
 using RespondToTransaction = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
 
@@ -74,7 +74,7 @@ TransactionCoordinators::Access find_transaction_coordinator(Services& services,
   return {};
 }
 
-// Older clients do not know PRODUCER_FENCED, and hear INVALID_PRODUCER_EPOCH instead.
+// Older clients do not know PRODUCER_FENCED, and get INVALID_PRODUCER_EPOCH instead.
 inline ErrorCode error_for(const RequestContext& context, ErrorCode error, wire::Version fenced_since) {
   const bool unknown = error == ErrorCode::producer_fenced && context.version() < fenced_since;
   return unknown ? ErrorCode::invalid_producer_epoch : error;

@@ -1,5 +1,5 @@
-// Checks passwords beside the loop. A check takes milliseconds, and strangers decide how many there are. So only one
-// runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
+// Checks passwords beside the loop. A check takes milliseconds, and unauthenticated clients decide how many there are.
+// So only one runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
 #pragma once
 
 #include <deque>
@@ -19,7 +19,7 @@ class PasswordChecks {
  public:
   explicit PasswordChecks(Jobs& jobs) : jobs_(jobs) {}
 
-  // Does the login's work when its turn comes, unless the login is gone by then.
+  // Runs the authenticator's work when its turn comes, unless the authenticator is gone by then.
   void add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator);
   // False: the job is somebody else's.
   bool completed(JobId id, const Job& job);

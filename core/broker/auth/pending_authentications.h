@@ -1,8 +1,8 @@
-// The connections whose clients are not known yet: from the accept, through the handshake of TLS, to the end of the
-// login. Strangers can open them, so each has a deadline and their number has a limit.
+// The connections that have not authenticated yet: from the accept, through the TLS handshake, to the end of the SASL
+// exchange. Anybody can open them, so each has a deadline and their number has a limit.
 //
-// When the lobby is full, the older half keep their places. Otherwise clients that try again would push each other out,
-// and none would finish. Of the younger half, the address with the most guests loses its oldest one.
+// At the limit, the older half are kept. Otherwise clients that try again would push each other out,
+// and none would finish. Of the younger half, the address with the most connections loses its oldest one.
 #pragma once
 
 #include <map>
@@ -19,7 +19,7 @@ class PendingAuthentications {
  public:
   static constexpr Duration kTimeout = Duration::from_s(10);
 
-  // A connection that is here already keeps its place and its deadline.
+  // A connection that is here already keeps its position and its deadline.
   void add(ConnectionId connection, const std::string& address, Instant now);
   // Does nothing for a connection that is not here.
   void erase(ConnectionId connection);

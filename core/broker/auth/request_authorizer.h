@@ -1,12 +1,12 @@
-// What the client of a request may do. This is a handler's only way to a topic, a group or a transaction that the
-// client names, and each look-up asks for a right. `make walls` finds any other look-up in a handler. A group's
-// coordinator asks about its topics through GroupReply. Changes of the metadata are judged by the controller
+// Authorizes the client of a request. This is a handler's only way to a topic, a group or a transaction that the client
+// names, and each lookup requires a permission. `make check-layers` finds any other lookup in a handler. A group
+// coordinator authorizes its topics through GroupReply. Changes of the metadata are authorized by the controller
 // (core/controller/operation.cc).
 //
-//   const FoundTopic topic = Rights(services, *request).find_topic(AclOperation::read, asked.name.view());
+//   const FoundTopic topic = RequestAuthorizer(services, *context).find_topic(AclOperation::read, name);
 //   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);
 //
-// Without an authorizer (authorizer.class.name) everybody may do everything.
+// Without an authorizer (authorizer.class.name) every operation is allowed.
 #pragma once
 
 #include <string_view>
@@ -19,7 +19,7 @@
 
 namespace ottla {
 
-// The right that a look-up needs: an operation on the resource itself, or one on the cluster.
+// The permission that a lookup needs: an operation on the resource itself, or one on the cluster.
 struct Permission {
   enum class On : uint8_t { resource, cluster };
 
@@ -33,7 +33,7 @@ struct Permission {
 
 struct FoundTopic {
   bool allowed = false;
-  const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client lacks the right
+  const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client is not authorized
 };
 
 class RequestAuthorizer {
@@ -41,12 +41,12 @@ class RequestAuthorizer {
   RequestAuthorizer(const Services& services, const RequestContext& context)
       : services_(&services), context_(&context) {}
 
-  // --- Look-ups
-  // A topic that does not exist is judged by its name. An id that nobody knows has no name, so there is nothing to
+  // --- Lookups
+  // A topic that does not exist is authorized by its name. An id that nobody knows has no name, so there is nothing to
   // hide.
   [[nodiscard]] FoundTopic find_topic(Permission permission, std::string_view name) const;
   [[nodiscard]] FoundTopic find_topic(Permission permission, const TopicId& id) const;
-  // Visits the topics on which the client has the right, as MetadataImage::for_each_topic() does.
+  // Visits the topics on which the client has the permission, as MetadataImage::for_each_topic() does.
   template <class Visit>
   void for_each_topic(Permission permission, Visit&& visit, std::string_view from = {}) const {
     const RequestAuthorizer unlogged = quiet();
@@ -56,17 +56,17 @@ class RequestAuthorizer {
         },
         from);
   }
-  // Without the right, the error is the one that the client is told.
+  // Without the permission, the error is the API's authorization error.
   [[nodiscard]] GroupCoordinators::Access find_group(Permission permission, std::string_view id) const;
   [[nodiscard]] TransactionCoordinators::Access find_transaction(Permission permission, std::string_view id) const;
-  // The same client, but refusals are not logged. Use it where another look-up of the request logs them.
+  // The same client, but denials are not logged. Use it where another lookup of the request logs them.
   [[nodiscard]] RequestAuthorizer quiet() const {
     RequestAuthorizer copy = *this;
     copy.is_quiet_ = true;
     return copy;
   }
 
-  // --- Questions
+  // --- Checks
   [[nodiscard]] bool topic(AclOperation operation, std::string_view name) const {
     return authorize(operation, ResourceType::topic, name);
   }
@@ -79,7 +79,7 @@ class RequestAuthorizer {
   [[nodiscard]] bool cluster(AclOperation operation) const {
     return authorize(operation, ResourceType::cluster, kClusterResourceName);
   }
-  // A producer without transactions may begin if there may be a topic for it.
+  // An idempotent producer gets an id if it has WRITE on some topic, or IDEMPOTENT_WRITE on the cluster.
   [[nodiscard]] bool can_write_any_topic() const;
 
   // The same without a line in the log: lists leave out what the client may not see.
@@ -88,7 +88,7 @@ class RequestAuthorizer {
     return is_allowed(AclOperation::describe, type, name);
   }
   [[nodiscard]] bool can_describe_cluster() const { return can_describe(ResourceType::cluster, kClusterResourceName); }
-  // A bit for each operation that it may do.
+  // A bit for each authorized operation.
   [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const;
 
  private:

@@ -1,4 +1,4 @@
-// The login of one client, from its connection on until it is known. Until then the connection takes only ApiVersions,
+// The SASL authentication of one connection. Until it completes, the connection accepts only ApiVersions,
 // SaslHandshake and SaslAuthenticate, in small frames.
 //
 // SaslHandshake names the mechanism, whose messages follow in SaslAuthenticate. Old clients send them without Kafka's
@@ -30,7 +30,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   [[nodiscard]] bool has_begun() const { return server_ != nullptr; }
   [[nodiscard]] bool takes_raw_tokens() const { return has_begun() && raw_tokens_; }
 
-  // `reply` gets what the client is to hear: at once, or when its password was checked. It may end this login.
+  // `reply` gets the step to send to the client: at once, or after the password check. It may end the authentication.
   using Reply = std::function<void(const SaslStep&)>;
   void evaluate(std::string_view message, Reply reply) {
     OTTLA_ASSERT(!waits());
@@ -49,7 +49,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
   [[nodiscard]] std::string_view user() const { return has_begun() ? server_->user() : std::string_view(); }
 
-  // Whether a client that is not known yet may send this request.
+  // Whether an unauthenticated client may send this request.
   static bool is_allowed_api(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
   // Counts a request. False: the client has sent too many.
   [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kUnauthenticatedRequestsMax; }

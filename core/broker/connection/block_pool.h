@@ -2,7 +2,7 @@
 // small request, so a busy broker must not ask the heap for any.
 //
 // Only the loop takes blocks. A block comes back when its last slice goes, on any thread, even after the pool is gone.
-// There are a few sizes, and the larger ones leave room for a frame's header beside a power of two. A request for more
+// There are a few sizes, and the larger ones leave space for a frame's header beside a power of two. A request for more
 // than the largest size goes to the heap.
 #pragma once
 

@@ -122,7 +122,7 @@ bool Connection::begin_next() {
     return false;
   }
   if (authenticator_ != nullptr && !SaslAuthenticator::is_allowed_api(key)) {
-    fail("a request before the login");
+    fail("a request before authentication");
     return false;
   }
   if (!may_begin(*served)) {
@@ -130,7 +130,7 @@ bool Connection::begin_next() {
     return false;
   }
   if (authenticator_ != nullptr && !authenticator_->count_request()) {
-    fail("too many requests before the login");
+    fail("too many requests before authentication");
     return false;
   }
 
@@ -157,7 +157,7 @@ bool Connection::begin_next() {
   return true;
 }
 
-// The answer has its size in front, as the message has.
+// The response has its size in front, as the message has.
 void Connection::take_raw_token(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
   authenticator_->evaluate(message.view().text(), [this](const SaslStep& step) {
@@ -171,7 +171,7 @@ void Connection::take_raw_token(size_t size) {
   });
 }
 
-// A user that changes its own password must hear that this has worked.
+// A user that changes its own password must still get the response.
 void Connection::revoke_session() {
   constexpr int16_t kAlterUserScramCredentials = 51;
   authentication_ = Authentication::revoked;
@@ -197,9 +197,9 @@ void Connection::end_authentication(const SaslStep& step) {
     authentication_ = Authentication::authenticated;
     authenticator_.reset();
   } else if (all_.options_.failed_authentication_delay == Duration()) {
-    close("a refused login");
+    close("authentication failed");
   } else {
-    // The connection stays in the lobby, so the limits for unknown clients hold for it meanwhile.
+    // The connection still counts as a pending authentication, so their limits hold for it meanwhile.
     authentication_ = Authentication::failed;
     all_.failed_authentications_.emplace_back(
         all_.now_ + std::min(all_.options_.failed_authentication_delay, PendingAuthentications::kTimeout), id_);
@@ -219,7 +219,7 @@ void Connection::unmute(RequestContext&) {
   touch();
 }
 
-// --- Answering
+// --- Responding
 
 void Connection::respond(RequestContext& context, const OutgoingResponse& response) {
   if (context.mutes_) context.unmute_connection();
@@ -246,7 +246,7 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
   const size_t size_before = out.size();
   const size_t gaps_before = gaps.size();
   if (!all_.encoder_.encode(context, response, out, gaps)) {
-    fail("an answer that the request's version cannot express");
+    fail("a response that the request's version cannot express");
     return false;
   }
   size_t size = out.size() - size_before;

@@ -1,6 +1,6 @@
-// One client connection, without its socket: bytes in, requests out, answers in, bytes out.
+// One client connection, without its socket: bytes in, requests out, responses in, bytes out.
 //
-//   received bytes -> frame -> header -> request -> (handler) -> answer, in the order of requests -> output
+//   received bytes -> frame -> header -> request -> (handler) -> response, in the order of requests -> output
 //
 // Memory. Until it has sent a valid header, a connection may hold at most limits::kReceivedBeforeHeaderMax. After that
 // its buffer doubles as bytes come in. It never grows because a frame merely claims to be large; but a connection that
@@ -8,7 +8,7 @@
 // frames are copied out of the buffer, so that a request that waits does not keep it; large ones are slices of it.
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
-// them are unanswered, or while more than limits::kOutputUnsentMax bytes of answers are not sent.
+// them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent.
 #pragma once
 
 #include <cstdint>
@@ -72,7 +72,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   // The header of the frame that is being received. Until the first one is valid, the buffer stays small.
   enum class Header : uint8_t { first_unchecked, unchecked, valid };
 
-  // Keeps the answer of a request until all earlier requests are answered.
+  // Keeps the response of a request until all earlier requests are answered.
   struct Slot {
     BytesBuffer out;
     std::vector<ResponseGap> gaps;
@@ -95,11 +95,11 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
   void release_completed();
-  // Hands the answers to the host: the bytes in pieces, with the slices of files between them.
+  // Hands the responses to the host: the bytes in pieces, with the slices of files between them.
   void flush(Effects& effects);
   void push(Effects& effects, Output output);
   void fail(std::string_view reason);
-  // Bytes of answers that the client does not have yet.
+  // Bytes of responses that the client does not have yet.
   [[nodiscard]] size_t output_size() const { return unsent_ + out_.size() + gap_bytes_ + waiting_size_; }
   [[nodiscard]] bool is_paused() const { return reading_ == Reading::pausing || reading_ == Reading::paused; }
   void update_reading();
@@ -115,7 +115,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client still has to log in
+  std::shared_ptr<SaslAuthenticator> authenticator_;  // until the client has authenticated
   State state_ = State::open;
   Authentication authentication_ = Authentication::not_required;
   Reading reading_ = Reading::active;
@@ -138,7 +138,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   std::vector<ResponseGap> gaps_;
   size_t gap_bytes_ = 0;
   size_t out_expected_ = 0;
-  size_t waiting_size_ = 0;  // bytes of answers in slots
+  size_t waiting_size_ = 0;  // bytes of responses in slots
   size_t unsent_ = 0;        // bytes that the host has and has not sent
 
   // The list of all connections by their last activity.

@@ -37,16 +37,16 @@ void Connections::authentication_ended(const Connection& connection, const SaslA
                                        const SaslStep& step) {
   if (step.outcome == SaslStep::Outcome::done) return pending_.erase(connection.id_);
   if (!failure_log_.may_log(now_)) return;
-  sink_.warn("refused a login", {{"user", authenticator.user()},
-                                 {"client", connection.host_},
-                                 {"why", step.why},
-                                 {"untold", failure_log_.take_suppressed_count()}});
+  sink_.warn("authentication failed", {{"user", authenticator.user()},
+                                       {"client", connection.host_},
+                                       {"why", step.why},
+                                       {"suppressed", failure_log_.take_suppressed_count()}});
 }
 
 void Connections::evict_unauthenticated(Effects& effects) {
   while (const auto id = pending_.evict_one(now_)) {
     if (const auto* found = connections_.find(*id)) {
-      (*found)->close("it did not log in");
+      (*found)->close("it did not authenticate in time");
     } else {
       effects.close.push_back(*id);  // it is still in its handshake
     }
@@ -131,11 +131,11 @@ void Connections::tick(Instant now) {
   for (; !failed_authentications_.empty() && failed_authentications_.front().first <= now;
        failed_authentications_.pop_front()) {
     if (const auto* found = connections_.find(failed_authentications_.front().second))
-      (*found)->close("a refused login");
+      (*found)->close("authentication failed");
   }
   while (idle_at() <= now) {
     Connection& connection = *oldest_;
-    if (connection.in_flight() > 0) {  // the client waits for an answer
+    if (connection.in_flight() > 0) {  // the client waits for a response
       mark_active(connection);
       continue;
     }
@@ -149,7 +149,7 @@ void Connections::tick(Instant now) {
   }
 }
 
-// When the connection that has been silent for longest has to be closed.
+// When the connection that has been idle for longest has to be closed.
 Instant Connections::idle_at() const {
   if (oldest_ == nullptr || !options_.idle_max.has_value()) return Instant::never();
   return oldest_->active_ + *options_.idle_max;

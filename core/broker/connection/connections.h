@@ -1,5 +1,5 @@
-// All client connections of a broker, with what they share: pools, the turn's outputs, and the order in which they fall
-// idle.
+// All client connections of a broker, with what they share: pools, the turn's outputs, and the order of their last
+// activity.
 #pragma once
 
 #include <deque>
@@ -37,7 +37,7 @@ class Connections {
     size_t frame_size_max = limits::kFrameSizeMax;
     std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
     size_t unauthenticated_frame_size_max = limits::kUnauthenticatedFrameSizeMax;
-    Duration failed_authentication_delay{};  // until the client gets the answer, and its connection is closed
+    Duration failed_authentication_delay{};  // until the client gets the response, and its connection is closed
   };
 
   Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics)
@@ -54,7 +54,7 @@ class Connections {
   void sent(ConnectionId id, size_t size);
   void closed(ConnectionId id);
 
-  // Closes connections that were idle for too long, and those whose login has failed.
+  // Closes connections that were idle for too long, and those whose authentication has failed.
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -65,7 +65,7 @@ class Connections {
   // The turn's outputs, closes and changes of reading.
   void collect(Effects& effects);
   void close_all(std::string_view reason);
-  // Ends the connections of these users, also those that are still logging in.
+  // Ends the connections of these users, also those that are still authenticating.
   void revoke_sessions(const std::function<bool(std::string_view user)>& matches);
 
   // A turn has something to do here.

@@ -29,7 +29,7 @@ class ReceiveBuffer {
   // block.
   Bytes take(size_t skip, size_t size, BlockPool& pool);
 
-  // Moves the bytes into a block of `capacity`, which must leave room for more.
+  // Moves the bytes into a block of `capacity`, which must leave space for more.
   void move_to(size_t capacity, BlockPool& pool);
   // Gives the block back if it is empty.
   void rest();

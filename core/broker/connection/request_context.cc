@@ -125,7 +125,7 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
       OTTLA_ASSERT(gap.records.size() == static_cast<size_t>(slice.size), gap.records.size(), slice.size);
       gaps.push_back({.position = gap.position, .bytes = {}, .slice = slice});
     } else {
-      // The bytes lie in the request's arena, which is reused before the answer is sent.
+      // The bytes lie in the request's arena, which is reused before the response is sent.
       gaps.push_back({.position = gap.position, .bytes = Bytes::copy_of(gap.records.view()), .slice = {}});
     }
   }

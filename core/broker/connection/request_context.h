@@ -1,9 +1,9 @@
-// One request on its way to its answer. It holds its frame and an arena, so the decoded message and the answer that a
+// The context of one request in flight. It holds its frame and an arena, so the decoded message and the response that a
 // handler builds live exactly as long as it does. Requests are pooled.
 //
-// A handler answers once, by one of the answer functions or by closing the connection. Or it parks the request
-// (parking.h), and answers later. A connection's answers are sent in the order of its requests, whatever the order in
-// which they are made. If the connection has closed meanwhile, answering does no harm, and open() is false.
+// A handler responds once, by one of the respond functions or by closing the connection. Or it parks the request
+// (parking.h), and responds later. A connection's responses are sent in the order of its requests, whatever the order
+// in which they are made. If the connection has closed meanwhile, responding does no harm, and open() is false.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ class RequestContext;
 class RequestPool;
 struct SaslStep;
 
-// An answer has either a message or a body. With neither, nothing is sent.
+// A response has either a message or a body. With neither, nothing is sent.
 struct OutgoingResponse {
   const wire::Message* message = nullptr;  // the type of `response`
   const void* response = nullptr;
@@ -37,7 +37,7 @@ struct OutgoingResponse {
   const Bytes* body = nullptr;             // encoded already
 };
 
-// Sends the requests and gets the answers: a connection, or a test in its place.
+// Sends the requests and gets the responses: a connection, or a test in its place.
 class RequestOwner {
  public:
   virtual ~RequestOwner() = default;
@@ -50,9 +50,9 @@ class RequestOwner {
   virtual void close(std::string_view reason) = 0;
   virtual void mute(RequestContext& context) = 0;
   virtual void unmute(RequestContext& context) = 0;
-  // Null if the client is known, or need not be.
+  // Null if the client is authenticated, or need not be.
   virtual SaslAuthenticator* authenticator() { return nullptr; }
-  // The client is known now, or was refused. Then the connection ends, too.
+  // The client has authenticated, or has failed to. A failure closes the connection.
   virtual void end_authentication(const SaslStep&) {}
 };
 
@@ -70,12 +70,12 @@ class RequestContext {
   [[nodiscard]] wire::Arena& arena() { return arena_; }
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
   [[nodiscard]] SaslAuthenticator* authenticator() { return start_.owner->authenticator(); }
-  void end_authentication(const SaslStep& step) { start_.owner->end_authentication(step); }  // after the answer
+  void end_authentication(const SaslStep& step) { start_.owner->end_authentication(step); }  // after the response
   [[nodiscard]] ListenerId listener() const { return start_.owner->listener(); }
   [[nodiscard]] ConnectionId connection() const { return start_.owner->id(); }
   [[nodiscard]] bool open() const { return start_.owner->open(); }  // the connection is still there
 
-  // The version that the answer is encoded in. It is the request's, unless the handler chooses another one, as
+  // The version that the response is encoded in. It is the request's, unless the handler chooses another one, as
   // ApiVersions does for clients of later releases.
   [[nodiscard]] wire::Version response_version() const { return response_version_; }
   void set_response_version(wire::Version version) { response_version_ = version; }
@@ -95,8 +95,8 @@ class RequestContext {
   void close_connection(std::string_view reason);
   [[nodiscard]] bool responded() const { return responded_; }
 
-  // While a connection is held, none of its later requests is begun. This keeps the order of a producer's batches when
-  // the first one has to wait before it is appended. The answer ends it too.
+  // While a connection is muted, none of its later requests is begun. This keeps the order of a producer's batches when
+  // the first one has to wait before it is appended. The response unmutes it too.
   void mute_connection();
   void unmute_connection();
 
@@ -124,7 +124,7 @@ class RequestContext {
   RequestPool* pool_ = nullptr;
 };
 
-// Returns the request to its pool. To drop one without an answer while its connection is open is a bug.
+// Returns the request to its pool. To drop one without a response while its connection is open is a bug.
 struct RequestDeleter {
   void operator()(RequestContext* context) const;
 };
@@ -154,7 +154,7 @@ class RequestPool {
   size_t out_ = 0;
 };
 
-// A place in an answer where bytes have to be inserted that are not in its buffer.
+// A place in a response where bytes have to be inserted that are not in its buffer.
 struct ResponseGap {
   size_t position;  // bytes of the buffer before it
   Bytes bytes;
@@ -164,8 +164,8 @@ struct ResponseGap {
 
 class ResponseEncoder {
  public:
-  // Appends the frame of an answer to `out`, and its gaps to `gaps`. False if the request's version cannot express the
-  // answer, for example because a string is too long for it; then nothing was appended.
+  // Appends the frame of a response to `out`, and its gaps to `gaps`. False if the request's version cannot express the
+  // response, for example because a string is too long for it; then nothing was appended.
   bool encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
 

@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-// It will serve without being asked again: its log is being recovered or read, or it has not heard yet that it leads.
+// It will serve soon: its log is being recovered or read, or it has not learned yet that it leads.
 bool will_load(const CoordinatorRuntime& runtime) {
   return runtime.state() == CoordinatorRuntime::State::loading || runtime.state() == CoordinatorRuntime::State::idle;
 }
@@ -64,7 +64,7 @@ bool CoordinatorShards::is_empty(const TopicImage& topic, PartitionIndex index) 
   return log == nullptr || (log->ends_known() && log->log_start() == log->log_end());
 }
 
-// A tenant cannot outlive its replica, which owns the log that it is built on.
+// A coordinator cannot outlive its replica, which owns the log that it is built on.
 void CoordinatorShards::drop_gone() {
   for (auto at = shards_.begin(); at != shards_.end();) {
     if (options_.replicas->find(at->second.number) != nullptr) {

@@ -1,7 +1,7 @@
-// The tenants of an internal topic on this broker: one for each partition of the topic that this broker leads.
+// The coordinators of an internal topic on this broker: one for each partition of the topic that this broker leads.
 //
-// A tenant is loaded when the broker begins to lead its partition, or at first use if the partition is empty: one that
-// was never used costs nothing. Requests for a tenant that is still loading wait for it (wake_after_load).
+// A coordinator is loaded when the broker begins to lead its partition, or at first use if the partition is empty: one
+// that was never used costs nothing. Requests for a coordinator that is still loading wait for it (wake_after_load).
 //
 // Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to
 // do at once.
@@ -35,12 +35,12 @@ class CoordinatorShards {
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
   };
-  // The tenant of a key, or the error that answers its request.
+  // The coordinator of a key, or the error for its request.
   struct Access {
     ErrorCode error = ErrorCode::none;
     CoordinatorShard* coordinator = nullptr;
     bool loading = false;
-    LogNumber log{0};  // the log of the tenant's partition; 0: there is no tenant
+    LogNumber log{0};  // the log of the coordinator's partition; 0: there is no coordinator
     PartitionIndex partition{0};
   };
 
@@ -52,22 +52,23 @@ class CoordinatorShards {
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
-  // Appends what the tenants have written, and wakes requests when a tenant has loaded. True if anything moved.
+  // Appends what the coordinators have written, and wakes requests when a coordinator has loaded. True if anything
+  // happened.
   bool turn();
 
-  // Begins to load the tenant if it is not loaded.
+  // Begins to load the coordinator if it is not loaded.
   Access find(std::string_view key);
   Access find(PartitionIndex index);
   // One for each partition that this broker leads and that is not empty; those that cannot serve now have an error.
   std::vector<Access> all();
-  // Writes a transaction's marker into a partition of the topic. Refused if its tenant cannot serve now.
+  // Writes a transaction's marker into a partition of the topic. Refused if its coordinator cannot serve now.
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                        ReplyPtr reply);
-  // The tenants that can serve now.
+  // The coordinators that can serve now.
   std::vector<CoordinatorShard*> serving();
-  // Why a tenant cannot follow its log any more; empty if all can.
+  // Why a coordinator cannot follow its log any more; empty if all can.
   [[nodiscard]] std::string error() const;
-  // Wakes the request (Parked::Wake::answered) when any tenant has loaded.
+  // Wakes the request (Parked::Wake::answered) when any coordinator has loaded.
   void wake_after_load(ParkedId waiting) { waiting_.push_back(waiting); }
 
   // Refuses requests that wait for other clients. Requests that wait for a commit are still answered.
@@ -91,7 +92,7 @@ class CoordinatorShards {
   ImagePtr image_;
   std::map<PartitionIndex, Shard> shards_;
   std::vector<ParkedId> waiting_;
-  bool load_ended_ = false;  // a tenant went while it was loading
+  bool load_ended_ = false;  // a coordinator went while it was loading
   bool stopped_ = false;
   Instant now_;
   Timestamp wall_;

@@ -1,6 +1,6 @@
-// A coordinator that was cut off may have been replaced without knowing it. It refuses then what its successor has
-// allowed, and a producer that hears such an error gives up for good. So an error after which a client does not ask
-// again is told only when the other copies have confirmed that this broker still leads the coordinator's partition.
+// A coordinator behind a network partition may have been replaced without knowing it. It then refuses what its
+// successor has allowed, and a producer treats such an error as fatal. So a non-retriable error is returned only after
+// the followers have confirmed that this broker still leads the coordinator's partition.
 #pragma once
 
 #include <utility>
@@ -13,7 +13,7 @@ namespace ottla {
 
 inline bool is_non_retriable(ErrorCode error) { return error != ErrorCode::none && !is_retriable(error); }
 
-// Calls tell(error) once: at once if the client may ask again, or if there was no error. If nobody confirms in time,
+// Calls report(error) once: at once if the error is retriable, or if there was no error. If nobody confirms in time,
 // the error is coordinator_not_available. `log` is the one of the coordinator's partition.
 template <class Report>
 void report_when_confirmed(Services& services, LogNumber log, ErrorCode error, Report report) {

@@ -24,7 +24,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
   };
-  // The coordinator of a group, or the error that answers its request.
+  // The coordinator of a group, or the error for its request.
   struct Access {
     ErrorCode error = ErrorCode::none;
     GroupCoordinator* coordinator = nullptr;

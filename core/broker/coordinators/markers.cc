@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-// The coordinator of the transaction asks again after that.
+// The transaction coordinator retries after that.
 constexpr Duration kMarkerWaitMax = Duration::from_s(30);
 
 // Translates the codes of a group's coordinator into those of a partition's leader.
@@ -73,7 +73,7 @@ class Markers::DelayedWrite final : public Parked {
     if (finished_) return true;
     const Replica* replica = markers_.services_.replicas->find(log_);
     if (replica == nullptr) return finish(ErrorCode::not_leader_or_follower);
-    // The epoch comes first: after a change of the leader the marker may be cut off, and the high watermark may rise
+    // The epoch comes first: after a change of the leader the marker may be truncated, and the high watermark may rise
     // past its offset nevertheless.
     if (replica->leader_epoch() != epoch_) return finish(ErrorCode::not_leader_or_follower);
     if (replica->high_watermark() >= end_) return finish(ErrorCode::none);

@@ -23,7 +23,7 @@ class Markers final : public MarkerChannel {
   struct Marker {
     TransactionEnd end;  // the time, the offset and the leader epoch are set when it is written
     int16_t transaction_version = 0;
-    // What another node asks for is refused unless this node leads the partition in the epoch that it names, and is
+    // A marker from another node is refused unless this node leads the partition in the epoch that it names, and is
     // dropped when the link by which it came is gone (peers/transaction_route.h).
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     std::shared_ptr<const bool> link = {};  // whether it is open; null: the marker is not for another node

@@ -1,6 +1,6 @@
-// Gives ids to producers, out of blocks that the controller allocates. An id is given once in the life of a cluster, so
-// the rest of a block is never used after a restart. Only one block is asked for at a time, however many requests wait
-// for it.
+// Gives ids to producers, out of blocks that the controller allocates. An id is given out once in the lifetime of a
+// cluster, so the rest of a block is never used after a restart. Only one block is requested at a time, however many
+// requests wait for it.
 #pragma once
 
 #include <deque>
@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// How long a request waits for a block before its client is told to ask again.
+// How long a request waits for a block before its client gets a retriable error.
 inline constexpr Duration kProducerIdWaitMax = Duration::from_s(10);
 
 class ProducerIds {
@@ -23,7 +23,7 @@ class ProducerIds {
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
   // Nothing if all blocks are used up: then request_block() for another.
   std::optional<ProducerId> take();
-  // Asks the controller for a block, unless it has been asked already.
+  // Requests a block from the controller, unless a request is in flight.
   void request_block(Services& services);
 
   // Begins the request again when a block has come. If none could be had, that is the last attempt.

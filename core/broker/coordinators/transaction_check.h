@@ -1,15 +1,15 @@
-// Asks the transaction's coordinator before a producer's first record of a transaction is written to a partition. The
-// later records need no question: the partition's producer state knows the transaction (VerificationGuard in
+// Checks with the transaction coordinator before a producer's first record of a transaction is written to a partition.
+// The later records need no check: the partition's producer state knows the transaction (VerificationGuard in
 // log/producer_state.h).
 //
 //   transactions v1   the producer should have added the partition; the coordinator verifies that it has
 //   transactions v2   the coordinator adds the partition now (KIP-890)
 //
 // The coordinator may still be ending the producer's previous transaction: the producer was answered when that end was
-// decided, and goes on at once. In that case the coordinator is asked again for a moment.
+// decided, and goes on at once. In that case the check is retried for a moment.
 //
-// The coordinator may be on another node (peers/transaction_route.h). Its answer may come late, and it may have been
-// replaced without knowing it yet. So whoever hears it looks at effective_error().
+// The coordinator may be on another node (peers/transaction_route.h). Its response may come late, and it may have been
+// replaced without knowing it yet. So the receiver calls effective_error().
 #pragma once
 
 #include <functional>
@@ -34,23 +34,23 @@ struct TransactionCheck {
 };
 struct TransactionCheckResult {
   std::vector<ErrorCode> errors;                   // of each partition
-  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that says so, if one was reached
+  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that responded, if one was reached
 };
 // May be called before check_transaction() returns, and is not called at all if the broker is destroyed.
 using TransactionChecked = std::function<void(const TransactionCheckResult&)>;
 void check_transaction(Services& services, TransactionCheck check, TransactionChecked checked);
-// The same, if the coordinator is on this node. Otherwise the answer is an error.
+// The same, if the coordinator is on this node. Otherwise the response is an error.
 void check_transaction_here(Services& services, TransactionCheck check, TransactionChecked checked);
 
-// What the answer for one partition is worth there, by what the partition knows of the producer. A coordinator that was
-// replaced may take a transaction for open that the next one has ended. If this partition has that end already, its
-// word counts for nothing: nobody would ever end what is written after it.
+// The error for one partition, checked against the partition's producer state. A coordinator that was
+// replaced may take a transaction for open that the next one has ended. If this partition has that end already, the
+// result is void: nobody would ever end what is written after it.
 ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,
                           ProducerId producer);
 
 // Translates the coordinator's code for clients of Produce and TxnOffsetCommit.
 //
-// `abortable`: the version has TRANSACTION_ABORTABLE. If the coordinator cannot be asked now, the client hears
+// `abortable`: the version has TRANSACTION_ABORTABLE. If the coordinator is not available now, the client gets
 // `retriable`, which makes it repeat the request to the same broker. The coordinator's own code would make it look for
 // another broker.
 ErrorCode error_for_producer(ErrorCode error, bool abortable, ErrorCode retriable);

@@ -1,6 +1,6 @@
 // The coordinators of transactions on this broker: one for each partition of __transaction_state that it leads
 // (core/broker/coordinators/coordinator_shards.h). A coordinator that finds a decided transaction in its log while it
-// loads finishes it without being asked.
+// loads finishes it by itself.
 #pragma once
 
 #include <string_view>
@@ -25,7 +25,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
     MarkerChannel* markers = nullptr;
     LogSink* sink = nullptr;
   };
-  // The coordinator of a transactional id, or the error that answers its request.
+  // The coordinator of a transactional id, or the error for its request.
   struct Access {
     ErrorCode error = ErrorCode::none;
     TransactionCoordinator* coordinator = nullptr;

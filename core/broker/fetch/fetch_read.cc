@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-// The other fields are what Kafka's broker says beside an error.
+// The other fields are what Kafka returns beside an error.
 void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   constexpr wire::Version kStorageErrorSince = 6;
   if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorSince) {
@@ -24,8 +24,8 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   read.refused = true;
 }
 
-// A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it begin anew, at
-// the start or the end. So the leader first makes sure that it has no successor.
+// A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it reset its
+// position to the earliest or the latest offset. So the leader first makes sure that it has no successor.
 bool may_be_replaced(Replica& replica, FetchItem& item) {
   const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
   if (!is_ahead || !replica.leads()) return false;
@@ -46,11 +46,11 @@ bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const Fetc
   }
   if (end.epoch >= item.last_fetched && end.end_offset >= item.offset) return false;
   read.response.diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.end_offset.value()};
-  read.refused = true;  // the reader has to cut its log first
+  read.refused = true;  // the reader has to truncate its log first
   return true;
 }
 
-// False: the list is not all in memory. A cold read was started, or an error is answered because it could not be.
+// False: the list is not all in memory. A cold read was started, or an error is returned because it could not be.
 bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset end, FetchRead& read,
                   const FetchLimits& limits) {
   auto found = log.aborted_in(item.offset, end);
@@ -83,7 +83,7 @@ void read_records(Services& services, Log& log, FetchItem& item, Offset end, Fet
   auto found = log.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
-    // The cold read has ended and the records are still not there: the disk does not give them.
+    // The cold read has ended and the records are still not there: the disk cannot read them.
     if (waited || !services.cold_reads->start(log, request)) {
       item.cold_started = false;
       return refuse(read, ErrorCode::kafka_storage_error, limits);
@@ -148,7 +148,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   const PartitionAccess access =
       (any_replica ? access_replica : access_leader)(services, topic, index, item.current_leader_epoch);
   read.log = access.number;
-  if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;  // a topic that is made anew has the same epochs again
+  if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;  // a recreated topic has the same epochs again
   if (access.error != ErrorCode::none) {
     const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
     refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);
@@ -181,7 +181,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
   read.response.last_stable_offset = replica.stable_end().value();
   read.response.log_start_offset = log.log_start().value();
   if (limits.isolation == Isolation::committed) read.response.aborted_transactions = wire::empty;
-  // This comes before the check against the log's end: a reader whose epoch ended earlier hears where, even if it is
+  // This comes before the check against the log's end: a reader whose epoch ended earlier learns where, even if it is
   // beyond that end.
   if (diverges(item, log, read, limits)) return read;
   if (item.offset > log.log_end()) {

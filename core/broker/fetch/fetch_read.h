@@ -1,4 +1,4 @@
-// One partition of a Fetch: looked up, checked and read, within what is left of the answer's size.
+// One partition of a Fetch: looked up, checked and read, within what is left of the response's size.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ struct FetchLimits {
   bool from_follower = false;
   std::string_view rack{};  // the consumer's; empty: it reads from leaders only
   int64_t size_left = 0;
-  bool at_least_one = true;  // nothing was found so far: the first batch is given whatever its size
+  bool at_least_one = true;  // nothing was found so far: the first batch is returned whatever its size
 };
 
 // A consumer needs READ on the topic, and a client that calls itself a follower CLUSTER_ACTION.
@@ -34,18 +34,19 @@ struct FetchRead {
   wire::FetchResponse::Partition response;  // without the records
   FileSlice records;
   LogNumber log{0};   // the log to watch; 0: none
-  bool cold = false;  // a cold read runs; the log's notice tells when it has ended
-  bool more = false;  // there may be records that were not given: no room, not in memory, or another replica has them
+  bool cold = false;  // a cold read runs; the log's notice reports when it has ended
+  bool more =
+      false;  // there may be records that were not returned: no space, not in memory, or another replica has them
   bool loading = false;  // the log is being recovered
   bool unconfirmed =
-      false;             // the offset is out of range if this broker still leads, and the other copies are being asked
-  bool refused = false;  // an error, or another replica to read from, which is answered at once
+      false;             // the offset is out of range if this broker still leads, and a leadership probe is in flight
+  bool refused = false;  // an error, or another replica to read from, which is returned at once
 };
 
-// What one attempt at an answer needs beside the request's arena. The broker has one, which every fetch uses in its
+// What one attempt at a response needs beside the request's arena. The broker has one, which every fetch uses in its
 // turn.
 struct FetchScratch {
-  std::vector<FileSlice> slices;  // the records of the partitions that gave some, in order
+  std::vector<FileSlice> slices;  // the records of the partitions that returned some, in order
   wire::Arena aborted;            // their lists of aborted transactions
 
   void clear() {

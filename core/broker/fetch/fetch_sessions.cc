@@ -113,7 +113,7 @@ bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
     known.last_fetched = item.last_fetched;
     known.cold_started = false;
     known.probe_epoch = kNoLeaderEpoch;
-    // Only in a session's first fetch do these say anything here. If that names a partition twice, the last one counts.
+    // Only in a session's first fetch are these set here. If that names a partition twice, the last one counts.
     known.returned_records = item.returned_records;
     known.more = item.more;
     known.failed = item.failed;
@@ -130,7 +130,7 @@ bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
     session.free_.pop_back();
   }
   FetchItem& added = session.items[slot];
-  const bool listed = added.dirty;  // the place may still stand in the list, from the item that was here before
+  const bool listed = added.dirty;  // the slot may still be in the list, from the item that was here before
   added = item;
   added.used = true;
   added.dirty = listed;
@@ -153,7 +153,7 @@ void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) 
   unwatch(session, slot);
   FetchItem& item = session.items[slot];
   const auto name = session.names_.find(item.name);
-  const bool listed = item.dirty;  // the next fetch takes unused places off the list
+  const bool listed = item.dirty;  // the next fetch takes unused slots off the list
   item = FetchItem();
   item.used = false;
   item.dirty = listed;

@@ -1,12 +1,12 @@
 // Fetch sessions (KIP-227): the broker remembers what a client fetches, so that the client's next request names only
-// what changes and the answer only what is new.
+// what changes and the response only what is new.
 //
-// A session watches the logs of its partitions for as long as it lives. A log that moves makes its partition dirty, and
-// a fetch looks at dirty partitions alone: a thousand idle ones cost nothing. A partition stays dirty while it has
-// something to say, and goes behind the others when it has given records, so that each has its turn.
+// A session watches the logs of its partitions for its whole lifetime. A log that advances makes its partition dirty,
+// and a fetch looks at dirty partitions alone: a thousand idle ones cost nothing. A partition stays dirty while it has
+// something to return, and moves behind the others when it has returned records, so that each has its turn.
 //
 // The sessions are bounded in number, and so are their partitions together. A new session may take the place of one
-// that was not used for two minutes, or of a smaller one that has lived for as long. Otherwise the client fetches
+// that was not used for two minutes, or of a smaller one that is at least as old. Otherwise the client fetches
 // without a session (id 0).
 #pragma once
 
@@ -34,7 +34,7 @@ struct FetchTally {
   bool unconfirmed = false;  // as FetchRead::unconfirmed
 };
 
-// What a client wants of one partition, and what it was told of it last.
+// What a client wants of one partition, and what it last received about it.
 struct FetchItem {
   std::string_view name;  // the client names the topic by this or by its id
   TopicId topic_id;
@@ -44,20 +44,20 @@ struct FetchItem {
   LeaderEpoch current_leader_epoch = kNoLeaderEpoch;
   LeaderEpoch last_fetched = kNoLeaderEpoch;
   LogNumber log{0};  // where the partition was found last; 0: nowhere
-  // For an offset beyond the log's end: in which epoch the other copies were asked whether this broker still leads.
+  // For an offset beyond the log's end: the leader epoch and the number of the leadership probe.
   LeaderEpoch probe_epoch = kNoLeaderEpoch;
   uint64_t probe_number = 0;
   bool cold_started = false;      // a cold read was started for this offset
-  bool more = false;              // there were records that could not be given
-  bool returned_records = false;  // the answer has records of it
-  bool failed = false;            // the answer has an error for it
+  bool more = false;              // there were records that could not be returned
+  bool returned_records = false;  // the response has records of it
+  bool failed = false;            // the response has an error for it
   int64_t sent_high_watermark = -1;
   int64_t sent_log_start = -1;
   FetchTally tally;
 
   // In a session:
-  bool used = true;    // the place is taken
-  bool dirty = false;  // the place stands in the list of dirty ones
+  bool used = true;    // the slot is taken
+  bool dirty = false;  // the slot is in the list of dirty ones
 };
 
 class FetchSession {
@@ -80,7 +80,8 @@ class FetchSession {
   bool by_id = false;  // the client names topics by id
   ParkedId parked{0};  // the fetch that waits in this session; 0: none
   std::vector<FetchItem> items;
-  std::vector<uint32_t> advanced;  // places of items whose logs moved while a fetch waited, until it has looked at them
+  std::vector<uint32_t>
+      advanced;  // slots of items whose logs advanced while a fetch waited, until it has looked at them
 
   [[nodiscard]] size_t size() const { return slots_.size(); }
 
@@ -90,7 +91,7 @@ class FetchSession {
   // false is no longer dirty.
   template <class Stays>
   void keep_dirty(Stays&& stays);
-  // An answer was made, and each of its items says what it gave. Items that gave records go behind the others.
+  // A response was sent. Items that returned records move behind the others.
   void responded();
 
  private:
@@ -100,7 +101,7 @@ class FetchSession {
 
   Instant created_;
   Instant used_;
-  std::vector<uint32_t> dirty_;  // places of dirty items in the order of their turns; some may be unused by now
+  std::vector<uint32_t> dirty_;  // slots of dirty items in the order of their turns; some may be unused by now
   HashMap<Key, uint32_t, KeyHash> slots_;
   std::vector<uint32_t> free_;
   std::map<std::string, uint32_t, std::less<>> names_;  // the names that items point to, with the number of items
@@ -125,7 +126,7 @@ class FetchSessions {
   FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy)
       : sessions_max_(sessions_max), parking_(parking), entropy_(entropy) {}
 
-  // With all the items, as the first answer left them. Null: there is no room.
+  // With all the items, as the first response left them. Null: the cache is full.
   FetchSession* create(std::span<const FetchItem> items, bool by_id, Instant now);
   FetchSession* find(int32_t id);
   void remove(int32_t id);
@@ -133,7 +134,7 @@ class FetchSessions {
   // Adds the item, or changes what is wanted of it, and makes it dirty. False: there are too many partitions.
   bool want(FetchSession& session, const FetchItem& item);
   void forget(FetchSession& session, const FetchSession::Key& key);
-  // The item's partition is in this log now. The item becomes dirty when the log moves.
+  // The item's partition is in this log now. The item becomes dirty when the log advances.
   void watch(FetchSession& session, FetchItem& item, LogNumber log);
 
   void noticed(LogNumber log);

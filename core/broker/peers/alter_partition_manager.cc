@@ -6,7 +6,7 @@ namespace ottla {
 
 namespace {
 
-// An error that speaks of the whole request says nothing of a partition: it may have been carried out.
+// An error for the whole request says nothing about a partition: its change may have been committed.
 AlterIsrResult result_of(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:

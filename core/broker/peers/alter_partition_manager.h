@@ -1,4 +1,5 @@
-// Asks the controller for the in-sync sets that this broker's leaders want, and tells them what became of it.
+// Sends the ISR changes that this broker's leaders propose to the controller (AlterPartition), and passes the results
+// back.
 #pragma once
 
 #include <map>
@@ -14,9 +15,9 @@ class AlterPartitionManager {
   AlterPartitionManager(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
       : self_(self), replicas_(replicas), controller_(controller) {}
 
-  // Sends what is wanted now as one request. `broker_epoch`: this broker's registration.
+  // Sends all pending proposals as one request. `broker_epoch`: this broker's registration.
   void turn(int64_t broker_epoch);
-  // False: the answer is for another sender.
+  // False: the response is for another sender.
   bool on_response(const ControllerReply& reply);
 
  private:

@@ -7,9 +7,9 @@
 namespace ottla {
 namespace {
 
-// How long to wait before a node that does not decide yet is asked again. It may just have been elected.
+// The backoff after NOT_CONTROLLER. It may just have been elected.
 constexpr Duration kRetryDelay = Duration::from_ms(20);
-// What a broker asks for itself it can ask again, so it need not wait long for an answer that may be lost.
+// A broker's own requests are safe to retry, so it need not wait long for a response that may be lost.
 constexpr Duration kInternalTimeout = Duration::from_s(2);
 
 Duration timeout_of(const ControllerRequest& request) {
@@ -48,7 +48,7 @@ void ControllerRoute::tick(Instant now) {
   }
 }
 
-// A question that nothing holds back waits for a leader, and that comes with a turn of its own.
+// A request without a backoff waits for a leader, and that comes with a turn of its own.
 Instant ControllerRoute::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [correlation_id, pending] : pending_) {
@@ -104,7 +104,7 @@ bool ControllerRoute::turn() {
 void ControllerRoute::receive(BrokerId from, PeerMessage message) {
   if (auto* request = std::get_if<ControllerRequest>(&message.what)) {
     if (!is_for(message, options_.controller->epoch())) {
-      const ControllerResponse no = refusal(ErrorCode::not_controller, "The question was for another controller.");
+      const ControllerResponse no = refusal(ErrorCode::not_controller, "The request was for another controller.");
       return outgoing_.push_back(
           {.to = from,
            .message = {.correlation_id = message.correlation_id, .quorum_epoch = message.quorum_epoch, .what = no}});
@@ -118,7 +118,7 @@ void ControllerRoute::receive(BrokerId from, PeerMessage message) {
   }
 }
 
-// The node forgets its questions too, and may use their numbers again after a restart.
+// The node forgets its requests too, and may reuse their correlation ids after a restart.
 void ControllerRoute::peer_closed(BrokerId peer) {
   std::erase_if(senders_, [&](const auto& each) { return each.second.node == peer; });
   for (auto at = pending_.begin(); at != pending_.end();) {
@@ -146,7 +146,7 @@ std::span<const ControllerReply> ControllerRoute::take_responses() {
   if (options_.alone) return decided;
   for (const ControllerReply& reply : decided) {
     const auto found = senders_.find(reply.id);
-    if (found == senders_.end()) continue;  // the link to the node that asked has ended
+    if (found == senders_.end()) continue;  // the link to the sender has closed
     const Sender sender = found->second;
     senders_.erase(found);
     if (sender.node != options_.self) {

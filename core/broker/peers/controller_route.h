@@ -1,17 +1,17 @@
-// The way to the controller, wherever it is. This node's questions go to the node that leads the metadata quorum, and
-// wait until there is one. The controller on this node answers the questions of others.
+// Routes requests to the controller. This node's requests go to the leader of the metadata quorum, and wait until there
+// is one. The controller on this node serves the requests of others.
 //
-// A client's request is sent again only if nobody can have acted on it: it was never sent, or the asked node was not
-// the controller. If the link ends before the answer is there, the answer is request_timed_out, because the question
-// may have arrived. A client that heard not_controller instead would repeat its request, and then hear that the topic
+// A client's request is sent again only if nobody can have acted on it: it was never sent, or the receiver was not
+// the controller. If the link ends before the response is there, the response is request_timed_out, because the request
+// may have arrived. A client that got not_controller instead would retry, and then learn that the topic
 // which it created exists already.
 //
-// What a broker asks for itself may be done twice. So it goes to a new controller at once, even if the old one has not
-// answered. The old one may stand still, and the new one elects only brokers that it has heard. But the first copy must
-// not be carried out after the second was refused: a follower would join the in-sync set when its leader no longer
-// waits for it. So a controller refuses what was meant for an earlier leadership of its node.
+// A broker's own requests are idempotent. So they go to a new controller at once, even if the old one has not
+// responded. The old one may be paused, and the new one elects only brokers whose heartbeat it has received. But the
+// first attempt must not be executed after the second was refused: a follower would join the ISR when its leader no
+// longer waits for it. So a controller refuses requests for an earlier epoch.
 //
-// A node that is alone has its controller here. Its questions and answers pass through, and cost nothing more.
+// In a single-node cluster the controller is local. Its requests and responses pass through, and cost nothing more.
 #pragma once
 
 #include <map>
@@ -24,13 +24,13 @@
 
 namespace ottla {
 
-// Answers what other nodes and this one ask the controller, as long as this node leads the metadata quorum.
+// Serves the controller requests of this node and of others, as long as this node leads the metadata quorum.
 class LocalController : public ControllerChannel {
  public:
   [[nodiscard]] virtual BrokerId leader() const = 0;    // of the quorum; kNoBroker if this node knows none
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;  // of that leadership
-  [[nodiscard]] virtual bool leads() const = 0;         // it can answer
-  // The answers that can be sent now. Valid until the next call.
+  [[nodiscard]] virtual bool leads() const = 0;         // it can serve requests
+  // The responses that can be sent now. Valid until the next call.
   virtual std::span<const ControllerReply> take_responses() = 0;
 };
 
@@ -47,16 +47,16 @@ class ControllerRoute final : public ControllerChannel {
   [[nodiscard]] Instant next_deadline() const;
 
   ControllerRequestId send(ControllerRequest request) override;
-  // The node that a question would be sent to at once; kNoBroker if none is known that can answer.
+  // The node that a request would be sent to at once; kNoBroker if no active controller is known.
   [[nodiscard]] BrokerId controller() const;
 
-  // A question or an answer of another node.
+  // A request or a response of another node.
   void receive(BrokerId from, PeerMessage message);
   void peer_closed(BrokerId peer);
 
-  // Asks what can be asked now. Returns true if the controller on this node has something to do.
+  // Sends what can be sent now. Returns true if the controller on this node has something to do.
   bool turn();
-  // The answers to this node's questions. Valid until the next call.
+  // The responses to this node's requests. Valid until the next call.
   std::span<const ControllerReply> take_responses();
   // Appends what has to be sent to other nodes.
   void collect(std::vector<PeerEnvelope>& messages);
@@ -66,13 +66,13 @@ class ControllerRoute final : public ControllerChannel {
     ControllerRequest request;
     Instant deadline;
     Instant next_try;
-    BrokerId sent_to = kNoBroker;  // who may have it now
+    BrokerId sent_to = kNoBroker;  // the node that may have received it
     LeaderEpoch sent_in = kNoLeaderEpoch;
   };
   struct Sender {
     BrokerId node = kNoBroker;
     uint64_t correlation_id = 0;
-    LeaderEpoch epoch = kNoLeaderEpoch;  // that the question named
+    LeaderEpoch epoch = kNoLeaderEpoch;  // that the request named
   };
 
   void take(uint64_t correlation_id, ControllerResponse response);
@@ -81,8 +81,8 @@ class ControllerRoute final : public ControllerChannel {
   const Options options_;
   Instant now_;
   uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, PendingRequest> pending_;     // of this node, by number
-  std::map<ControllerRequestId, Sender> senders_;  // of what the controller on this node is asked
+  std::map<uint64_t, PendingRequest> pending_;     // of this node, by correlation id
+  std::map<ControllerRequestId, Sender> senders_;  // of the requests to the local controller
   std::vector<PeerEnvelope> outgoing_;
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;

@@ -5,7 +5,7 @@
 namespace ottla {
 
 void LostNodes::apply(const MetadataDelta& delta, Instant now) {
-  // A node that starts cannot tell since when the fenced ones are so. It may be one of them itself.
+  // A node that starts does not know when the fenced ones were fenced. It may be one of them itself.
   const bool is_first = delta.before()->end() == Offset(0);
   for (const BrokerId id : delta.brokers()) {
     const BrokerImage* before = delta.before()->find_broker(id);

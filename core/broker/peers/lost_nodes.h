@@ -1,5 +1,5 @@
-// What this node has noticed of others that went away. The metadata tell of it a moment later, and clients that ask
-// meanwhile must not be sent to a dead leader.
+// The nodes that this one has lost contact with. The metadata log reflects a failure a moment later, and meanwhile
+// clients must not be sent to a dead leader.
 #pragma once
 
 #include <map>
@@ -14,16 +14,16 @@ namespace ottla {
 
 class LostNodes {
  public:
-  // After a link has ended it takes this long at most to learn whether the node lives.
+  // After a link has ended it takes this long at most to learn whether the node is alive.
   static constexpr Duration kDetectionMax = Duration::from_ms(200);
   // A fenced node stays in the list of brokers for this long. librdkafka (2.14 at least) forgets a node that is not
-  // listed, together with the partitions that the node led, although the same answer names their new leaders. They then
-  // wait for the next periodic refresh.
+  // listed, together with the partitions that the node led, although the same response names their new leaders. They
+  // then wait for the next periodic refresh.
   static constexpr Duration kListedMax = Duration::from_s(10);
 
   void link_closed(BrokerId node, Instant now) {
     Lost& lost = lost_[node];
-    if (!lost.suspected_until) lost.suspected_until = now + kDetectionMax;  // the end may be told again
+    if (!lost.suspected_until) lost.suspected_until = now + kDetectionMax;  // the loss may be reported again
   }
   void process_exited(BrokerId node, const Incarnation& process) { lost_[node].ended = process; }
   void reconnected(BrokerId node) { lost_.erase(node); }
@@ -37,7 +37,7 @@ class LostNodes {
 
  private:
   struct Lost {
-    Incarnation ended;                       // the process that has ended; zero: it may live
+    Incarnation ended;                       // the process that has ended; zero: it may be alive
     std::optional<Instant> suspected_until;  // by then it is known what has happened; nothing: there is a link
     [[nodiscard]] bool is_suspected(Instant now) const { return suspected_until && now < *suspected_until; }
   };

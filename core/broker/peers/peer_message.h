@@ -1,10 +1,10 @@
-// What brokers say to each other. A message is a value without pointers into either side: the simulator passes it on as
-// it is, and cluster/rpc will translate it.
+// The messages between nodes. A message is a value without pointers into either side: the simulator passes it on as
+// it is, and cluster/rpc serializes it.
 //
-// A question has a number, which its sender chooses, and the time for which its sender waits. The answer has the same
-// number. What the metadata quorum and the replicas of partitions say (core/raft/messages.h,
-// core/replica/replication_messages.h) has neither, because whoever hears nothing asks again. Questions about a
-// transaction are asked in parts if it has many partitions, so that votes need not wait behind them.
+// A request has a correlation id, which its sender chooses, and a timeout. The response has the same id. Raft and
+// replication messages (core/raft/messages.h, core/replica/replication_messages.h) have neither, because their senders
+// retry by themselves. Requests about a transaction are split if it has many partitions, so that votes need not wait
+// behind them.
 //
 // The host carries messages over a link between two processes: in order, or not at all. When a link ends, everything on
 // its way is lost, and nothing of it may arrive after the next link has opened.
@@ -23,19 +23,19 @@
 
 namespace ottla {
 
-// A transaction's coordinator has the leader of these partitions write down how it ended.
+// A transaction's coordinator has the leader of these partitions write its markers.
 struct WriteMarkersRequest {
   TransactionMarkers markers;
   std::vector<LeaderEpoch> leader_epochs;  // of each partition; a leader in another epoch refuses
 };
 
 struct PeerMessage {
-  uint64_t correlation_id = 0;  // 0: neither a question nor an answer
-  Duration timeout{};           // of a question; 0: its sender waits as long as the link is open
-  // Of a question for the controller: the leadership of the quorum that it is meant for; the answer repeats it.
+  uint64_t correlation_id = 0;  // 0: neither a request nor a response
+  Duration timeout{};           // of a request; 0: its sender waits as long as the link is open
+  // Of a request for the controller: the quorum epoch that it is meant for; the response repeats it.
   // kNoLeaderEpoch: any.
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
-  // A TransactionCheckResult answers both a TransactionCheck and WriteMarkersRequest.
+  // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
                TransactionCheckResult, ReplicationMessage>
       what;
@@ -47,7 +47,7 @@ struct PeerEnvelope {
 };
 
 enum class PeerLoss : uint8_t {
-  link,     // the link has ended; the process may live
+  link,     // the link has ended; the process may be alive
   process,  // and it takes no new one, so it has ended too, as far as one can tell
 };
 

@@ -58,7 +58,7 @@ ErrorCode code_of(VoterChange change) {
     case VoterChange::last_voter: return ErrorCode::invalid_request;
     case VoterChange::too_many: return ErrorCode::policy_violation;
     case VoterChange::not_leader: return ErrorCode::not_controller;
-    case VoterChange::no_change: break;  // it depends on what was asked
+    case VoterChange::no_change: break;  // it depends on the request
     case VoterChange::awaits_third_voter:
     case VoterChange::retry_later:
     case VoterChange::unreachable: return ErrorCode::request_timed_out;
@@ -94,9 +94,10 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
   if (forwarded != nullptr && locks_out_voter(*forwarded, *options_.controller->image(), *options_.quorum)) {
     replies_.push_back(
         {ControllerRequestId(kFirstRequest + last_request_++),
-         error_response(ErrorCode::invalid_request,
-                        "This node votes, and a secure cluster would not hear it any more. Take its vote "
-                        "first: ottla quorum remove.")});
+         error_response(
+             ErrorCode::invalid_request,
+             "This node is a voter, and a secure cluster would not accept its connections any more. Remove the voter "
+             "first: ottla quorum remove.")});
     return replies_.back().id;
   }
   const auto is_quorum_api = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
@@ -107,7 +108,7 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
 }
 
 // The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because
-// two new nodes may ask at the same moment. A node that has missed its answer asks again, and gets the same id.
+// two new nodes may register at the same moment. A node that has missed its response retries, and gets the same id.
 BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);
@@ -185,7 +186,7 @@ std::optional<ControllerResponse> QuorumRequests::begin(Change change, const wir
   if (changes_.size() >= limits::kControllerRequestsMax) {
     return refuse(ErrorCode::request_timed_out, "Too many changes of voters wait for their turn.");
   }
-  // The answer has to arrive before the node that passed the request on gives up.
+  // The response has to arrive before the node that forwarded the request gives up.
   const Duration wait = Duration::from_ms(timeout_ms) * 3 / 4;
   change.retry_until = now_ + std::min(wait, kRetryMax);
   change.deadline = now_ + wait;
@@ -254,7 +255,7 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
              " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "
              "of them does.";
     case VoterChange::retry_later:
-      return "Another change of voters is under way, or most of the next voters lack the end of the log. Try again.";
+      return "Another change of voters is in flight, or most of the next voters lack the end of the log. Try again.";
     case VoterChange::unreachable:
       for (const QuorumNode& node : options_.quorum->nodes()) {
         if (node.node.id == change.voter.id) {
@@ -275,7 +276,7 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
 
 // --- DescribeQuorum: the voters and observers, their log end offsets and their listeners
 
-// Where the node is asked as a controller. A node without such a listener is reached at any.
+// The node's controller listeners, or all its listeners if it has none.
 std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequests::listeners_of(const BrokerImage& broker,
                                                                                      wire::Arena& arena) const {
   const auto is_controllers = [&](const ListenerImage& listener) {

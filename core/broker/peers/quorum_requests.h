@@ -1,8 +1,8 @@
-// What a node answers because it leads the metadata quorum. Requests about the quorum itself are answered here:
+// The requests that a node serves because it leads the metadata quorum. Those about the quorum itself are handled here:
 // DescribeQuorum, AddRaftVoter and RemoveRaftVoter. All others go to the controller.
 //
-// The moment must be right for a change of voters. So the request is tried again in every turn, for some seconds, and
-// only then refused with the reason. Once the change is written, the answer waits until it is committed.
+// A voter change is not possible at every moment. So it is retried in every turn, for some seconds, and
+// only then refused with the reason. Once the change is written, the response waits until it is committed.
 #pragma once
 
 #include <optional>
@@ -58,7 +58,7 @@ class QuorumRequests final : public LocalController {
   };
 
   [[nodiscard]] BrokerId free_id(const Incarnation& incarnation) const;
-  // Each returns an answer, unless it has to wait.
+  // Each returns a response, unless it has to wait.
   std::optional<ControllerResponse> handle(ControllerRequestId id, const ForwardedRequest& request);
   std::optional<ControllerResponse> advance(Change& change);
   // The result points into the arena and the controller's image.

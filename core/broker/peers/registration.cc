@@ -22,7 +22,7 @@ void Registration::watch_controller(bool leads) {
   }
 }
 
-// A new controller elects only brokers that it has heard, so it hears of this one at once.
+// A new controller elects only brokers whose heartbeat it has received, so it gets one at once.
 void Registration::turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas) {
   const bool controller_leads = controller != kNoBroker;
   const bool is_new = std::exchange(last_controller_, controller) != controller;
@@ -53,16 +53,18 @@ void Registration::begin_controlled_shutdown() {
 }
 
 void Registration::on_shutdown_response(const ControllerResponse& response) {
-  // The controller may have stopped before it answered. Then its successor is asked as soon as there is one.
+  // The controller may have stopped before it answered. Then the heartbeat goes to its successor as soon as there is
+  // one.
   if (response.error == ErrorCode::request_timed_out) next_ = Instant();
   if (!error_.empty() || response.error == ErrorCode::broker_id_not_registered) {
     may_stop_ = true;  // the cluster does not count on this broker
   } else if (sent_shutdown_) {
     const auto* taken = std::get_if<HeartbeatResult>(&response.what);
-    // If the controller has no room for this record, it has none for new leaders either, and waiting is of no use.
+    // If the controller has no disk space for this record, it has none for new leaders either, and waiting is of no
+    // use.
     may_stop_ = (taken != nullptr && taken->may_shut_down) || response.error == ErrorCode::kafka_storage_error;
   } else if (response.error == ErrorCode::none) {
-    next_ = Instant();  // now the controller can be told
+    next_ = Instant();  // now the heartbeat with the shutdown can be sent
   }
 }
 
@@ -76,7 +78,7 @@ void Registration::on_error(const ControllerResponse& response) {
       error_ = "another node has taken the place of this one, because both have the same node.id: " + response.message;
       break;
     case ErrorCode::duplicate_broker_registration:
-      // The other one may be an earlier process of this node, which is silent now.
+      // The other one may be an earlier process of this node, whose session has not expired yet.
       if (give_up_at_ == Instant::never()) give_up_at_ = now_ + times_.registration_timeout;
       if (now_ >= give_up_at_) error_ = "node.id must be another one: " + response.message;
       break;

@@ -1,11 +1,11 @@
 // Makes a broker part of its cluster. It registers with the controller at its start, and stays fenced until its own
 // image has the registration, and until it votes if it is going to. From then on it sends a heartbeat every
-// broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it tells the controller,
-// which gives its partitions to other leaders.
+// broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it requests a controlled
+// shutdown from the controller, which gives its partitions to other leaders.
 //
-// Two nodes may have been given one id. The second is refused as long as the first is heard, and gives up after a time.
-// If it came while the first was away, it replaces the first. A replaced broker never registers again, or the two would
-// go on replacing each other.
+// Two nodes may have been given one id. The second is refused as long as the first sends heartbeats, and gives up after
+// a time. If it came while the first was away, it replaces the first. A replaced broker never registers again, or the
+// two would go on replacing each other.
 #pragma once
 
 #include <optional>
@@ -36,16 +36,17 @@ class Registration {
     const bool waits = in_flight_.has_value() || may_stop_ || !error_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
   }
-  // Sends what is due. `image` is the newest. `controller` can answer; kNoBroker: none can. `replicas` tell what is
-  // left of partitions that nobody may lead; null: there are none.
+  // Sends what is due. `image` is the newest. `controller` is the active one, or kNoBroker. `replicas` report their
+  // logs for partitions that need an unclean recovery; null: there are none.
   void turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas = nullptr);
-  // The controller waits to hear that this broker has read the log up to `end`, so the next heartbeat is due at once.
+  // The controller waits for a report that this broker has read the log up to `end`, so the next heartbeat is due at
+  // once.
   void report(Offset end) { awaited_end_ = end; }
-  // False: the answer is for another sender.
+  // False: the response is for another sender.
   bool on_response(const ControllerReply& reply);
 
   [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
-  // The node has its place in the cluster, and its own image says so too. Before that it would tell clients that it
+  // The node is registered and unfenced, and its own image says so too. Before that it would report to clients that it
   // leads nothing.
   [[nodiscard]] bool may_serve(const MetadataImage& image) const {
     return has_joined() && image.end() >= unfenced_end_;
@@ -56,7 +57,7 @@ class Registration {
 
   // The broker wants to stop. One that has not registered yet may do so at once.
   void begin_controlled_shutdown();
-  // The broker goes without a word.
+  // The broker stops without notifying the controller.
   void skip_controlled_shutdown() { may_stop_ = true; }
   // The controller has agreed, or cannot write that it does. Nothing more is sent.
   [[nodiscard]] bool may_stop() const { return may_stop_; }
@@ -91,7 +92,7 @@ class Registration {
   Offset reported_end_{0};  // by the last heartbeat
   bool unfenced_ = false;
   bool shutting_down_ = false;
-  bool sent_shutdown_ = false;  // the message that waits for an answer says that the broker wants to stop
+  bool sent_shutdown_ = false;  // the message that waits for a response has wants_shutdown
   bool may_stop_ = false;
 };
 

@@ -10,7 +10,7 @@
 namespace ottla {
 namespace {
 
-// The producer repeats what its partition's leader could not have checked.
+// After a timeout the producer gets a retriable error.
 constexpr Duration kCheckTimeout = Duration::from_s(2);
 
 TransactionCheckResult result_of(size_t partition_count, ErrorCode error) {
@@ -19,8 +19,8 @@ TransactionCheckResult result_of(size_t partition_count, ErrorCode error) {
 
 }  // namespace
 
-// Goes out when the last of its partitions was told, unless the link is gone by then: the process that asked may be
-// gone too, and the next one uses the same numbers again.
+// Is sent when its last partition has a result, unless the link is gone by then: the sender may have restarted, and
+// would reuse the correlation ids.
 class TransactionRoute::PendingResponse {
  public:
   PendingResponse(TransactionRoute& route, BrokerId to, uint64_t correlation_id, std::shared_ptr<const bool> link)
@@ -55,7 +55,7 @@ class TransactionRoute::SplitCheck {
   }
   void on_result(size_t begin, const TransactionCheckResult& part) {
     std::copy(part.errors.begin(), part.errors.end(), combined_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
-    // The coordinator may have been replaced in between. The older word is worth less. A part without an epoch is an
+    // The coordinator may have been replaced in between. The older epoch counts. A part without an epoch is an
     // error for all its partitions, and says nothing about the others.
     const bool is_first = combined_.coordinator_epoch == kNoLeaderEpoch;
     if (part.coordinator_epoch != kNoLeaderEpoch &&
@@ -77,7 +77,7 @@ const PartitionImage* TransactionRoute::find(const TopicPartition& partition) co
   return topic == nullptr ? nullptr : topic->find(partition.partition);
 }
 
-// --- This node asks
+// --- Outgoing requests
 
 void TransactionRoute::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending) {
   const uint64_t correlation_id = ++last_correlation_id_;
@@ -159,7 +159,7 @@ void TransactionRoute::tick() {
   while (!due_.empty() && due_.front().first <= services_.now) take(due_.front().second, {});
 }
 
-// --- Another node asks
+// --- Incoming requests
 
 void TransactionRoute::receive(BrokerId from, PeerMessage message) {
   if (auto* result = std::get_if<TransactionCheckResult>(&message.what)) {
@@ -202,7 +202,7 @@ void TransactionRoute::look_up(TransactionCheck check, const std::shared_ptr<Pen
 
 // --- Links
 
-// What has not been sent yet would go by the next link, although its question has ended.
+// What has not been sent yet would go by the next link, although its request has ended.
 void TransactionRoute::peer_closed(BrokerId peer) {
   if (const auto link = links_.extract(peer)) *link.mapped() = false;
   std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });

@@ -1,20 +1,20 @@
-// The way between the coordinators of transactions and the leaders of partitions on other nodes. A coordinator has
-// leaders write the markers that end a transaction. A leader asks a coordinator before a transaction's first record
-// (core/broker/coordinators/transaction_check.h). What concerns only this node goes by calls, as on a node that is
-// alone.
+// Routes requests between transaction coordinators and the leaders of partitions on other nodes. A coordinator has
+// leaders write the markers that end a transaction. A leader checks with the coordinator before a transaction's first
+// record (core/broker/coordinators/transaction_check.h). What concerns only this node is a direct call, as in a
+// single-node cluster.
 //
-// Below transactions v2 a producer keeps its epoch from one transaction to the next. If a question for a marker were
+// Below transactions v2 a producer keeps its epoch from one transaction to the next. If a request for a marker were
 // read when its transaction is complete, it would end half of the next one. So none may be left by then:
 //
-//   * A question for markers ends when it was answered, or when its link is gone. The coordinator never gives up
+//   * A request for markers ends when it was answered, or when its link is gone. The coordinator never gives up
 //     waiting.
 //   * When a link is gone, the other end drops what came by it and still waits there, for example for a log to load.
 //     Messages of one link are read in their order.
-//   * The question names the leader epoch for which it is meant. A node that was the leader, and is again, may not have
+//   * The request names the leader epoch for which it is meant. A node that was the leader, and is again, may not have
 //     noticed yet that an old link is gone.
 //
-// A question for a coordinator may end by a time-out. If it is read late, the coordinator compares the producer's
-// epoch. If the answer is late, the partition compares it with what it knows (effective_error(), VerificationGuard).
+// A request for a coordinator may end by a time-out. If it is read late, the coordinator compares the producer's
+// epoch. If the response is late, the partition compares it with what it knows (effective_error(), VerificationGuard).
 #pragma once
 
 #include <deque>
@@ -38,13 +38,13 @@ class TransactionRoute final : public MarkerChannel {
   [[nodiscard]] Instant next_deadline() const { return due_.empty() ? Instant::never() : due_.front().first; }
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
-  // False: no other node has the coordinator, and nothing was asked.
+  // False: no other node has the coordinator, and nothing was sent.
   bool check(const TransactionCheck& check, const TransactionChecked& checked);
 
-  // A question or an answer of another node.
+  // A request or a response of another node.
   void receive(BrokerId from, PeerMessage message);
   void peer_closed(BrokerId peer);
-  // The broker goes. Nobody is told.
+  // The broker is being destroyed. No callback is called.
   void drop_pending() { pending_.clear(); }
   // Appends what has to be sent to other nodes.
   void collect(std::vector<PeerEnvelope>& messages);
@@ -55,8 +55,8 @@ class TransactionRoute final : public MarkerChannel {
     size_t partition_count = 0;
     TransactionChecked on_result;
   };
-  class PendingResponse;  // to another node's question
-  class SplitCheck;       // of a check that is too large for one question
+  class PendingResponse;  // to another node's request
+  class SplitCheck;       // of a check that is too large for one request
 
   void send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending);
   void send_markers(BrokerId leader, WriteMarkersRequest request, const std::shared_ptr<MarkerReply>& shared_reply);
@@ -67,9 +67,9 @@ class TransactionRoute final : public MarkerChannel {
 
   Services& services_;
   uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, PendingRequest> pending_;       // of this node, by number
+  std::map<uint64_t, PendingRequest> pending_;       // of this node, by correlation id
   std::deque<std::pair<Instant, uint64_t>> due_;     // of those that end by a time-out
-  std::map<BrokerId, std::shared_ptr<bool>> links_;  // by which others have asked; false once the link is gone
+  std::map<BrokerId, std::shared_ptr<bool>> links_;  // on which others have sent requests; false once the link is gone
   std::vector<PeerEnvelope> outgoing_;
 };
 

@@ -20,8 +20,8 @@ BatchValidationError needs_job() { return {.sentence = {}, .records = {}, .too_l
 
 }  // namespace
 
-// The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the producer
-// wants to hear of them all.
+// The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the response
+// lists them all.
 BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
                                                 Where where) {
   std::vector<BatchRefusal> breaches;
@@ -35,7 +35,7 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   }
   if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::on_the_loop) return needs_job();
   if (breaches.empty()) return to_error(refusal);
-  // One code answers for the whole batch. Kafka lets a wrong timestamp decide it.
+  // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto decisive = std::find_if(breaches.begin(), breaches.end(), [](const BatchRefusal& breach) {
     return breach.flaw == BatchFlaw::timestamp_out_of_range;
   });

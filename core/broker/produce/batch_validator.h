@@ -1,8 +1,8 @@
-// What happens to a producer's batch before it is appended: the full check against the format and the topic's rules,
-// and compression as the topic wants it. That takes one pass over the bytes for the checksum and one over the records.
+// Validates a producer's batch against the format and the topic's configuration before it is appended, and recompresses
+// it if compression.type requires that. That takes one pass over the bytes for the checksum and one over the records.
 //
 // The loop does this only for small batches. One that decompresses to more than limits::kInlineUncompressedMax, or has
-// more than kInlineConvertedMax to be compressed anew, goes to a job, which has an intake of its own.
+// more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own.
 #pragma once
 
 #include <optional>
@@ -27,12 +27,12 @@ struct BatchToValidate {
   bool zstd_allowed = true;  // not with Produce below version 7
 };
 
-// Why a batch is refused, as the answer says it.
+// Why a batch is refused, as the response reports it.
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view sentence;
   std::vector<BatchRefusal> records;    // the records at fault; empty where the batch as a whole is
-  bool too_large_for_the_loop = false;  // not refused: a job has to take the batch
+  bool too_large_for_the_loop = false;  // not refused: a job has to validate the batch
 };
 
 class BatchValidator {
@@ -51,10 +51,10 @@ class BatchValidator {
   BytesBuffer converted_;
 };
 
-// Takes one batch in each step.
+// Validates one batch in each step.
 class BatchValidationJob final : public Job {
  public:
-  static constexpr std::string_view kName = "batch intake";
+  static constexpr std::string_view kName = "batch validation";
 
   explicit BatchValidationJob(std::vector<BatchToValidate> batches) : batches_(std::move(batches)) {}
   Step step() override;

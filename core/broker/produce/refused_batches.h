@@ -1,8 +1,8 @@
-// Remembers batches that were refused for a passing reason, such as a full disk or too few replicas in sync, while the
-// producer's next batches are on the way.
+// Remembers batches that were refused with a retriable error, such as a full disk or too few replicas in sync, while
+// the producer's next batches are in flight.
 //
-// The producer sends the refused batch again, and the next ones behind it. If those that are on the way already were
-// judged for themselves, two things could go wrong:
+// The producer sends the refused batch again, and the next ones behind it. If those that are in flight already were
+// checked on their own, two things could go wrong:
 //
 //   A partition that does not know the producer accepts any first sequence, since its knowledge may have expired. It
 //   would store the second batch, and the first one could never be stored.
@@ -36,7 +36,7 @@ class RefusedBatches {
     const auto [known, is_new] = batches_.try_emplace(key_of(log, batch), now);
     if (!is_new && !is_next(log, batch, *known)) *known = now;
   }
-  // Why the batch has to wait for one that was refused. Nothing: it is judged for itself.
+  // Why the batch has to wait for one that was refused. Nothing: it is checked on its own.
   [[nodiscard]] std::optional<ErrorCode> pending_error(const Log& log, const BatchView& batch) const {
     if (batches_.empty() || batch.producer_id() == kNoProducer) return std::nullopt;
     const Refused* known = batches_.find(key_of(log, batch));

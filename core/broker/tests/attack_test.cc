@@ -1,4 +1,4 @@
-// Attacker on a broker with ACLs. Each first shows that its request works, so a rejection cannot come from a malformed
+// Attacks on a broker with ACLs. Each first shows that its request works, so a rejection cannot come from a malformed
 // request.
 #include <gtest/gtest.h>
 

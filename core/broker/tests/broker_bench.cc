@@ -3,7 +3,7 @@
 //
 //   produce    one batch in each request, acks=1, replicated; bare: copied once, checked with a CRC32C, written
 //   fetch      one batch in each request, sent as a slice of its file, so its bytes are not touched
-//   persisted  one small batch in each request, with 1 to 64 requests under way; counts requests for each sync
+//   persisted  one small batch in each request, with 1 to 64 requests in flight; counts requests for each sync
 #include <algorithm>
 #include <cstdio>
 #include <ctime>

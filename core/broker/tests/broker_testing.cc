@@ -213,22 +213,22 @@ bool BrokerHost::has_response(ConnectionId id) const {
 
 const void* BrokerHost::receive_response(ConnectionId id, const wire::Message& message) {
   Client& client = clients_.at(id);
-  if (!has_response(id)) give_up("no answer");
+  if (!has_response(id)) give_up("no response");
   const auto size = static_cast<size_t>(load_be<int32_t>(BytesView::of(client.received).data()));
   Kept& kept = kept_.emplace_back();
   kept.frame = client.received.substr(4, size);
   client.received.erase(0, 4 + size);
-  // Skips requests that get no answer.
+  // Skips requests that get no response.
   int32_t correlation = 0;
   while (true) {
-    if (client.requests.empty()) give_up("an answer that was not asked for");
+    if (client.requests.empty()) give_up("a response that was not asked for");
     const auto [header, expected] = client.requests.front();
     client.requests.pop_front();
     const auto body =
         wire::decode_response_header(header.api_key, header.api_version, BytesView::of(kept.frame), correlation);
     if (!body.ok()) give_up("a response header that cannot be read");
     if (correlation != expected) continue;
-    if (header.api_key != message.key) give_up("an answer to something else");
+    if (header.api_key != message.key) give_up("a response to something else");
     void* structure = kept.arena.take(message.schema->size);
     message.schema->set_defaults(structure);
     const auto decoded = wire::decode(message, *body, header.api_version, kept.arena, structure);

@@ -4,7 +4,7 @@
 //   BrokerHost host;                                     // started, ready
 //   host.create_topic("t", 1);
 //   const ConnectionId client = host.connect();
-//   const auto& answer = host.call<wire::ProduceResponse>(client, request, 9);
+//   const auto& response = host.call<wire::ProduceResponse>(client, request, 9);
 #pragma once
 
 #include <deque>
@@ -33,12 +33,13 @@ class BrokerHost {
  public:
   using Settings = std::map<std::string, std::string>;
 
-  // Uses the simulated disk, or `disk`, which outlives this object. With `voters` the broker is a node of several.
+  // Uses the simulated disk, or `disk`, which outlives this object. With `voters` the broker is part of a multi-node
+  // cluster.
   explicit BrokerHost(Settings settings = {}, uint64_t seed = 1, Disk* disk = nullptr,
                       std::optional<std::vector<BrokerId>> voters = std::nullopt);
   ~BrokerHost();
 
-  // --- Life
+  // --- Lifecycle
   void start();                           // until ready
   void stop();                            // cleanly
   void cut_power();                       // the broker is gone, and everything that was not synced may be lost
@@ -60,7 +61,7 @@ class BrokerHost {
   [[nodiscard]] Timestamp wall() const { return wall_; }
 
   // --- Clients
-  static constexpr ListenerId kSaslListener{1};  // asks clients to log in
+  static constexpr ListenerId kSaslListener{1};  // requires SASL authentication
   std::string client_address = "127.0.0.1";      // of the next connections
   ConnectionId connect(ListenerId listener = ListenerId(0), const Principal& principal = Principal::anonymous());
   void disconnect(ConnectionId id);  // and forgets it
@@ -70,17 +71,17 @@ class BrokerHost {
   void offer(ConnectionId id, BytesView bytes);
   // The bytes that came and were not read by receive().
   [[nodiscard]] const std::string& received(ConnectionId id) const { return clients_.at(id).received; }
-  // Offers a frame and waits for an answer or the end of the connection, for at most `timeout` of the broker's time.
-  // Returns whether there was an answer, and drops it.
+  // Offers a frame and waits for a response or the end of the connection, for at most `timeout` of the broker's time.
+  // Returns whether there was a response, and drops it.
   bool exchange(ConnectionId id, BytesView frame, Duration timeout);
   // Each connection counts its correlation ids from 1.
   template <wire::WireMessage M>
   void send(ConnectionId id, const M& request, wire::Version version) {
     send_request(id, wire::message_of<M>(), &request, version);
   }
-  // Whether the whole frame of the next answer has come.
+  // Whether the whole frame of the next response has come.
   [[nodiscard]] bool has_response(ConnectionId id) const;
-  // The next answer, decoded. Valid as long as this object.
+  // The next response, decoded. Valid as long as this object.
   template <wire::WireMessage M>
   const M& receive(ConnectionId id) {
     return *static_cast<const M*>(receive_response(id, wire::message_of<M>()));
@@ -105,7 +106,7 @@ class BrokerHost {
  private:
   struct Client {
     std::string received;
-    std::deque<std::pair<wire::RequestHeader, int32_t>> requests;  // requests without an answer
+    std::deque<std::pair<wire::RequestHeader, int32_t>> requests;  // requests without a response
     int32_t last_correlation = 0;
     bool closed = false;
   };

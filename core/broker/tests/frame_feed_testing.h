@@ -3,7 +3,7 @@
 //
 //   FrameFeed feed(host);
 //   feed.give(feed.client(0), frame);
-//   feed.turn();          // feed.answers() went up
+//   feed.turn();          // feed.outputs() went up
 //   feed.run_jobs();      // those that the turn began
 #pragma once
 

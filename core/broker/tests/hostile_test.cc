@@ -52,7 +52,7 @@ class HostileHost : public BrokerHost {
   ~HostileHost() { stop(); }
 };
 
-// Sends the frame on a connection of its own, and expects an answer or the end of the connection within `timeout` of
+// Sends the frame on a connection of its own, and expects a response or the end of the connection within `timeout` of
 // the broker's time.
 void expect_an_end(BrokerHost& host, const std::string& frame, Duration timeout, const std::string& what) {
   const ConnectionId connection = host.connect();
@@ -126,7 +126,7 @@ TEST(Hostile, requests_with_random_content_are_answered_or_close_the_connection)
     const wire::ApiRow& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (int round = 0; round < 3; ++round) {
-        // A fetch may ask to wait for 24 days, and Produce with acks=0 gets no answer.
+        // A fetch may ask to wait for 24 days, and Produce with acks=0 gets no response.
         const std::string frame = random_frame(api, version, prng);
         if (api.key == 0) {
           const ConnectionId connection = host.connect();
@@ -151,7 +151,7 @@ TEST(Hostile, garbage_is_answered_or_closes_the_connection) {
     const wire::ApiRow& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (const char fill : fills) {
-        if (api.key == 0 && fill == 0) continue;  // acks=0 gets no answer
+        if (api.key == 0 && fill == 0) continue;  // acks=0 gets no response
         // The bytes make counts of 2^31-1 and -1, endless varints, and nulls where none are allowed. Zeros are a valid
         // request of many APIs.
         expect_an_end(host, frame_of(api.key, version, BytesView::of(std::string(64, fill))), Duration::from_s(100),

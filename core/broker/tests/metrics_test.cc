@@ -97,7 +97,7 @@ TEST(MetricsPage, shows_the_counters) {
   EXPECT_EQ(page.find("gone"), std::string::npos);
 }
 
-TEST(MetricsPage, tells_of_the_quorum) {
+TEST(MetricsPage, includes_the_quorum) {
   BrokerHost host;
   std::string page;
   host.broker().write_metrics(page);

@@ -60,8 +60,8 @@ TEST(Stop, needs_no_clock_when_bytes_keep_coming) {
   EXPECT_LT(host.now() - before, Duration::from_ms(10));
 }
 
-// The host reports after the turn that the last answer was sent, and that counts at once.
-TEST(Stop, needs_no_clock_when_the_last_answer_is_sent) {
+// The host reports after the turn that the last response was sent, and that counts at once.
+TEST(Stop, needs_no_clock_when_the_last_response_is_sent) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
@@ -77,8 +77,8 @@ TEST(Stop, needs_no_clock_when_the_last_answer_is_sent) {
   EXPECT_LT(host.now() - before, Duration::from_ms(10));
 }
 
-// The controller gives nothing to brokers that stop, and would refuse the topic for good. So the client gets no answer,
-// and asks again when somebody is there.
+// The controller gives nothing to brokers that stop, and would refuse the topic for good. So the client gets no
+// response, and retries when a broker is up.
 TEST(Stop, begins_no_request_when_no_other_broker_is_left) {
   BrokerHost host;
   const ConnectionId client = host.connect();
@@ -96,7 +96,7 @@ TEST(Stop, begins_no_request_when_no_other_broker_is_left) {
   EXPECT_FALSE(host.has_response(client));
 }
 
-// The client does not read its answer. The broker waits for it as long as it was told to, and no longer.
+// The client does not read its response. The broker waits for it as long as the drain time, and no longer.
 TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
   BrokerHost host;
   host.create_topic("t", 1);

@@ -48,7 +48,7 @@ TEST(ApiVersions, lists_what_controllers_have_at_their_listener) {
   EXPECT_THAT(keys, testing::Not(testing::Contains(testing::AnyOf(0, 3, 8, 11))));
 }
 
-TEST(ApiVersions, answers_an_unknown_version_in_version_0) {
+TEST(ApiVersions, responds_to_an_unknown_version_in_version_0) {
   Handlers broker;
   broker.send(18, 6, BytesView::of("whatever a newer client may say"));
   const auto response = broker.response<Response>();

@@ -176,7 +176,7 @@ TEST(DescribeTopicPartitions, lists_eligible_leaders) {
 
 // --- ListPartitionReassignments
 
-TEST(ListPartitionReassignments, lists_only_partitions_that_are_being_moved) {
+TEST(ListPartitionReassignments, lists_only_partitions_that_are_being_reassigned) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("still", 2);

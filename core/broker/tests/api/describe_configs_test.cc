@@ -95,7 +95,7 @@ TEST(DescribeConfigs, lists_every_place_where_a_value_was_set) {
   EXPECT_EQ(retention.synonyms[1].source, 4);
 }
 
-TEST(DescribeConfigs, lists_only_the_settings_asked_for) {
+TEST(DescribeConfigs, lists_only_the_requested_settings) {
   Handlers broker;
   broker.add_topic("t", 1);
   Describe describe(broker);

@@ -30,7 +30,7 @@ void send_random_request(Handlers& broker, const wire::ApiRow& api, wire::Versio
   broker.send(api.key, version, body.view());
 }
 
-TEST(EveryVersion, of_every_api_answers_random_requests) {
+TEST(EveryVersion, of_every_api_responds_to_random_requests) {
   Prng prng(20261121);
   Handlers broker;
   prepare(broker);

@@ -42,7 +42,7 @@ TEST(FindCoordinator, names_the_leader_of_the_groups_partition) {
   EXPECT_EQ(broker.response<Found>().coordinators[1].node_id, 1);
 }
 
-TEST(FindCoordinator, creates_the_topic_and_answers_when_it_is_there) {
+TEST(FindCoordinator, creates_the_topic_and_responds_when_it_exists) {
   Handlers broker;
   Request old;
   old.key = "g";

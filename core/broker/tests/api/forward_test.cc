@@ -1,5 +1,5 @@
-// Requests that change the cluster go to the controller unchanged, and so do its answers to the client. Without an
-// answer everything that was asked for is refused in the API's own form.
+// Requests that change the cluster go to the controller unchanged, and so do its responses to the client. Without a
+// response every item of the request is refused in the API's own form.
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
@@ -47,7 +47,7 @@ TEST(Forward, passes_the_request_on_unchanged) {
   EXPECT_EQ(BytesView(std::get<ForwardedRequest>(broker.controller.requests.back().what).body), body.view());
 }
 
-TEST(Forward, returns_the_answer_unchanged_when_the_image_has_caught_up) {
+TEST(Forward, returns_the_response_unchanged_when_the_image_has_caught_up) {
   Handlers broker;
   broker.send(Creation().request, 7);
   wire::CreateTopicsResponse::Topic made;
@@ -68,7 +68,7 @@ TEST(Forward, returns_the_answer_unchanged_when_the_image_has_caught_up) {
   EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].num_partitions, 17);
 }
 
-TEST(Forward, waits_for_a_silent_controller_as_long_as_the_client_says) {
+TEST(Forward, waits_for_an_unresponsive_controller_until_the_requests_timeout) {
   Handlers broker;
   broker.send(Creation().request, 7);
   broker.pass(Duration::from_ms(19'999));
@@ -93,8 +93,8 @@ TEST(Forward, waits_a_second_for_a_client_that_wants_no_wait) {
   }
 }
 
-// The answers when the controller refuses.
-TEST(Forward, refuses_everything_that_was_asked_for_by_name) {
+// The responses when the controller refuses.
+TEST(Forward, refuses_every_item_of_the_request_by_name) {
   Handlers broker;
   const auto refuse = [&] {
     ControllerResponse refusal;
@@ -154,7 +154,7 @@ TEST(Forward, refuses_everything_that_was_asked_for_by_name) {
   EXPECT_EQ(broker.response<wire::UpdateFeaturesResponse>().error_code, kNotController);
 }
 
-TEST(Forward, answers_waiting_clients_when_the_broker_stops) {
+TEST(Forward, responds_to_waiting_clients_when_the_broker_stops) {
   Handlers broker;
   broker.send(Creation().request, 7);
   broker.services.parking->stop();

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-// Takes the answer of one request.
+// Takes the response of one request.
 class Handlers::Owner final : public RequestOwner {
  public:
   explicit Owner(Handlers& handlers, ListenerId listener) : handlers_(handlers), listener_(listener) {}

@@ -1,4 +1,4 @@
-// Tests handlers without a broker: the test writes the image, answers in the controller's place, and makes up the
+// Tests handlers without a broker: the test writes the image, responds in the controller's place, and makes up the
 // requests.
 //
 //   Handlers broker;                              // broker 1, listener PLAINTEXT at here:9092
@@ -6,7 +6,7 @@
 //   broker.send(wire::MetadataRequest(), 12);
 //   EXPECT_EQ(broker.response<wire::MetadataResponse>().topics.size(), 1);
 //
-// Requests and answers are encoded and decoded, so a test sees exactly what the version can express.
+// Requests and responses are encoded and decoded, so a test sees exactly what the version can express.
 #pragma once
 
 #include <deque>
@@ -31,7 +31,7 @@
 
 namespace ottla {
 
-// What everybody may do without an authorizer, as Kafka numbers the operations.
+// The authorized operations without an authorizer, as Kafka numbers the operations.
 inline constexpr int32_t kTopicOperations = 1 << 3 | 1 << 4 | 1 << 5 | 1 << 6 | 1 << 7 | 1 << 8 | 1 << 10 | 1 << 11;
 inline constexpr int32_t kClusterOperations = 1 << 5 | 1 << 7 | 1 << 8 | 1 << 9 | 1 << 10 | 1 << 11 | 1 << 12;
 
@@ -76,10 +76,10 @@ class Handlers {
   [[nodiscard]] bool has_response() const { return response_.has_value(); }
   [[nodiscard]] bool closed() const { return !closed_because_.empty(); }
   [[nodiscard]] const std::string& closed_because() const { return closed_because_; }
-  // The last answer, decoded in its version; valid until the next request.
+  // The last response, decoded in its version; valid until the next request.
   template <wire::WireMessage M>
   M response() {
-    OTTLA_ASSERT(has_response(), "no answer");
+    OTTLA_ASSERT(has_response(), "no response");
     M decoded;
     const auto read = wire::decode(response_->view(), response_version_, arena_, decoded);
     OTTLA_ASSERT(read.ok(), read.error().text());
@@ -92,7 +92,7 @@ class Handlers {
   [[nodiscard]] const ForwardedRequest& forwarded() const {
     return std::get<ForwardedRequest>(controller.requests.front().what);
   }
-  // Answers the oldest request that it was asked.
+  // Responds to the oldest request.
   void controller_responds(ControllerResponse response);
   template <wire::WireMessage M>
   void controller_responds(const M& response, wire::Version version) {

@@ -59,7 +59,7 @@ TEST_F(LogDirs, list_every_partition_and_the_free_space) {
   }
 }
 
-TEST_F(LogDirs, list_the_partitions_asked_for_once) {
+TEST_F(LogDirs, list_the_requested_partitions_once) {
   make_topics({"a", "b", "c"});
   const int32_t one[] = {1};
   const int32_t some[] = {7, 0, -1, 0};

@@ -25,7 +25,7 @@ struct Names {
   Request request;
 };
 
-TEST(MetadataCreation, creates_a_missing_topic_and_then_answers) {
+TEST(MetadataCreation, creates_a_missing_topic_and_then_responds) {
   Handlers broker;
   EXPECT_TRUE(broker.settings.set("num.partitions", "3", SettingOrigin::start).ok());
   Names names({"new"});
@@ -71,7 +71,7 @@ TEST(MetadataCreation, passes_on_the_controllers_error_for_a_topic) {
   EXPECT_EQ(response.topics[1].error_code, code(ErrorCode::leader_not_available));
 }
 
-TEST(MetadataCreation, answers_without_the_topic_when_the_controller_fails) {
+TEST(MetadataCreation, responds_without_the_topic_when_the_controller_fails) {
   Handlers broker;
   broker.send(Names({"new"}).request, 12);
   broker.pass(Duration::from_s(4));

@@ -1,4 +1,4 @@
-// Metadata: the brokers and topics that a client is told of.
+// Metadata: the brokers and topics that a client receives.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -86,7 +86,7 @@ TEST(Metadata, describes_partitions) {
   EXPECT_TRUE(partition.offline_replicas.empty());
 }
 
-TEST(Metadata, answers_once_for_a_topic_that_is_named_twice) {
+TEST(Metadata, lists_a_topic_once_that_is_named_twice) {
   Handlers broker;
   broker.add_topic("t", 1);
   broker.send(Names({"t", "u!", "t", "u!", "a!"}).request, 12);
@@ -138,7 +138,7 @@ TEST(Metadata, refuses_a_topic_without_name_and_id_alone) {
   EXPECT_EQ(response.topics[1].error_code, code(ErrorCode::invalid_request));
 }
 
-TEST(Metadata, lists_authorized_operations_when_asked) {
+TEST(Metadata, lists_authorized_operations_on_request) {
   Handlers broker;
   broker.add_topic("t", 1);
   Names names({"t"});

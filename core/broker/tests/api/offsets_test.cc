@@ -58,7 +58,7 @@ class Offsets : public testing::Test {
   ConnectionId client;
 };
 
-TEST_F(Offsets, are_listed_for_named_places) {
+TEST_F(Offsets, are_listed_for_special_timestamps) {
   EXPECT_EQ(list(-1).offset, 0);
   EXPECT_EQ(list(-3).offset, -1);
   for (const int64_t timestamp : {1000, 3000, 2000}) produce(timestamp);
@@ -75,7 +75,7 @@ TEST_F(Offsets, are_listed_for_named_places) {
 }
 
 // An unknown negative number must not be taken for a very early time.
-TEST_F(Offsets, are_refused_for_unknown_places) {
+TEST_F(Offsets, are_refused_for_unknown_special_timestamps) {
   produce(1000);
   const std::map<int64_t, wire::Version> since = {{-1, 1}, {-2, 1}, {-3, 7}, {-4, 8}, {-5, 9}, {-6, 11}};
   for (wire::Version version = 1; version <= 11; ++version) {
@@ -157,7 +157,7 @@ TEST_F(Offsets, below_the_log_start_are_out_of_range) {
   EXPECT_EQ(list(-2).offset, 5);
 }
 
-TEST_F(Offsets, tell_where_leader_epochs_end) {
+TEST_F(Offsets, are_returned_for_the_ends_of_leader_epochs) {
   produce(1000);
   const int32_t first = host.broker().image()->find_topic("t")->partitions[0].leader_epoch.value();
   host.cut_power();
@@ -213,7 +213,7 @@ TEST_F(Offsets, keep_a_producers_order_when_its_first_batch_met_a_full_disk) {
   EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code, 0);
 }
 
-TEST_F(Offsets, survive_a_stop_that_answers_waiting_requests) {
+TEST_F(Offsets, survive_a_stop_that_completes_waiting_requests) {
   produce(1000);
   FetchOne waiting("t", 0, 1);
   waiting.request.max_wait_ms = 1'000'000;

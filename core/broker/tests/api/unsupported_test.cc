@@ -1,4 +1,4 @@
-// The answers of APIs that this broker does not support yet.
+// The responses of APIs that this broker does not support yet.
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"

@@ -1,4 +1,4 @@
-// With an authorizer, the super user sets rules, and alice tries what she may do.
+// With an authorizer, the super user creates ACLs, and alice tries what they allow.
 #include "core/broker/auth/request_authorizer.h"
 
 #include <gtest/gtest.h>
@@ -111,7 +111,7 @@ class AuthorizationTest : public testing::Test {
   ConnectionId alice = host.connect(ListenerId(0), {"User", "alice"});
 };
 
-TEST_F(AuthorizationTest, records_are_written_and_read_by_those_who_may) {
+TEST_F(AuthorizationTest, produce_needs_write_and_fetch_needs_read) {
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
   EXPECT_EQ(fetch("orders"), ErrorCode::topic_authorization_failed);
   allow(write, "orders");
@@ -125,7 +125,7 @@ TEST_F(AuthorizationTest, records_are_written_and_read_by_those_who_may) {
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
 }
 
-// A fetch that waits is judged when there is something to answer.
+// A fetch that waits is authorized again when there is something to return.
 TEST_F(AuthorizationTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_meanwhile) {
   allow(read, "orders");
   FetchOne waiting("orders", 0, 0);
@@ -144,7 +144,7 @@ TEST_F(AuthorizationTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_mea
 }
 
 // A client that may not see a topic cannot find out whether it exists.
-TEST_F(AuthorizationTest, topics_that_exist_and_those_that_do_not_look_alike_to_strangers) {
+TEST_F(AuthorizationTest, an_unauthorized_client_cannot_learn_whether_a_topic_exists) {
   EXPECT_EQ(topics(alice), std::vector<std::string>());
   EXPECT_EQ(metadata("orders"), ErrorCode::topic_authorization_failed);
   EXPECT_EQ(metadata("nothing"), ErrorCode::topic_authorization_failed);
@@ -156,7 +156,7 @@ TEST_F(AuthorizationTest, topics_that_exist_and_those_that_do_not_look_alike_to_
   EXPECT_EQ(metadata("orders"), ErrorCode::none);
 }
 
-TEST_F(AuthorizationTest, topics_are_created_and_deleted_by_those_who_may) {
+TEST_F(AuthorizationTest, creating_and_deleting_topics_need_their_acls) {
   EXPECT_EQ(create_topic(alice, "mine"), ErrorCode::topic_authorization_failed);
   allow(describe, "mine");
   EXPECT_EQ(metadata("mine"), ErrorCode::topic_authorization_failed) << "it would be created";
@@ -175,7 +175,7 @@ TEST_F(AuthorizationTest, topics_are_created_and_deleted_by_those_who_may) {
   EXPECT_EQ(remove_mine(), ErrorCode::none);
 }
 
-TEST_F(AuthorizationTest, a_group_needs_rights_for_itself_and_for_its_topics) {
+TEST_F(AuthorizationTest, a_commit_needs_read_on_the_group_and_on_the_topic) {
   EXPECT_EQ(commit("billing", "orders"), ErrorCode::group_authorization_failed);
   allow(read, "billing", ResourceType::group);
   find_coordinator("billing");
@@ -184,7 +184,7 @@ TEST_F(AuthorizationTest, a_group_needs_rights_for_itself_and_for_its_topics) {
   EXPECT_EQ(commit("billing", "orders"), ErrorCode::none);
 }
 
-TEST_F(AuthorizationTest, producers_begin_where_there_may_be_a_topic_for_them) {
+TEST_F(AuthorizationTest, an_idempotent_producer_needs_write_on_some_topic) {
   wire::InitProducerIdRequest request;
   request.transactional_id = wire::null;
   const auto begin = [&] { return code(host.call<wire::InitProducerIdResponse>(alice, request, 4).error_code); };
@@ -227,7 +227,7 @@ TEST_F(AuthorizationTest, only_administrators_change_the_cluster) {
             ErrorCode::cluster_authorization_failed);
   EXPECT_EQ(host.call<wire::DescribeAclsResponse>(root, describe_all, 3).resources.size(), 0U);
   allow(read, "orders");
-  allow(read, "orders");  // a rule that exists is not written again
+  allow(read, "orders");  // an ACL that exists is not written again
   const auto& response = host.call<wire::DescribeAclsResponse>(root, describe_all, 3);
   ASSERT_EQ(response.resources.size(), 1U);
   EXPECT_EQ(response.resources[0].acls.size(), 1U);
@@ -246,18 +246,19 @@ TEST_F(AuthorizationTest, only_administrators_change_the_cluster) {
       ErrorCode::cluster_authorization_failed);
 }
 
-TEST_F(AuthorizationTest, refusals_are_told_in_the_log_but_not_all_of_them) {
+TEST_F(AuthorizationTest, denials_are_logged_with_a_rate_limit) {
   for (int i = 0; i < 100; ++i) produce("orders");
   const std::string log = host.log().text();
-  EXPECT_NE(log.find("refused a request user=User:alice client=127.0.0.1 operation=WRITE on=TOPIC name=orders"),
+  EXPECT_NE(log.find("authorization failed user=User:alice client=127.0.0.1 operation=WRITE on=TOPIC name=orders"),
             std::string::npos)
       << log;
   size_t lines = 0;
-  for (size_t at = log.find("refused a request"); at != log.npos; at = log.find("refused a request", at + 1)) ++lines;
+  for (size_t at = log.find("authorization failed"); at != log.npos; at = log.find("authorization failed", at + 1))
+    ++lines;
   EXPECT_EQ(lines, 10U);
 }
 
-TEST(Authorization, everybody_may_do_everything_without_an_authorizer) {
+TEST(Authorization, allows_everything_without_an_authorizer) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
@@ -266,8 +267,8 @@ TEST(Authorization, everybody_may_do_everything_without_an_authorizer) {
             ErrorCode::security_disabled);
 }
 
-// The cluster was open before, and its nodes' settings never ask for rules.
-TEST(SecureCluster, judges_everybody_whatever_the_settings_say) {
+// The cluster was open before, and its nodes' settings never enable the authorizer.
+TEST(SecureCluster, enforces_acls_regardless_of_the_settings) {
   BrokerHost host;
   const auto may_create = [&](std::string_view topic, const Principal& as) {
     wire::CreateTopicsRequest::Topic one;

@@ -10,7 +10,7 @@ namespace {
 constexpr uint64_t kCapacity = limits::kPendingAuthenticationsMax;
 const Instant kStart = Instant() + Duration::from_s(1);
 
-TEST(PendingAuthentications, counts_the_time_of_a_handshake_and_of_the_login_together) {
+TEST(PendingAuthentications, have_one_timeout_for_the_tls_handshake_and_for_sasl) {
   PendingAuthentications pending;
   pending.add(ConnectionId(1), "a", kStart);
   pending.add(ConnectionId(2), "a", kStart);
@@ -22,7 +22,7 @@ TEST(PendingAuthentications, counts_the_time_of_a_handshake_and_of_the_login_tog
   EXPECT_EQ(pending.next_deadline(), Instant::never());
 }
 
-TEST(PendingAuthentications, lets_a_flood_from_one_address_push_out_only_its_own) {
+TEST(PendingAuthentications, evict_only_the_address_that_floods) {
   PendingAuthentications pending;
   for (uint64_t id = 0; id < kCapacity - 1; ++id) pending.add(ConnectionId(id), "flood", kStart);
   const ConnectionId slow(1'000'000);
@@ -35,7 +35,7 @@ TEST(PendingAuthentications, lets_a_flood_from_one_address_push_out_only_its_own
   }
 }
 
-TEST(PendingAuthentications, makes_room_in_the_middle_when_all_addresses_differ) {
+TEST(PendingAuthentications, evict_from_the_middle_when_all_addresses_differ) {
   PendingAuthentications pending;
   for (uint64_t id = 0; id <= kCapacity; ++id) pending.add(ConnectionId(id), std::to_string(id), kStart);
   EXPECT_EQ(pending.evict_one(kStart), ConnectionId(kCapacity / 2));

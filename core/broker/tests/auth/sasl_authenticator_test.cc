@@ -1,4 +1,4 @@
-// Clients that log in, and what is refused until they have done so.
+// Clients that authenticate, and what is refused before that.
 #include "core/broker/auth/sasl_authenticator.h"
 
 #include <gtest/gtest.h>
@@ -76,7 +76,7 @@ class SaslAuthenticatorTest : public testing::Test {
     return static_cast<ErrorCode>(last.error_code);
   }
 
-  // Sends a password, and does not wait for the answer.
+  // Sends a password, and does not wait for the response.
   ConnectionId offer_password(std::string_view user, std::string_view password) {
     const ConnectionId client = connect();
     EXPECT_EQ(handshake(client, "PLAIN"), ErrorCode::none);
@@ -95,24 +95,24 @@ class SaslAuthenticatorTest : public testing::Test {
   ConnectionId admin = host.connect();
 };
 
-TEST_F(SaslAuthenticatorTest, lets_a_user_ask_after_the_login) {
+TEST_F(SaslAuthenticatorTest, serves_requests_after_authentication) {
   const ConnectionId client = connect();
   host.call<wire::ApiVersionsResponse>(client, wire::ApiVersionsRequest(), 0);
   EXPECT_EQ(authenticate(client, "alice", "pencil"), ErrorCode::none);
   EXPECT_EQ(host.call<wire::MetadataResponse>(client, wire::MetadataRequest(), 12).brokers.size(), 1U);
-  EXPECT_EQ(handshake(client), ErrorCode::illegal_sasl_state) << "it is known already";
+  EXPECT_EQ(handshake(client), ErrorCode::illegal_sasl_state) << "it has authenticated already";
 }
 
-TEST_F(SaslAuthenticatorTest, closes_the_connection_after_a_refusal_and_does_not_say_whether_the_user_exists) {
+TEST_F(SaslAuthenticatorTest, closes_the_connection_after_a_failure_and_hides_whether_the_user_exists) {
   for (const auto& [user, password] : {std::pair("alice", "pencils"), std::pair("bob", "pencil")}) {
     const ConnectionId client = connect();
     EXPECT_EQ(authenticate(client, user, password), ErrorCode::sasl_authentication_failed) << user;
     EXPECT_TRUE(host.closed(client)) << user;
-    EXPECT_NE(host.log().text().find(std::string("refused a login user=") + user), std::string::npos);
+    EXPECT_NE(host.log().text().find(std::string("authentication failed user=") + user), std::string::npos);
   }
 }
 
-TEST_F(SaslAuthenticatorTest, takes_nothing_but_a_login_from_a_stranger) {
+TEST_F(SaslAuthenticatorTest, accepts_only_sasl_from_an_unauthenticated_client) {
   ConnectionId client = connect();
   host.send(client, wire::MetadataRequest(), 12);
   host.settle();
@@ -130,7 +130,7 @@ TEST_F(SaslAuthenticatorTest, takes_nothing_but_a_login_from_a_stranger) {
   EXPECT_TRUE(host.closed(client));
 }
 
-TEST_F(SaslAuthenticatorTest, names_the_mechanisms_to_who_wants_another_one) {
+TEST_F(SaslAuthenticatorTest, lists_the_enabled_mechanisms_for_an_unsupported_one) {
   const ConnectionId client = connect();
   wire::SaslHandshakeRequest request;
   request.mechanism = "GSSAPI";
@@ -142,7 +142,7 @@ TEST_F(SaslAuthenticatorTest, names_the_mechanisms_to_who_wants_another_one) {
 }
 
 // As clients did before Kafka 1.0.
-TEST_F(SaslAuthenticatorTest, takes_bare_messages_after_the_first_version_of_the_handshake) {
+TEST_F(SaslAuthenticatorTest, accepts_raw_tokens_after_version_0_of_the_handshake) {
   for (const char* password : {"pencil", "pencils"}) {
     const ConnectionId client = connect();
     EXPECT_EQ(handshake(client, "SCRAM-SHA-512", 0), ErrorCode::none);
@@ -164,7 +164,7 @@ TEST_F(SaslAuthenticatorTest, takes_bare_messages_after_the_first_version_of_the
   }
 }
 
-TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
+TEST_F(SaslAuthenticatorTest, closes_connections_that_do_not_authenticate) {
   const ConnectionId slow = connect();
   const ConnectionId known = connect();
   EXPECT_EQ(authenticate(known, "alice", "pencil"), ErrorCode::none);
@@ -177,15 +177,16 @@ TEST_F(SaslAuthenticatorTest, gives_up_clients_that_do_not_log_in) {
   for (ConnectionId& one : many) one = connect();
   host.settle();
   EXPECT_FALSE(host.closed(many[many.size() / 2]));
-  EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::none) << "a crowd of strangers keeps nobody out";
+  EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::none)
+      << "many unauthenticated clients keep nobody out";
   EXPECT_TRUE(host.closed(many[many.size() / 2]));
   for (size_t i = 0; i < 2 * many.size(); ++i) connect();
   EXPECT_EQ(authenticate(many.front(), "alice", "pencil"), ErrorCode::none)
       << "those that came first have time to finish";
 }
 
-// Otherwise a stranger could make the broker keep a megabyte of answers that nobody reads.
-TEST_F(SaslAuthenticatorTest, takes_only_a_few_requests_before_the_login) {
+// Otherwise an unauthenticated client could make the broker keep a megabyte of responses that nobody reads.
+TEST_F(SaslAuthenticatorTest, accepts_only_a_few_requests_before_authentication) {
   const ConnectionId unauthenticated = connect();
   for (size_t i = 0; i < limits::kUnauthenticatedRequestsMax; ++i)
     EXPECT_EQ(host.call<wire::ApiVersionsResponse>(unauthenticated, wire::ApiVersionsRequest(), 0).error_code, 0);
@@ -216,7 +217,7 @@ TEST_F(SaslAuthenticatorTest, ends_the_connections_of_a_user_whose_password_chan
   EXPECT_TRUE(host.closed(half_way));
   EXPECT_FALSE(host.closed(bob));
   admin = bob;
-  EXPECT_EQ(set_password("bob", "pen"), ErrorCode::none) << "he hears that it has worked";
+  EXPECT_EQ(set_password("bob", "pen"), ErrorCode::none) << "he still gets the response";
   EXPECT_TRUE(host.closed(bob));
 }
 

@@ -103,7 +103,7 @@ TEST(HostileConnection, holds_no_memory_while_it_is_idle) {
 
 TEST(HostileConnection, stops_reading_a_client_that_does_not_read) {
   ConnectionHost host;
-  // Answers of 60 KB.
+  // Responses of 60 KB.
   const std::string large(60'000, 'x');
   const Bytes body = Bytes::copy_of(bytes_of(large));
   host.requests.handler = [&](RequestContextPtr context) { context->respond_with_body(body); };

@@ -41,7 +41,7 @@ TEST(Connection, accepts_single_bytes) {
   EXPECT_THAT(host.responses(id), ElementsAre(1, 2));
 }
 
-TEST(Connection, sends_answers_in_the_order_of_requests) {
+TEST(Connection, sends_responses_in_the_order_of_requests) {
   ConnectionHost host;
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2) + heartbeat_frame(3)));
@@ -72,7 +72,7 @@ TEST(Connection, begins_a_request_alone_if_its_api_demands_it) {
   EXPECT_THAT(host.responses(id), ElementsAre(1, 2, 3));
 }
 
-TEST(Connection, begins_nothing_while_a_request_holds_it) {
+TEST(Connection, begins_nothing_while_it_is_muted) {
   ConnectionHost host;
   std::vector<RequestContextPtr> kept;
   host.requests.handler = [&](RequestContextPtr context) {
@@ -92,8 +92,8 @@ TEST(Connection, begins_nothing_while_a_request_holds_it) {
   EXPECT_THAT(host.responses(id), ElementsAre(1, 2));
 }
 
-// Otherwise a client could make the broker hold any number of large answers behind one that never comes.
-TEST(Connection, begins_nothing_while_large_answers_wait_for_an_earlier_one) {
+// Otherwise a client could make the broker hold any number of large responses behind one that never comes.
+TEST(Connection, begins_nothing_while_large_responses_wait_for_an_earlier_one) {
   ConnectionHost host;
   std::vector<RequestContextPtr> kept;
   host.requests.handler = [&](RequestContextPtr context) { kept.push_back(std::move(context)); };
@@ -125,7 +125,7 @@ TEST(Connection, begins_nothing_while_large_answers_wait_for_an_earlier_one) {
   EXPECT_EQ(host.responses(id).size(), 12U);
 }
 
-TEST(Connection, answers_ten_thousand_pipelined_requests_in_order) {
+TEST(Connection, responds_to_ten_thousand_pipelined_requests_in_order) {
   ConnectionHost host;
   const ConnectionId id = host.open();
   std::string all;
@@ -148,7 +148,7 @@ TEST(Connection, answers_ten_thousand_pipelined_requests_in_order) {
   EXPECT_LE(most, limits::kRequestsInFlightMax);
 }
 
-TEST(Connection, answers_many_requests_in_one_turn) {
+TEST(Connection, responds_to_many_requests_in_one_turn) {
   ConnectionHost host;
   host.requests.respond_at_once = true;
   const ConnectionId id = host.open();
@@ -198,7 +198,7 @@ TEST(Connection, is_closed_when_idle_unless_a_request_waits) {
   EXPECT_FALSE(host.closed(waiting));
 }
 
-TEST(Connection, ignores_answers_after_it_has_closed) {
+TEST(Connection, ignores_responses_after_it_has_closed) {
   ConnectionHost host;
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + heartbeat_frame(2)));
@@ -212,7 +212,7 @@ TEST(Connection, ignores_answers_after_it_has_closed) {
   EXPECT_EQ(host.connections.in_flight(), 0U);
 }
 
-TEST(Connection, sends_earlier_answers_when_a_handler_closes_it) {
+TEST(Connection, sends_earlier_responses_when_a_handler_closes_it) {
   ConnectionHost host;
   host.requests.handler = [&](RequestContextPtr context) {
     if (context->header().correlation_id == 2) {
@@ -229,7 +229,7 @@ TEST(Connection, sends_earlier_answers_when_a_handler_closes_it) {
   EXPECT_EQ(host.requests.begun, 2U);
 }
 
-TEST(Connection, goes_on_after_a_request_without_an_answer) {
+TEST(Connection, goes_on_after_a_request_without_a_response) {
   ConnectionHost host;
   host.requests.handler = [&](RequestContextPtr context) {
     if (context->header().correlation_id == 1) {

@@ -30,7 +30,7 @@ class StubSink final : public RequestSink {
   [[nodiscard]] const ServedApi* find(int16_t key) const override;
   void begin(const ServedApi& api, RequestContextPtr context) override;
 
-  std::deque<RequestContextPtr> waiting;  // requests without an answer, in the order in which they began
+  std::deque<RequestContextPtr> waiting;  // requests without a response, in the order in which they began
   bool respond_at_once = false;
   std::function<void(RequestContextPtr)> handler;  // if set, it gets the requests instead
   size_t begun = 0;
@@ -57,7 +57,7 @@ class ConnectionHost {
   [[nodiscard]] std::string& sent(ConnectionId id) { return sent_[id.value()]; }
   [[nodiscard]] bool closed(ConnectionId id) const;
   [[nodiscard]] bool reading(ConnectionId id) const;
-  // Takes the complete answers out of sent(id) and returns their correlation ids in order.
+  // Takes the complete responses out of sent(id) and returns their correlation ids in order.
   std::vector<int32_t> responses(ConnectionId id);
   // Reports bytes as sent.
   void acknowledge(ConnectionId id, size_t size) { connections.sent(id, size); }

@@ -64,7 +64,7 @@ TEST_F(Markers, of_earlier_epochs_are_refused) {
   EXPECT_THAT(host.read("a", true), ElementsAre("value"));
 }
 
-// KIP-890: a batch that was under way when the transaction ended is refused.
+// KIP-890: a batch that was in flight when the transaction ended is refused.
 TEST_F(Markers, of_transactions_v2_fence_late_batches) {
   host.produce({"a", producer_of(5, 3), 0, "one"});
   EXPECT_EQ(host.mark({.topic = "a", .producer = producer_of(5, 3), .transaction_version = 2}),

@@ -18,7 +18,7 @@ class InitProducerId : public testing::Test {
 };
 
 // A thousand programs that start together must not use up a thousand blocks.
-TEST_F(InitProducerId, gives_ids_of_one_block_to_producers_that_ask_together) {
+TEST_F(InitProducerId, gives_ids_of_one_block_to_concurrent_producers) {
   std::vector<ConnectionId> clients;
   for (int i = 0; i < 1200; ++i) clients.push_back(host.connect());
   for (const ConnectionId id : clients) {

@@ -1,4 +1,4 @@
-// Random producers with both kinds of transactions, over restarts and power cuts, and with late requests of earlier
+// Random producers with both kinds of transactions, over restarts and power losses, and with late requests of earlier
 // transactions. Readers see exactly the committed records, once and in order.
 #include <gtest/gtest.h>
 

@@ -313,7 +313,7 @@ TEST_F(TransactionRequests, are_kept_across_restarts) {
   connect_client();
   EXPECT_EQ(state("x"), "CompleteCommit");
   EXPECT_EQ(end("x", producer, true, 5).producer_epoch,
-            producer.epoch + 1);  // as if the first answer had been lost
+            producer.epoch + 1);  // as if the first response had been lost
 }
 
 // After a failover the coordinator has no block of producer ids, and the controller may be away.
@@ -328,7 +328,7 @@ TEST_F(TransactionRequests, of_a_known_id_wait_for_no_block_of_producer_ids) {
 }
 
 // The power fails in any turn between the request and the last marker. An answered end of a transaction is carried out.
-TEST_F(TransactionRequests, that_were_answered_are_carried_out_after_a_power_cut) {
+TEST_F(TransactionRequests, that_were_answered_are_carried_out_after_a_power_loss) {
   Producer producer = given("x");
   for (int turns = 0; turns < 12; ++turns) {
     SCOPED_TRACE(turns);

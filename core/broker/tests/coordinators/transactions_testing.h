@@ -20,7 +20,7 @@ namespace ottla {
 
 struct TransactionHost : BrokerHost {
   explicit TransactionHost(Settings settings = {}, std::optional<std::vector<BrokerId>> voters = std::nullopt);
-  // Starts the broker again after a stop or a power cut, and connects anew.
+  // Starts the broker again after a stop or a power loss, and connects anew.
   void start_again();
 
   // Each call sends a request and returns its result. Calls that return a code return errors, and the others fail the

@@ -37,7 +37,7 @@ class Sessions : public FetchTest {
   }
 };
 
-TEST_F(Sessions, answer_only_with_news) {
+TEST_F(Sessions, return_only_changes) {
   const int32_t id = begin();
   ASSERT_NE(id, 0);
   EXPECT_THAT(partitions_of(next(id, 1)), IsEmpty());
@@ -93,7 +93,7 @@ TEST_F(Sessions, give_each_partition_its_turn) {
 }
 
 // A client may begin anew while its old fetch still waits. Without its session that fetch would wait in vain.
-TEST_F(Sessions, answer_a_waiting_fetch_before_they_end) {
+TEST_F(Sessions, complete_a_waiting_fetch_before_they_end) {
   for (const int32_t epoch : {0, -1}) {
     const int32_t id = begin();
     FetchMany waiting("t", {});

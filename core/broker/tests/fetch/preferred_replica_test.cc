@@ -1,4 +1,5 @@
-// Reading from the copy in the consumer's rack: whom the leader names, and when a follower serves.
+// Fetching from the replica in the consumer's rack (KIP-392): which replica the leader prefers, and when a follower
+// serves.
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/fetch/fetch_testing.h"
@@ -17,7 +18,7 @@ class PreferredReplica : public testing::Test {
     return only(host.call<wire::FetchResponse>(host.client, one.request, 12));
   }
 
-  // Node 2 begins to follow node 1, with a copy that has these records.
+  // Node 2 begins to follow node 1, with a replica that has these records.
   void follow(const std::string& topic, int64_t log_start, int64_t log_end) {
     const PartitionImage& partition = host.partition(topic);
     const ReplicationRequest::Partition follower{
@@ -34,7 +35,7 @@ class PreferredReplica : public testing::Test {
                       {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}};
 };
 
-TEST_F(PreferredReplica, is_named_by_the_leader_while_it_is_in_sync) {
+TEST_F(PreferredReplica, is_chosen_by_the_leader_while_it_is_in_the_isr) {
   host.create_on("t", {1, 2});
   EXPECT_EQ(fetch("t", "there").preferred_read_replica, -1) << "node 2 does not follow yet";
   follow("t", 0, 0);
@@ -65,7 +66,7 @@ TEST_F(PreferredReplica, is_named_again_to_a_consumer_that_comes_back) {
   }
 }
 
-// An earlier leader may have deleted records of which this one, after a power cut, has not heard. The follower would
+// An earlier leader may have deleted records of which this one, after a power loss, does not know. The follower would
 // only send the consumer back.
 TEST_F(PreferredReplica, is_named_only_for_records_that_it_has) {
   host.create_on("t", {1, 2});

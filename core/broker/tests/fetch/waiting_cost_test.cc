@@ -16,7 +16,7 @@ class WaitingCost : public testing::TestWithParam<bool> {
     host.log().set_least(LogLevel::warn);
     host.create_topic("t", kPartitions, {{"ottla.durability", "replicated"}});
     producer = host.connect();
-    // Each partition has records, but not enough for an answer.
+    // Each partition has records, but not enough for a response.
     for (int32_t index = 0; index < kPartitions; ++index) append(index);
     for (int32_t index = 0; index < kPartitions; ++index) {
       partitions[static_cast<size_t>(index)].partition = index;
@@ -58,12 +58,12 @@ TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
   host.send(client, request, 12);
   host.settle();
   ASSERT_FALSE(host.has_response(client));
-  const uint64_t before = host.broker().metrics().fetch_looks();
+  const uint64_t before = host.broker().metrics().fetch_reads();
   for (int i = 0; i < kAppends; ++i) append(i);
   EXPECT_FALSE(host.has_response(client));
-  const uint64_t looks = host.broker().metrics().fetch_looks() - before;
-  EXPECT_GE(looks, uint64_t{kAppends});
-  EXPECT_LT(looks, uint64_t{10 * kAppends}) << "a look at every partition would make " << kAppends * kPartitions;
+  const uint64_t reads = host.broker().metrics().fetch_reads() - before;
+  EXPECT_GE(reads, uint64_t{kAppends});
+  EXPECT_LT(reads, uint64_t{10 * kAppends}) << "a look at every partition would make " << kAppends * kPartitions;
 }
 
 INSTANTIATE_TEST_SUITE_P(, WaitingCost, testing::Bool(),

@@ -1,4 +1,4 @@
-// The way to the controller: which node is asked, when a question is repeated, and what is told when no answer comes.
+// Routing to the controller: which node gets a request, when it is retried, and which error results without a response.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -12,7 +12,7 @@ constexpr BrokerId kSelf(1);
 constexpr BrokerId kOther(2);
 constexpr BrokerId kThird(3);
 
-// Keeps what it is asked until the test answers.
+// Keeps its requests until the test responds.
 class ScriptedLocal final : public LocalController {
  public:
   [[nodiscard]] BrokerId leader() const override { return leader_now; }
@@ -65,7 +65,7 @@ class Route : public testing::Test {
     route.collect(messages);
     return messages;
   }
-  // The error of the only answer, if there is one.
+  // The error of the only response, if there is one.
   std::optional<ErrorCode> next_error() {
     const auto replies = route.take_responses();
     EXPECT_LE(replies.size(), 1U);
@@ -86,16 +86,16 @@ TEST_F(Route, waits_until_there_is_a_leader) {
   const auto messages = turn();
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kOther);
-  EXPECT_TRUE(turn().empty()) << "it is asked once";
+  EXPECT_TRUE(turn().empty()) << "it is sent once";
   route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
-  EXPECT_EQ(next_error(), std::nullopt) << "this node was not asked";
+  EXPECT_EQ(next_error(), std::nullopt) << "the request did not go to this node";
   route.receive(kOther, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
   const auto replies = route.take_responses();
   ASSERT_EQ(replies.size(), 1U);
   EXPECT_EQ(replies[0].id, id);
 }
 
-TEST_F(Route, asks_the_next_leader_when_the_first_has_done_nothing) {
+TEST_F(Route, retries_at_the_next_leader_after_not_controller) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
   const uint64_t correlation_id = turn().at(0).message.correlation_id;
@@ -108,7 +108,7 @@ TEST_F(Route, asks_the_next_leader_when_the_first_has_done_nothing) {
   EXPECT_EQ(turn().at(0).to, kThird);
 }
 
-TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replaced) {
+TEST_F(Route, retries_only_its_own_requests_when_an_unresponsive_controller_is_replaced) {
   const ControllerRequestId id = route.send(heartbeat(1));
   route.send(forwarded(30'000));
   local.leader_now = kOther;
@@ -121,7 +121,7 @@ TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replace
   pass(200);
   route.receive(kOther,
                 {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::not_controller)});
-  EXPECT_TRUE(turn().empty()) << "the old controller's answer does not count any more";
+  EXPECT_TRUE(turn().empty()) << "the old controller's response does not count any more";
   route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
   const auto replies = route.take_responses();
   ASSERT_EQ(replies.size(), 1U);
@@ -129,8 +129,8 @@ TEST_F(Route, repeats_only_its_own_questions_when_a_silent_controller_is_replace
   EXPECT_EQ(replies[0].response.error, ErrorCode::none);
 }
 
-// Its sender may have asked another controller meanwhile, and believes that one's refusal.
-TEST_F(Route, refuses_a_question_for_an_earlier_leadership) {
+// Its sender may have retried at another controller meanwhile, and relies on that one's refusal.
+TEST_F(Route, refuses_a_request_for_an_earlier_epoch) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
   const PeerMessage delayed = turn().at(0).message;
@@ -143,8 +143,8 @@ TEST_F(Route, refuses_a_question_for_an_earlier_leadership) {
   EXPECT_EQ(std::get<ControllerResponse>(messages[0].message.what).error, ErrorCode::not_controller);
 }
 
-// Otherwise two copies of the question would be on their way in one leadership.
-TEST_F(Route, ignores_the_answer_of_an_earlier_leadership_of_the_same_node) {
+// Otherwise two attempts of the request would be in flight in one epoch.
+TEST_F(Route, ignores_a_response_from_an_earlier_epoch_of_the_same_node) {
   route.send(heartbeat(1));
   PeerMessage first;
   for (const BrokerId leader : {kOther, kThird, kOther}) {
@@ -159,7 +159,7 @@ TEST_F(Route, ignores_the_answer_of_an_earlier_leadership_of_the_same_node) {
   EXPECT_TRUE(turn().empty());
 }
 
-// The node may have done what was asked before the link ended.
+// The node may have executed the request before the link ended.
 TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
@@ -172,7 +172,7 @@ TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   EXPECT_TRUE(turn().empty());
 }
 
-TEST_F(Route, says_whether_somebody_was_asked_when_the_time_is_up) {
+TEST_F(Route, reports_at_the_timeout_whether_the_request_was_sent) {
   route.send(forwarded(5'000));
   pass(4'999);
   EXPECT_EQ(next_error(), std::nullopt);
@@ -186,7 +186,7 @@ TEST_F(Route, says_whether_somebody_was_asked_when_the_time_is_up) {
   EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
 }
 
-TEST_F(Route, asks_the_controller_here_when_it_can_decide) {
+TEST_F(Route, sends_to_the_local_controller_once_it_is_active) {
   route.send(heartbeat(1));
   local.leader_now = kSelf;
   EXPECT_TRUE(turn().empty());
@@ -198,7 +198,7 @@ TEST_F(Route, asks_the_controller_here_when_it_can_decide) {
   EXPECT_EQ(next_error(), ErrorCode::none);
 }
 
-TEST_F(Route, returns_answers_to_the_node_that_asked) {
+TEST_F(Route, returns_responses_to_the_sender) {
   route.receive(kOther, {.correlation_id = 7, .what = heartbeat(2)});
   route.receive(kThird, {.correlation_id = 7, .what = heartbeat(3)});
   ASSERT_EQ(local.requests.size(), 2U);
@@ -207,17 +207,17 @@ TEST_F(Route, returns_answers_to_the_node_that_asked) {
   local.replies.push_back({ControllerRequestId(2), response(ErrorCode::not_controller)});
   EXPECT_EQ(next_error(), std::nullopt);
   const auto messages = turn();
-  ASSERT_EQ(messages.size(), 1U) << "who lost its link may use the number again";
+  ASSERT_EQ(messages.size(), 1U) << "a node that lost its link may reuse the correlation id";
   EXPECT_EQ(messages[0].to, kThird);
   EXPECT_EQ(messages[0].message.correlation_id, 7U);
 }
 
-TEST_F(Route, of_a_node_that_is_alone_leads_here) {
+TEST_F(Route, of_a_single_node_cluster_is_local) {
   ControllerRoute alone({.self = kSelf, .alone = true, .controller = &local}, now);
   EXPECT_EQ(alone.send(heartbeat(1)), ControllerRequestId(1));
   EXPECT_EQ(local.requests.size(), 1U);
   local.replies.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});
-  ASSERT_EQ(alone.take_responses().size(), 1U) << "there is nobody else to ask";
+  ASSERT_EQ(alone.take_responses().size(), 1U) << "there is no other node to try";
 }
 
 }  // namespace

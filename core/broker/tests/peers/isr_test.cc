@@ -1,4 +1,4 @@
-// What clients hear of a leader while its other copy is behind or silent, and afterwards.
+// What clients get from a leader while its follower lags or is unresponsive, and afterwards.
 #include <gtest/gtest.h>
 
 #include "core/broker/metrics.h"
@@ -22,7 +22,7 @@ class Isr : public testing::Test {
     EXPECT_TRUE(host.has_response(host.client));
     return static_cast<ErrorCode>(only(host.receive<wire::ProduceResponse>(host.client)).error_code);
   }
-  // Node 2 follows, and says that it has the records below `end`.
+  // Node 2 follows, and reports that it has the records below `end`.
   void follow(int64_t end) {
     const PartitionImage partition = host.partition("t");
     const ReplicationStream stream{.topic = host.topic_id("t"), .index = {}, .number = StreamNumber(++streams_)};
@@ -40,7 +40,7 @@ class Isr : public testing::Test {
     host.pass(Duration::from_ms(250));  // the leader pauses after the controller has refused a fenced node
     ASSERT_EQ(host.partition("t").isr().size(), 2U);
   }
-  // Node 2 confirms what it was asked: that node 1 still leads.
+  // Node 2 acknowledges the probes, and so confirms that node 1 still leads.
   void confirm() {
     for (const PeerMessage& message : host.take_messages()) {
       const auto* batches = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&message.what));
@@ -66,7 +66,7 @@ class Isr : public testing::Test {
   uint64_t streams_ = 0;
 };
 
-TEST_F(Isr, too_few_refuse_a_batch_unless_the_leader_is_enough_for_it) {
+TEST_F(Isr, below_the_minimum_refuses_acks_all_but_not_acks_1) {
   fall_behind();
   send(0);
   EXPECT_EQ(produce_error(), ErrorCode::not_enough_replicas);
@@ -74,8 +74,8 @@ TEST_F(Isr, too_few_refuse_a_batch_unless_the_leader_is_enough_for_it) {
   EXPECT_EQ(produce_error(), ErrorCode::none);
 }
 
-// The leader is the whole in-sync set now, and has the batch. That must not count.
-TEST_F(Isr, a_batch_is_not_acknowledged_when_they_become_too_few_after_its_append) {
+// The leader is the whole ISR now, and has the batch. That must not count.
+TEST_F(Isr, a_batch_is_not_acknowledged_when_the_isr_shrinks_below_the_minimum) {
   send(0);
   fall_behind();
   EXPECT_FALSE(host.has_response(host.client));
@@ -87,7 +87,7 @@ TEST_F(Isr, a_batch_is_not_acknowledged_when_they_become_too_few_after_its_appen
 }
 
 // OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka begin a new epoch, and send records again that are stored.
-TEST_F(Isr, batches_behind_a_refused_one_get_its_error_with_five_under_way) {
+TEST_F(Isr, batches_behind_a_refused_one_get_its_error_with_five_in_flight) {
   send(0);
   follow(1);
   ASSERT_EQ(produce_error(), ErrorCode::none);
@@ -101,11 +101,11 @@ TEST_F(Isr, batches_behind_a_refused_one_get_its_error_with_five_under_way) {
   follow(6);
   for (int count = 0; count < 5; ++count) EXPECT_EQ(produce_error(), ErrorCode::none) << count;
   send(7);
-  EXPECT_EQ(produce_error(), ErrorCode::out_of_order_sequence_number) << "a real gap is still told";
+  EXPECT_EQ(produce_error(), ErrorCode::out_of_order_sequence_number) << "a real gap is still reported";
 }
 
 // Node 2 may lead by now, and the consumer may have its offset from there.
-TEST_F(Isr, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
+TEST_F(Isr, an_offset_is_out_of_range_only_after_the_leadership_is_confirmed) {
   follow(0);
   for (const int32_t session_epoch : {-1, 0}) {
     for (const int32_t wait_ms : {0, 500}) {
@@ -128,9 +128,9 @@ TEST_F(Isr, an_offset_is_out_of_range_only_when_the_leader_is_sure_to_lead) {
   }
 }
 
-// Each question wakes the fetch that asked it. If it looked at all its partitions then, one client could stall the
+// Each probe wakes the fetch that sent it. If it looked at all its partitions then, one client could stall the
 // node.
-TEST_F(Isr, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times) {
+TEST_F(Isr, a_fetch_that_is_ahead_everywhere_reads_each_partition_a_few_times) {
   constexpr int32_t kPartitions = 200;
   host.create_on("wide", {1, 2}, kPartitions);
   FetchOne ahead("wide", 0, 7);
@@ -140,10 +140,10 @@ TEST_F(Isr, a_fetch_that_is_ahead_everywhere_looks_at_each_partition_a_few_times
   host.send(host.client, ahead.request, 12);
   host.pass(Duration::from_ms(300));
   EXPECT_EQ(host.receive<wire::FetchResponse>(host.client).responses[0].partitions.size(), size_t{kPartitions});
-  EXPECT_LT(host.broker().metrics().fetch_looks(), uint64_t{10 * kPartitions});
+  EXPECT_LT(host.broker().metrics().fetch_reads(), uint64_t{10 * kPartitions});
 }
 
-TEST_F(Isr, each_partition_of_a_request_hears_what_became_of_its_own_question) {
+TEST_F(Isr, each_partition_of_a_request_gets_the_outcome_of_its_own_probe) {
   host.create_on("other", {1, 2});
   follow(0);
   using Request = wire::DeleteRecordsRequest;
@@ -166,7 +166,7 @@ TEST_F(Isr, each_partition_of_a_request_hears_what_became_of_its_own_question) {
   EXPECT_EQ(errors, (std::vector{ErrorCode::none, ErrorCode::request_timed_out, ErrorCode::none}));
 }
 
-TEST_F(Isr, a_session_asks_again_when_its_topic_was_made_anew) {
+TEST_F(Isr, a_session_probes_again_when_its_topic_was_recreated) {
   follow(0);
   FetchOne ahead("t", 0, 7);
   ahead.request.session_epoch = 0;

@@ -47,7 +47,7 @@ std::vector<PeerMessage> WithOtherNode::take_messages() {
 
 PeerMessage WithOtherNode::take_message() {
   std::vector<PeerMessage> taken = take_messages();
-  if (taken.size() != 1) throw std::runtime_error("heard " + std::to_string(taken.size()) + " messages");
+  if (taken.size() != 1) throw std::runtime_error("received " + std::to_string(taken.size()) + " messages");
   return std::move(taken.front());
 }
 

@@ -1,5 +1,5 @@
 // A broker, and a test that plays the only other node of its cluster. Node 1 is the broker, and has the topics and
-// coordinators of TransactionHost. Node 2 is the test: it hears what the broker says to it, and answers or does not.
+// coordinators of TransactionHost. Node 2 is the test: it receives the broker's messages, and responds or does not.
 // Its rack is "there".
 //
 //   WithOtherNode host;
@@ -20,7 +20,7 @@ struct WithOtherNode : TransactionHost {
 
   static constexpr BrokerId kOther{2};
   void send_to_broker(PeerMessage message);
-  // What the broker has said since the last call, without the messages of the metadata quorum.
+  // What the broker has sent since the last call, without the messages of the metadata quorum.
   std::vector<PeerMessage> take_messages();
   PeerMessage take_message();
   // The link ends, and another one opens.
@@ -28,9 +28,9 @@ struct WithOtherNode : TransactionHost {
 
   // A topic with all partitions on node 2.
   void create_on_peer(std::string_view name, int32_t partition_count = 1);
-  // A topic whose partitions have copies on these nodes. The first one leads.
+  // A topic whose partitions have replicas on these nodes. The first one leads.
   void create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
-  // Node 2 leads the partition, and asks for another in-sync set.
+  // Node 2 leads the partition, and asks for another ISR.
   void set_isr(std::string_view name, const std::vector<int32_t>& nodes);
   // Adds a partition on node 2 to a topic.
   void add_partition_on_peer(std::string_view name);

@@ -1,4 +1,4 @@
-// What administrators hear from the leader of a quorum. The quorum is a real one on simulated disks.
+// What admin clients get from the leader of a quorum. The quorum is a real one on simulated disks.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -32,7 +32,7 @@ class Requests : public testing::Test {
                                              .listeners = &listeners},
                      cluster->now);
   }
-  // Asks, and lets time pass until there is an answer.
+  // Sends the request, and lets time pass until there is a response.
   template <class Response, class Request>
   Response call(const Request& request, wire::Version version) {
     const ControllerRequestId id = requests->send({controller_testing::TestCluster::forwarded(request, version)});
@@ -54,10 +54,10 @@ class Requests : public testing::Test {
       (*cluster)[leader].is_awake = true;
       cluster->run(Duration::from_ms(1));
     }
-    ADD_FAILURE() << "no answer";
+    ADD_FAILURE() << "no response";
     return {};
   }
-  // The code and the text of the answer.
+  // The code and the text of the response.
   ErrorCode add(const Voter& voter, std::string_view cluster_id = kClusterId) {
     wire::AddRaftVoterRequest request;
     request.cluster_id = cluster_id;
@@ -105,7 +105,7 @@ TEST_F(Requests, add_and_remove_voters) {
   EXPECT_THAT(why, HasSubstr("Voters are node 1 with the directory " + voter(0).directory.text()));
 }
 
-TEST_F(Requests, say_what_is_wrong_and_what_would_be_right) {
+TEST_F(Requests, explain_why_a_voter_is_refused) {
   begin(4, 3);
   EXPECT_EQ(add(voter(3), "another"), ErrorCode::inconsistent_cluster_id);
   EXPECT_EQ(why, "The request is for the cluster another, and this is a-cluster.");
@@ -134,7 +134,7 @@ TEST_F(Requests, note_a_second_voter) {
   EXPECT_EQ(why, "Node 1 is the only voter. Add others before you remove it.");
 }
 
-// It hands over first. Whoever has asked then asks the next leader, as core/broker/peers/controller_route.h does.
+// It hands over first. The sender then retries at the next leader, as core/broker/peers/controller_route.h does.
 TEST_F(Requests, to_remove_the_leader_go_to_the_next_one) {
   begin(3, 3);
   const Voter old = voter(leader);
@@ -145,7 +145,7 @@ TEST_F(Requests, to_remove_the_leader_go_to_the_next_one) {
   EXPECT_EQ(voters().count(), 2U);
 }
 
-TEST_F(Requests, that_nobody_can_commit_are_not_said_to_be_undone) {
+TEST_F(Requests, that_cannot_be_committed_time_out) {
   begin(3, 3);
   const size_t other = (leader + 1) % 3;
   wire::RemoveRaftVoterRequest request;
@@ -196,7 +196,7 @@ TEST_F(Requests, describe_the_quorum) {
               ErrorCode::unknown_topic_or_partition);
   }
 
-  // Who does not lead lets the next one answer.
+  // A node that does not lead returns NOT_CONTROLLER.
   leader = (leader + 1) % 3;
   requests.emplace(QuorumRequests::Options{.self = voter(leader).id,
                                            .cluster_id = &kClusterId,
@@ -222,7 +222,7 @@ TEST_F(Requests, give_each_new_node_an_id_of_its_own) {
   while (voters().find(BrokerId(free)) != nullptr) ++free;
   EXPECT_EQ(join(1), free);
   EXPECT_EQ(join(2), free + 1);
-  EXPECT_EQ(join(1), free) << "it has missed the answer";
+  EXPECT_EQ(join(1), free) << "it has missed the response";
   RegisterBroker beside = controller_testing::TestCluster::registration(-1, 3);
   beside.directories.clear();
   (void)requests->send({beside});

@@ -81,7 +81,7 @@ class RegistrationTest : public testing::Test {
 };
 
 // After a hand-over a node may know the new controller without ever having known none.
-TEST_F(RegistrationTest, speaks_to_a_new_controller_at_once) {
+TEST_F(RegistrationTest, sends_a_heartbeat_to_a_new_controller_at_once) {
   join_cluster();
   EXPECT_EQ(heartbeat(), nullptr);
   leader_ = BrokerId(3);
@@ -105,7 +105,7 @@ TEST_F(RegistrationTest, sends_heartbeats) {
   EXPECT_EQ(beat->epoch, 7);
 }
 
-TEST_F(RegistrationTest, waits_for_the_controllers_consent_to_stop) {
+TEST_F(RegistrationTest, waits_for_the_controlled_shutdown) {
   join_cluster();
   registration_.begin_controlled_shutdown();
   const BrokerHeartbeat* beat = heartbeat();
@@ -120,16 +120,16 @@ TEST_F(RegistrationTest, waits_for_the_controllers_consent_to_stop) {
   EXPECT_TRUE(beat->wants_shutdown);
   respond(HeartbeatResult{.caught_up = true, .fenced = false, .may_shut_down = true});
   EXPECT_TRUE(registration_.may_stop());
-  EXPECT_EQ(turn(kInterval), nullptr) << "nothing is left to say";
+  EXPECT_EQ(turn(kInterval), nullptr) << "nothing is left to send";
   EXPECT_EQ(registration_.next_deadline(), Instant::never());
 }
 
-TEST_F(RegistrationTest, says_that_it_stops_after_the_message_under_way) {
+TEST_F(RegistrationTest, requests_shutdown_after_the_heartbeat_in_flight) {
   join_cluster();
   ASSERT_NE(heartbeat(kInterval), nullptr);
   registration_.begin_controlled_shutdown();
   EXPECT_EQ(turn(), nullptr);
-  // This answer would allow the stop, but it belongs to a message that did not ask for it.
+  // This response would allow the stop, but it belongs to a message that did not ask for it.
   respond(HeartbeatResult{.caught_up = true, .fenced = false, .may_shut_down = true});
   EXPECT_FALSE(registration_.may_stop());
   const BrokerHeartbeat* beat = heartbeat();
@@ -143,7 +143,7 @@ TEST_F(RegistrationTest, lets_a_broker_stop_at_once_that_has_not_registered) {
   EXPECT_EQ(turn(), nullptr);
 }
 
-TEST_F(RegistrationTest, repeats_its_wish_to_stop_only_where_that_can_help) {
+TEST_F(RegistrationTest, retries_the_shutdown_request_only_where_that_can_help) {
   join_cluster();
   registration_.begin_controlled_shutdown();
   ASSERT_NE(heartbeat(), nullptr);

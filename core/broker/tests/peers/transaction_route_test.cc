@@ -38,7 +38,7 @@ class MarkersElsewhere : public testing::Test {
   ProducerIdAndEpoch producer;
 };
 
-TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
+TEST_F(MarkersElsewhere, are_sent_to_the_leader_in_its_epoch) {
   end();
   const PeerMessage request = host.take_message();
   const auto& wanted = std::get<WriteMarkersRequest>(request.what);
@@ -51,7 +51,7 @@ TEST_F(MarkersElsewhere, are_asked_of_the_leader_in_its_epoch) {
   EXPECT_TRUE(is_complete());
 }
 
-TEST_F(MarkersElsewhere, are_not_asked_for_again_while_the_link_is_open) {
+TEST_F(MarkersElsewhere, are_not_resent_while_the_link_is_open) {
   end();
   const PeerMessage request = host.take_message();
   host.pass(Duration::from_s(100));
@@ -61,19 +61,19 @@ TEST_F(MarkersElsewhere, are_not_asked_for_again_while_the_link_is_open) {
   EXPECT_TRUE(is_complete());
 }
 
-TEST_F(MarkersElsewhere, are_asked_for_again_when_the_link_is_gone) {
+TEST_F(MarkersElsewhere, are_resent_when_the_link_is_gone) {
   end();
   const PeerMessage lost = host.take_message();
   host.renew_link();
   host.pass(Duration::from_s(1));
   const PeerMessage request = host.take_message();
   respond(lost, ErrorCode::none);
-  EXPECT_FALSE(is_complete()) << "an answer to a question that has ended";
+  EXPECT_FALSE(is_complete()) << "a response to a request that has ended";
   respond(request, ErrorCode::none);
   EXPECT_TRUE(is_complete());
 }
 
-TEST_F(MarkersElsewhere, are_asked_for_in_the_next_epoch_of_the_leader) {
+TEST_F(MarkersElsewhere, are_resent_in_the_next_epoch_of_the_leader) {
   end();
   const PeerMessage refused = host.take_message();
   host.renew_leadership();
@@ -87,7 +87,7 @@ TEST_F(MarkersElsewhere, are_asked_for_in_the_next_epoch_of_the_leader) {
   EXPECT_TRUE(is_complete());
 }
 
-TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
+TEST_F(MarkersElsewhere, are_sent_in_small_messages) {
   constexpr int32_t kCount = 250;
   host.create_on_peer("wide", kCount);
   std::vector<int32_t> indexes;
@@ -106,7 +106,7 @@ TEST_F(MarkersElsewhere, are_asked_for_in_small_messages) {
   EXPECT_TRUE(is_complete());
 }
 
-// --- The other node asks the coordinator here
+// --- The other node sends checks to the coordinator here
 
 class CoordinatorHere : public MarkersElsewhere {
  protected:
@@ -134,7 +134,7 @@ TEST_F(CoordinatorHere, adds_no_partition_that_this_node_does_not_know_yet) {
   EXPECT_THAT(check(true, "new").errors, ElementsAre(ErrorCode::coordinator_not_available));
 }
 
-TEST_F(CoordinatorHere, answers_nobody_by_a_later_link) {
+TEST_F(CoordinatorHere, does_not_respond_on_a_later_link) {
   host.jobs_run = false;
   host.send_to_broker(
       {.correlation_id = 7,
@@ -190,7 +190,7 @@ class CoordinatorElsewhere : public testing::Test {
   ProducerIdAndEpoch producer{ProducerId(77), ProducerEpoch(3)};
 };
 
-TEST_F(CoordinatorElsewhere, is_asked_before_the_first_record) {
+TEST_F(CoordinatorElsewhere, verifies_before_the_first_record) {
   for (const bool adds : {false, true}) {
     producer.producer = ProducerId(adds ? 78 : 77);
     send(adds ? kV2 : 11);
@@ -224,8 +224,8 @@ TEST_F(CoordinatorElsewhere, has_its_refusals_translated_for_producers) {
   }
 }
 
-// The client repeats its batch, and this node asks anew.
-TEST_F(CoordinatorElsewhere, may_stay_silent_or_lose_its_link) {
+// The client repeats its batch, and this node sends a new check.
+TEST_F(CoordinatorElsewhere, may_time_out_or_lose_its_link) {
   send(11);
   host.take_message();
   host.renew_link();
@@ -238,9 +238,9 @@ TEST_F(CoordinatorElsewhere, may_stay_silent_or_lose_its_link) {
   EXPECT_THAT(host.read("a", false), IsEmpty());
 }
 
-// Trap: a coordinator that was replaced still believes that the transaction is open. A batch written on its word would
+// A coordinator that was replaced still considers the transaction open. A batch written on its approval would
 // belong to a transaction that nobody ends.
-TEST_F(CoordinatorElsewhere, is_not_believed_once_a_newer_one_has_ended_a_transaction) {
+TEST_F(CoordinatorElsewhere, is_fenced_once_a_newer_one_has_ended_a_transaction) {
   ASSERT_EQ(mark("a", host.partition("a").leader_epoch, LeaderEpoch(6)), ErrorCode::none);
   send(11);
   respond(host.take_message(), ErrorCode::none, LeaderEpoch(5));
@@ -250,9 +250,9 @@ TEST_F(CoordinatorElsewhere, is_not_believed_once_a_newer_one_has_ended_a_transa
   EXPECT_EQ(produce_error(), ErrorCode::none);
 }
 
-// A question about many partitions goes in parts. What is said about one of them may be old, whatever happens to the
+// A request about many partitions goes in parts. The result for one of them may be stale, whatever happens to the
 // others.
-TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_answer_is_lost) {
+TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_lost) {
   SettingValues settings(SettingScope::node, SettingProfile::node);
   sim::SeededEntropy entropy(1);
   Services services(BrokerId(1), settings, host.log(), entropy);
@@ -289,7 +289,7 @@ TEST_F(CoordinatorElsewhere, has_markers_written_in_the_present_epoch_of_the_lea
   EXPECT_EQ(mark("nowhere", LeaderEpoch(0)), ErrorCode::unknown_topic_or_partition);
 }
 
-// The coordinator asks again by the next link. If the first request were still read after the second one was answered,
+// The coordinator retries on the next link. If the first request were still read after the second one was answered,
 // it would end half of the next transaction.
 TEST_F(CoordinatorElsewhere, has_no_marker_written_that_came_by_a_link_that_is_gone) {
   send(11);

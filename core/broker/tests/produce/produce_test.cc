@@ -88,7 +88,7 @@ TEST_F(Produce, needs_one_sync_round_for_many_requests) {
   for (int i = 0; i < 20; ++i) EXPECT_EQ(only(host.receive<ProduceResponse>(client)).base_offset, i);
 }
 
-TEST_F(Produce, with_acks_0_gets_no_answer_and_closes_the_connection_on_an_error) {
+TEST_F(Produce, with_acks_0_gets_no_response_and_closes_the_connection_on_an_error) {
   host.send(client, ProduceOne("t", 0, make_batch({.value = "quiet"}), 0).request, 9);
   host.settle();
   EXPECT_FALSE(host.has_response(client));
@@ -150,7 +150,7 @@ TEST_F(Produce, lists_every_record_that_breaks_a_rule_of_the_topic) {
   EXPECT_THAT(fetched("compacted"), SizeIs(0));
 }
 
-TEST_F(Produce, lists_only_so_many_refused_records_in_one_answer) {
+TEST_F(Produce, lists_only_so_many_refused_records_in_one_response) {
   host.create_topic("compacted", 1, {{"cleanup.policy", "compact"}});
   const int count = static_cast<int>(limits::kRecordErrorsMax) + 10;
   const auto& response = produce(make_batch({.count = count, .value = "", .keys = false}), 8, "compacted");
@@ -251,7 +251,7 @@ TEST_F(Produce, refuses_transactional_batches_without_a_transactional_id) {
             code(ErrorCode::transactional_id_authorization_failed));
 }
 
-TEST_F(Produce, keeps_acknowledged_records_through_a_power_cut) {
+TEST_F(Produce, keeps_acknowledged_records_through_a_power_loss) {
   for (int i = 0; i < 10; ++i) EXPECT_EQ(produce(make_batch({.value = std::to_string(i)})).base_offset, i);
   host.cut_power();
   host.start();
@@ -303,7 +303,7 @@ TEST_F(Produce, stores_a_batch_that_timed_out_before_the_ones_sent_after_it) {
   EXPECT_EQ(produce(batch(1)).error_code, 0);
 }
 
-// The partition's log is recovered at its first use, while three batches of one producer are under way.
+// The partition's log is recovered at its first use, while three batches of one producer are in flight.
 TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
   produce(make_batch());
   host.cut_power();

@@ -78,7 +78,7 @@ TEST_F(TransactionalProduce, v2_adds_its_partitions) {
   EXPECT_THAT(host.read("a", true), ElementsAre("one"));
 }
 
-// The end of a transaction is answered when it is decided, so its markers may still be under way when the next one
+// The end of a transaction is answered when it is decided, so its markers may still be in flight when the next one
 // begins.
 TEST_F(TransactionalProduce, v2_waits_for_the_end_of_the_previous_transaction) {
   ProducerIdAndEpoch producer = host.init("id");
